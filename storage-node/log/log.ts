@@ -61,6 +61,7 @@ export class Log {
   /** What waits until those are cut off. */
   private cutWork: (() => void)[] = [];
   private extending: Promise<void> | undefined;
+  private extendingFrom = 0;
   private closed = false;
   /** The next group goes to a new file. */
   private isLeft = false;
@@ -134,7 +135,7 @@ export class Log {
     const offset = tail.end;
     this.dirtyTail = true;
     // Zeroes on their way must not land on the group.
-    if (offset + bytes.length > tail.size) await this.extending;
+    if (offset + bytes.length > this.extendingFrom) await this.extending;
     await tail.file.write([bytes], offset);
     await tail.file.sync();
     this.dirtyTail = false;
@@ -239,6 +240,7 @@ export class Log {
     for (let at = tail.size; at < until; at += zeroes.length)
       chunks.push(zeroes.subarray(0, Math.min(zeroes.length, until - at)));
     const from = tail.size;
+    this.extendingFrom = from;
     // Before they are written, as some may stay when it fails: a file that is sealed must not end in them.
     tail.size = until;
     await tail.file.write(chunks, from);

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { type Disk, type DiskFile, MemoryDisk } from '#common';
+import { Log } from './log.ts';
+
+const aheadBytes = 8192;
+
+/** Zeroes reach the file only when the test says so, as in a thread that was slow to start. */
+function withLateZeroes(disk: MemoryDisk, released: Promise<void>): Disk {
+  const open = disk.open.bind(disk);
+  const late =
+    (write: DiskFile['write']): DiskFile['write'] =>
+    async (chunks, position) => {
+      if (chunks.every((chunk) => chunk.every((byte) => byte === 0))) await released;
+      await write(chunks, position);
+    };
+  disk.open = async (path, mode) => {
+    const file = await open(path, mode);
+    return { ...file, write: late(file.write) };
+  };
+  return disk;
+}
+
+function openLog(disk: Disk): Promise<Log> {
+  const deviceId = '0'.repeat(32);
+  return Log.open({ disk, folder: '/log', deviceId, fileBytes: 65_536, aheadBytes });
+}
+
+test('zeroes that are on their way do not land on a later group', async () => {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  const log = await openLog(withLateZeroes(new MemoryDisk(), released));
+  await log.append(Buffer.alloc(64, 'first'));
+  const group = Buffer.alloc(aheadBytes / 4, 'second');
+  const appended = log.append(group);
+  await new Promise(setImmediate);
+  release();
+  const { file, offset } = await appended;
+  await new Promise(setImmediate);
+  const found = Buffer.alloc(group.length);
+  log.find(file)?.file.readNow(found, offset);
+  expect(found.equals(group)).toBe(true);
+});
