@@ -2,6 +2,7 @@
 export * from './amounts.ts';
 export * from './bounds.ts';
 export * from './clock.ts';
+export * from './crc/crc.ts';
 export * from './disk.ts';
 export * from './failure.ts';
 export * from './if-there.ts';

@@ -67,7 +67,7 @@ export function wasmModule(functions: readonly WrittenFunction[]): Uint8Array<Ar
   ]);
 }
 
-export const wasmType = { i32: 0x7f, v128: 0x7b };
+export const wasmType = { i32: 0x7f, i64: 0x7e, v128: 0x7b };
 
 export const wasmOp = {
   loop: [0x03, 0x40],

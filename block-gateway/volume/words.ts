@@ -1,6 +1,5 @@
 /** Fixed-width words of the stored formats, little-endian, as the extent map's own words are. */
-import { crc32c } from '@node-rs/crc32';
-import { Failure } from '#common';
+import { crc32c, Failure } from '#common';
 
 export function writeU64(target: Buffer, value: number, at: number): void {
   target.writeUInt32LE(value % 2 ** 32, at);

@@ -1,7 +1,6 @@
 /** `Blobs` in fragments: k of data, m of parity, each on a device of its own. */
-import { crc32c } from '@node-rs/crc32';
 import { LRUCache } from 'lru-cache';
-import { Failure, isFailure } from '#common';
+import { crc32c, Failure, isFailure } from '#common';
 import { blobReadBytesMax } from '#wire';
 import { bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';

@@ -2,8 +2,7 @@
  * Streams a blob to the devices of its fragments: gathers a segment, computes its parity, hands each device its run, and is held back
  * until enough devices have taken theirs.
  */
-import { crc32c } from '@node-rs/crc32';
-import { Failure } from '#common';
+import { crc32c, Failure } from '#common';
 import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import type { BlobRef, ClusterBlobWriter } from '../blobs.ts';

@@ -1,6 +1,5 @@
 /** The end of every fragment: what it is, whatever became of its name (`docs/formats/erasure-fragment.md`). */
-import { crc32c } from '@node-rs/crc32';
-import { Failure } from '#common';
+import { crc32c, Failure } from '#common';
 import { type Code, codedId, fragmentFormat } from './code.ts';
 import { fragmentDataBytes, segmentBytes } from './layout.ts';
 

@@ -1,5 +1,5 @@
 /** The front of a blob's own file, so that the file explains itself; `docs/formats/device-blob-file.md`. */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '#common';
 import { blockBytes } from './block-sums.ts';
 
 export const blobHeaderBytes = 8192;

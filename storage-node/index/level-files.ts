@@ -2,8 +2,7 @@
  * Reads LevelDB's files past it and checks every checksum in them. LevelDB, as its binding opens it, checks none when it reads a
  * table: of a key that went bad it would say that it is not there.
  */
-import { crc32c } from '@node-rs/crc32';
-import { type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
+import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
 
 const manifestBlockBytes = 32 * 1024;

@@ -1,14 +1,8 @@
 /** The additional checksums of S3, computed piece by piece. */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { crc32c } from '@node-rs/crc32';
-import {
-  createCRC64,
-  createXXHash3,
-  createXXHash64,
-  createXXHash128,
-  type IHasher,
-} from 'hash-wasm';
+import { createXXHash3, createXXHash64, createXXHash128, type IHasher } from 'hash-wasm';
+import { Crc64Nvme, crc32c } from '#common';
 
 export const checksumAlgorithms = [
   ...(['crc32', 'crc32c', 'crc64nvme', 'sha1', 'sha256'] as const),
@@ -57,6 +51,8 @@ export async function loadChecksum(algorithm: ChecksumAlgorithm): Promise<StartC
       return () => runningCrc((data, state) => crc32(data, state));
     case 'crc32c':
       return () => runningCrc((data, state) => crc32c(data, state));
+    case 'crc64nvme':
+      return () => new Crc64Nvme();
     case 'sha1':
     case 'sha256':
     case 'sha512':
@@ -86,11 +82,7 @@ function runningCrc(step: (data: Buffer, state: number) => number): RunningCheck
   };
 }
 
-// The NVME polynomial 0xAD93D23594C93659, bit-reversed as this engine wants it.
-const nvmePolynomial = '9a6c9329ac4bc9b5';
-
 const makers = {
-  crc64nvme: () => createCRC64(nvmePolynomial),
   xxhash64: () => createXXHash64(),
   xxhash3: () => createXXHash3(),
   xxhash128: () => createXXHash128(),

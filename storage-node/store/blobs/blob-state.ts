@@ -1,5 +1,5 @@
 /** A blob as the store knows it, and its text in the index. */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '#common';
 import { blockBytes } from '../../blobs/block-sums.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 
