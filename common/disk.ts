@@ -1,6 +1,6 @@
 /**
  * The disk as a component. Only this file creates, flushes, renames and removes; everything that promises
- * durability says so here: bytes are safe after `DiskFile.sync`, names after `Disk.syncDirectory`.
+ * durability says so here: bytes are safe after `DiskFile.sync` or `writeSynced`, names after `Disk.syncDirectory`.
  */
 
 import * as fs from 'node:fs';
@@ -25,11 +25,17 @@ export interface DiskFile {
   readonly path: string;
   /** Writes all chunks one after another from `position`. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
+  /** The same, and after it these bytes survive a power loss; of other writes it says nothing. It costs one call of a thread where `write` and `sync` cost two. */
+  writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void>;
   /**
    * The same past the page cache, for what is large and not read soon. Returns how many bytes were written; the others are left to `write`: all of them where the file
-   * system does not do that, or the memory is not aligned. It syncs no more than `write` does.
+   * system does not do that, or the memory is not aligned. With `isSynced` those that were written are safe, as by `writeSynced`.
    */
-  writeDirect(chunks: readonly Uint8Array[], position: number): Promise<number>;
+  writeDirect(
+    chunks: readonly Uint8Array[],
+    position: number,
+    how?: { readonly isSynced: boolean },
+  ): Promise<number>;
   /** Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>;
   /** The same, blocking: three times cheaper when the bytes are in the page cache, a stall when they are not. */
@@ -139,6 +145,11 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
 
 const flagsOf: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'r+', create: 'wx+' };
 
+const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
+
+/** Returns how many bytes the system took. */
+type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
+
 class SystemFile implements DiskFile {
   readonly path: string;
   private readonly handle: FileHandle;
@@ -148,23 +159,47 @@ class SystemFile implements DiskFile {
     this.handle = handle;
   }
 
-  async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+  write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    const some: WriteSome = async (pieces, at) =>
+      (await this.handle.writev(pieces, at)).bytesWritten;
+    return this.writeAll(some, chunks, position);
+  }
+
+  async writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    const synced = this.openAgain(O_DSYNC);
+    if (synced === undefined) {
+      await this.write(chunks, position);
+      await this.sync();
+      return;
+    }
     try {
-      let pending: readonly Uint8Array[] = chunks;
+      await this.writeAll((pieces, at) => writev(synced, pieces, at), chunks, position);
+    } finally {
+      fs.closeSync(synced);
+    }
+  }
+
+  private async writeAll(some: WriteSome, chunks: readonly Uint8Array[], position: number) {
+    try {
+      let pending = chunks;
       let at = position;
       while (pending.length > 0) {
         // The kernel takes at most IOV_MAX (1,024) pieces a call, and may take fewer bytes than offered.
-        const { bytesWritten } = await this.handle.writev(pending.slice(0, 1024), at);
-        at += bytesWritten;
-        pending = withoutFirst(pending, bytesWritten);
+        const taken = await some(pending.slice(0, 1024), at);
+        at += taken;
+        pending = withoutFirst(pending, taken);
       }
     } catch (error) {
       throw diskFailure(error, this.path);
     }
   }
 
-  async writeDirect(chunks: readonly Uint8Array[], position: number): Promise<number> {
-    const direct = this.openDirect();
+  async writeDirect(
+    chunks: readonly Uint8Array[],
+    position: number,
+    how?: { readonly isSynced: boolean },
+  ): Promise<number> {
+    const direct = this.openAgain(O_DIRECT | (how?.isSynced === true ? O_DSYNC : 0));
     if (direct === undefined) return 0;
     let pending: readonly Uint8Array[] = chunks;
     let written = 0;
@@ -185,12 +220,11 @@ class SystemFile implements DiskFile {
   }
 
   /** The same file once more, whatever became of its name. It is known to the system, so this waits for no disk. */
-  private openDirect(): number | undefined {
-    const { O_DIRECT, O_WRONLY } = fs.constants;
-    // Other systems than Linux have neither.
+  private openAgain(flags: number): number | undefined {
+    // Other systems than Linux have no such folder, and no `O_DIRECT`.
     if (O_DIRECT === undefined) return undefined;
     try {
-      return fs.openSync(`/proc/self/fd/${this.handle.fd}`, O_WRONLY | O_DIRECT);
+      return fs.openSync(`/proc/self/fd/${this.handle.fd}`, O_WRONLY | flags);
     } catch (error) {
       // Whatever the reason, `write` does without, or says what is wrong with the file.
       if (systemCodeOf(error) === undefined) throw error;

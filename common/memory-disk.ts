@@ -57,6 +57,8 @@ class Inode {
   private durable = new Content();
   private current = new Content();
   private changes: Change[] = [];
+  /** Those of them that were synced by themselves. */
+  private safe = new WeakSet<Change>();
 
   get length(): number {
     return this.current.length;
@@ -80,8 +82,15 @@ class Inode {
     this.changes = [];
   }
 
+  /** This one alone: what was done before it may still be lost. */
+  syncOne(change: Change): void {
+    if (this.changes.length === 1 && this.changes[0] === change) this.sync();
+    else this.safe.add(change);
+  }
+
   copy(): Inode {
     const copy = new Inode();
+    copy.safe = this.safe;
     copy.durable = this.durable.copy();
     copy.current = this.current.copy();
     copy.changes = [...this.changes];
@@ -93,7 +102,7 @@ class Inode {
     survivor.durable = this.durable.copy();
     survivor.current = this.durable.copy();
     for (const change of this.changes) {
-      const fate = random.below(3);
+      const fate = this.safe.has(change) ? 1 : random.below(3);
       if (fate === 0) continue;
       if (fate === 1 || change.kind === 'truncate') survivor.apply(change);
       else
@@ -117,6 +126,8 @@ function tornLength(change: Change & { kind: 'write' }, random: Random): number 
 export interface DiskFaults {
   /** Called before every operation; throw to make it fail. */
   before?: (operation: string, path: string) => void;
+  /** Waited for before the bytes of a file become safe. */
+  syncing?: () => Promise<void>;
   /** Bytes the disk holds at most; beyond it writes fail with `disk-full`. */
   capacityBytes?: number;
 }
@@ -156,29 +167,39 @@ export class MemoryDisk implements Disk {
       use('read');
       return inode.read(target, position);
     };
-    const write = async (chunks: readonly Uint8Array[], position: number): Promise<void> => {
+    const write = (chunks: readonly Uint8Array[], position: number): Change => {
       use('write');
       const bytes = Buffer.concat(chunks);
       const lacking = this.lacking(position + bytes.length - inode.length);
       // As much as there is room for is written.
       const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
-      if (fitting.length > 0 || lacking === 0)
-        inode.apply({ kind: 'write', position, bytes: fitting });
+      const change = { kind: 'write', position, bytes: fitting } as const;
+      if (fitting.length > 0 || lacking === 0) inode.apply(change);
       if (lacking > 0)
         throw new Failure('busy', 'disk-full', 'The disk is full', { facts: { path } });
+      return change;
+    };
+    const writeSynced = async (chunks: readonly Uint8Array[], position: number): Promise<void> => {
+      const change = write(chunks, position);
+      await this.faults.syncing?.();
+      use('sync');
+      inode.syncOne(change);
     };
     return {
       path,
       readNow,
       read: async (target, position) => readNow(target, position),
-      write,
-      writeDirect: async (chunks, position) => {
+      write: async (chunks, position) => void write(chunks, position),
+      writeSynced,
+      writeDirect: async (chunks, position, how) => {
         const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
         if (position % directBlockBytes !== 0 || bytes % directBlockBytes !== 0) return 0;
-        await write(chunks, position);
+        if (how?.isSynced === true) await writeSynced(chunks, position);
+        else write(chunks, position);
         return bytes;
       },
       sync: async () => {
+        if (this.faults.syncing !== undefined) await this.faults.syncing();
         use('sync');
         inode.sync();
       },

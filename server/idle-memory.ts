@@ -6,6 +6,7 @@
  *  2. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
  */
 import type { Clock, Timer } from '#common';
+import { dropAlignedMemory } from '#storage-node';
 
 const lookMs = 10_000;
 const quietLooks = 2;
@@ -68,7 +69,10 @@ export function watchIdleMemory(clock: Clock): IdleMemory | undefined {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
     },
-    // Only this kind also gives back the pages of the young generation, which are most of it.
-    collect: () => gc({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
+    collect: () => {
+      dropAlignedMemory();
+      // Only this kind also gives back the pages of the young generation, which are most of it.
+      gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+    },
   });
 }

@@ -69,6 +69,14 @@ export const storageNodeSettings = declareSettings({
     about:
       'Changes that the index gathers in memory before it writes a table; twice this may be held.',
   },
+  indexBatchEntries: {
+    type: 'integer',
+    default: 256,
+    min: 1,
+    max: 4096,
+    about:
+      'Entries that are gathered before the index is given them in one batch; fewer go within `upkeepIdleMs`. After a crash the log has them.',
+  },
   checkpointBytes: {
     type: 'integer',
     default: 64 * mebibyte,
@@ -86,11 +94,11 @@ export const storageNodeSettings = declareSettings({
   },
   directBytesMin: {
     type: 'integer',
-    default: 4 * mebibyte,
+    default: mebibyte,
     min: 4096,
     max: 1024 * mebibyte,
     about:
-      'Files of blobs that come in one piece, as segments of volumes do, are written past the page cache from this length: it costs half as much, and whoever reads them first reads from the disk.',
+      'Files of blobs are written past the page cache from this length: it costs half as much, and whoever reads them first reads from the disk.',
   },
   gatherBytes: {
     type: 'integer',

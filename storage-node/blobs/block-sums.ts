@@ -1,5 +1,5 @@
 /** Checksums of a blob: one CRC32C for each 64 KiB, made while its chunks pass by. */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '#common';
 
 export const blockBytes = 64 * 1024;
 
@@ -68,6 +68,11 @@ export class BlockSums {
     this.sums.push(this.open);
     this.open = 0;
     this.filled = 0;
+  }
+
+  /** The length so far and the sums from this place on, as text: other bytes there give another. */
+  since(offset: number): string {
+    return `${this.length} ${this.sums.slice(Math.floor(offset / blockBytes))} ${this.open}`;
   }
 
   /** The table so far, four bytes a block, little-endian. */

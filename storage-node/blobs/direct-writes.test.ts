@@ -18,6 +18,17 @@ const chunksOf = (word: string, bytes: number): Buffer[] => {
   return chunks;
 };
 
+async function write(
+  writes: DirectWrites,
+  file: DiskFile,
+  chunks: readonly Buffer[],
+  name = 'one',
+) {
+  const stretch = { chunks: [header, ...chunks], position: 0, blobBytes: pieceBytes, name };
+  const ready = writes.prepare(stretch);
+  await ready.write(file, { isSynced: true }).finally(ready.release);
+}
+
 let count = 0;
 const create = () => systemDisk.open(join(scratch, String(count++)), 'create');
 
@@ -33,6 +44,7 @@ async function expectWhole(file: DiskFile, chunks: readonly Buffer[]): Promise<v
 const limited = (file: DiskFile, bytesMax: number, asked: number[] = []): DiskFile => ({
   path: file.path,
   write: (chunks, position) => file.write(chunks, position),
+  writeSynced: (chunks, position) => file.writeSynced(chunks, position),
   writeDirect: async (chunks, position) => {
     asked.push(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
     const part = Buffer.concat(chunks).subarray(0, bytesMax);
@@ -55,13 +67,12 @@ test('what was written past the page cache is read as it was, whatever was there
     await file.write(before, 0);
     expect(file.readNow(Buffer.alloc(pieceBytes), 0)).toBe(pieceBytes);
     const chunks = chunksOf('after', bytes);
-    await writes.write(file, header, chunks);
-    await file.sync();
+    await write(writes, file, chunks);
     await expectWhole(file, chunks);
   }
 });
 
-test('replicas that are given the same chunks write the same memory; another blob of the same list does not', async () => {
+test('replicas of one stretch write the same memory; another stretch does not', async () => {
   const writes = new DirectWrites(pieceBytes);
   const chunks = chunksOf('one', 2 * pieceBytes);
   const files = await Promise.all([create(), create(), create()]);
@@ -73,23 +84,20 @@ test('replicas that are given the same chunks write the same memory; another blo
       return file.writeDirect(pieces, position);
     },
   }));
-  const others = Buffer.alloc(header.length, 'others');
+  const others = chunksOf('two', 2 * pieceBytes);
   const [first, second, third] = watched;
   if (first === undefined || second === undefined || third === undefined) throw new Error('three');
   await Promise.all([
-    writes.write(first, header, chunks),
-    writes.write(second, header, chunks),
-    writes.write(third, others, chunks),
+    write(writes, first, chunks),
+    write(writes, second, chunks),
+    write(writes, third, others, 'two'),
   ]);
   // Compared like this, because a matcher would look into them.
   expect(lists[0] === lists[1]).toBe(true);
   expect(lists[2] === lists[0]).toBe(false);
   await expectWhole(first, chunks);
   await expectWhole(second, chunks);
-  const found = Buffer.alloc(header.length);
-  await third.read(found, 0);
-  expect(found.equals(others)).toBe(true);
-  await third.close();
+  await expectWhole(third, others);
 });
 
 test('the rest goes the ordinary way when a part is refused, and all of it for a while when everything is', async () => {
@@ -98,7 +106,7 @@ test('the rest goes the ordinary way when a part is refused, and all of it for a
   const asked: number[] = [];
   for (const bytesMax of [directBlockBytes, 5, 0, 0]) {
     const file = limited(await create(), bytesMax, asked);
-    await writes.write(file, header, chunks);
+    await write(writes, file, chunks);
     await expectWhole(file, chunks);
   }
   expect(asked.length).toBe(3);
@@ -112,15 +120,14 @@ test('without aligned memory it goes the ordinary way, and memory comes back fro
     ...limited(await create(), 0),
     writeDirect: () => Promise.reject(new Error('no')),
   };
-  for (let i = 0; i < 100; i++)
-    await expect(writes.write(failing, header, chunks)).rejects.toThrow('no');
+  for (let i = 0; i < 100; i++) await expect(write(writes, failing, chunks)).rejects.toThrow('no');
   await failing.close();
   let taken = 0;
   while (takePieces(pieceBytes) !== undefined) taken += 1;
   expect(taken).toBeGreaterThan(8);
   const asked: number[] = [];
   const file = limited(await create(), 0, asked);
-  await writes.write(file, header, chunks);
+  await write(writes, file, chunks);
   expect(asked).toEqual([]);
   await expectWhole(file, chunks);
 });

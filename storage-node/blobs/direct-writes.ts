@@ -1,62 +1,76 @@
 /**
- * Writing the file of a large blob past the page cache. There the system would copy it once for each replica, mostly to memory that was not in use before, which
- * costs several times what the disk's own work does; and nobody reads the segment of a volume soon, because the gateway has it.
+ * Writing the file of a blob past the page cache. There the system would copy it once for each replica, mostly to memory that was not in use before, which
+ * costs several times what the disk's own work does.
  *
- * 1. The file's bytes are gathered in aligned memory, once for all replicas of this process, and filled up with zeroes to the end of a block.
+ * 1. The bytes are gathered in aligned memory, once for all replicas of this process, and filled up with zeroes to the end of a block.
  * 2. They are written from there. What the file system does not take that way, all or the rest of it, is written as any file is.
  */
 import { type DiskFile, directBlockBytes } from '#common';
+import { totalLength } from '../checks.ts';
 import { givePieces, pieceBytes, takePieces } from './aligned-memory.ts';
 
-/** After a file system refused, so many files are written the ordinary way before it is asked again. */
-const restFiles = 100;
+/** After a file system refused, so many stretches are written the ordinary way before it is asked again. */
+const restStretches = 100;
+
+/** Bytes of a blob's file. It begins with a block, and ends with one unless the file ends there. */
+export interface Stretch {
+  readonly chunks: readonly Buffer[];
+  readonly position: number;
+  /** How long the blob is, or is going to be. */
+  readonly blobBytes: number;
+  /** Stretches of the same name have the same bytes: it holds the blob's id and checksums. */
+  readonly name: string;
+}
+
+export interface Ready {
+  /** With `isSynced` the bytes are safe afterwards. */
+  write(file: DiskFile, how: { readonly isSynced: boolean }): Promise<void>;
+  /** To be called once, when nothing is being written any more. */
+  release(): void;
+}
 
 export class DirectWrites {
   private readonly bytesMin: number;
   private restLeft = 0;
 
-  /** Files that are shorter are written through the page cache. */
+  /** Blobs that are shorter are written through the page cache. */
   constructor(bytesMin: number) {
     this.bytesMin = bytesMin;
   }
 
-  /** Writes `header` and `chunks` to the beginning of the file. Syncing it is left to the caller. */
-  async write(file: DiskFile, header: Buffer, chunks: readonly Buffer[]): Promise<void> {
-    const image = this.isWorthIt(header, chunks) ? imageOf(header, chunks) : undefined;
-    if (image === undefined) {
-      await file.write([header, ...chunks], 0);
-      return;
-    }
-    try {
-      const bytes = image.pieces.reduce((sum, piece) => sum + piece.length, 0);
-      const written = await file.writeDirect(image.pieces, 0);
-      if (written === 0) this.restLeft = restFiles;
-      if (written < bytes) await file.write(image.pieces, 0);
-    } finally {
-      image.release();
-    }
+  /** To be called before any wait: replicas share the memory only while they hold it at the same time. */
+  prepare(stretch: Stretch): Ready {
+    const { chunks, position } = stretch;
+    const image = this.isWorthIt(stretch) ? imageOf(stretch) : undefined;
+    return {
+      write: async (file, how) => {
+        if (image !== undefined) {
+          const written = await file.writeDirect(image.pieces, position, how);
+          if (written === totalLength(image.pieces)) return;
+          if (written === 0) this.restLeft = restStretches;
+        }
+        await (how.isSynced ? file.writeSynced(chunks, position) : file.write(chunks, position));
+      },
+      release: () => image?.release(),
+    };
   }
 
-  private isWorthIt(header: Buffer, chunks: readonly Buffer[]): boolean {
-    if (lengthOf(header, chunks) < this.bytesMin) return false;
+  private isWorthIt({ blobBytes }: Stretch): boolean {
+    if (blobBytes < this.bytesMin) return false;
     if (this.restLeft === 0) return true;
     this.restLeft -= 1;
     return false;
   }
 }
 
-function lengthOf(header: Buffer, chunks: readonly Buffer[]): number {
-  return chunks.reduce((sum, chunk) => sum + chunk.length, header.length);
-}
-
 class Image {
   readonly pieces: readonly Buffer[];
   private readonly taken: readonly Buffer[];
-  private readonly key: readonly Buffer[];
+  private readonly name: string;
   private users = 0;
 
-  constructor(key: readonly Buffer[], taken: readonly Buffer[], pieces: readonly Buffer[]) {
-    this.key = key;
+  constructor(name: string, taken: readonly Buffer[], pieces: readonly Buffer[]) {
+    this.name = name;
     this.taken = taken;
     this.pieces = pieces;
   }
@@ -66,27 +80,25 @@ class Image {
     return this;
   }
 
-  /** To be called once for each use, when nothing reads it any more. */
   release(): void {
     this.users -= 1;
     if (this.users > 0) return;
-    if (images.get(this.key) === this) images.delete(this.key);
+    images.delete(this.name);
     givePieces(this.taken);
   }
 }
 
-/** Replicas of one process are given the very same list of chunks (`block-sums.ts`). */
-const images = new WeakMap<readonly Buffer[], Image>();
+/** Those that somebody holds, by the names of their stretches. */
+const images = new Map<string, Image>();
 
 /** Undefined when there is no memory for it now. */
-function imageOf(header: Buffer, chunks: readonly Buffer[]): Image | undefined {
-  const known = images.get(chunks);
-  // The header has the blob's id and checksums: where it is the same, all of it is.
-  if (known?.pieces[0]?.subarray(0, header.length).equals(header) === true) return known.use();
-  const taken = takePieces(lengthOf(header, chunks));
+function imageOf({ name, chunks }: Stretch): Image | undefined {
+  const known = images.get(name);
+  if (known !== undefined) return known.use();
+  const taken = takePieces(totalLength(chunks));
   if (taken === undefined) return undefined;
-  const image = new Image(chunks, taken, fill(taken, [header, ...chunks]));
-  images.set(chunks, image);
+  const image = new Image(name, taken, fill(taken, chunks));
+  images.set(name, image);
   return image.use();
 }
 

@@ -3,6 +3,8 @@
  * Keys are ordered by their UTF-8 bytes. A crash may lose batches, last ones first; the chain of batch numbers
  * (`keys.ts`) finds out when it lost any other.
  */
+import { compareUtf8 } from '#common';
+
 export interface IndexRange {
   /** Inclusive unless `afterFrom`. */
   readonly from: string;
@@ -14,6 +16,13 @@ export interface IndexRange {
   readonly limit: number;
   /** Ends early once keys and values exceed about this much. */
   readonly bytesMax?: number;
+}
+
+export function isInRange(key: string, range: IndexRange): boolean {
+  const low = compareUtf8(key, range.from);
+  if (range.afterFrom === true ? low <= 0 : low < 0) return false;
+  const high = compareUtf8(key, range.until);
+  return range.throughUntil === true ? high <= 0 : high < 0;
 }
 
 export type IndexEntry = readonly [key: string, value: string];

@@ -1,12 +1,13 @@
 /** The index in memory, for tests: it can be asked what a crash would leave of it. */
 import { compareUtf8, type Random } from '#common';
-import type {
-  IndexBatch,
-  IndexPage,
-  IndexPlace,
-  IndexRange,
-  IndexStore,
-  TakeEntries,
+import {
+  type IndexBatch,
+  type IndexPage,
+  type IndexPlace,
+  type IndexRange,
+  type IndexStore,
+  isInRange,
+  type TakeEntries,
 } from './index-store.ts';
 
 export class MemoryIndex implements IndexPlace, IndexStore {
@@ -33,13 +34,7 @@ export class MemoryIndex implements IndexPlace, IndexStore {
   }
 
   async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
-    const inside = (key: string): boolean => {
-      const low = compareUtf8(key, range.from);
-      const high = compareUtf8(key, range.until);
-      const above = range.afterFrom === true ? low > 0 : low >= 0;
-      return above && (range.throughUntil === true ? high <= 0 : high < 0);
-    };
-    const entries = [...this.current].filter(([key]) => inside(key));
+    const entries = [...this.current].filter(([key]) => isInRange(key, range));
     entries.sort((a, b) => compareUtf8(a[0], b[0]));
     if (range.reverse === true) entries.reverse();
     const found = entries.slice(0, range.limit);

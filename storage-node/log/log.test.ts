@@ -15,7 +15,7 @@ function withLateZeroes(disk: MemoryDisk, released: Promise<void>): Disk {
     };
   disk.open = async (path, mode) => {
     const file = await open(path, mode);
-    return { ...file, write: late(file.write) };
+    return { ...file, write: late(file.write), writeSynced: late(file.writeSynced) };
   };
   return disk;
 }

@@ -10,8 +10,7 @@
  * All files stay open: one descriptor per `fileBytes` of log.
  */
 
-import { crc32c } from '@node-rs/crc32';
-import { type Disk, type DiskFile, Failure, joinPath } from '#common';
+import { crc32c, type Disk, type DiskFile, Failure, joinPath } from '#common';
 import { refusalOf } from '../failures.ts';
 import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
 
@@ -124,6 +123,9 @@ export class Log {
       last.end = end;
       this.dirtyTail = true;
       await this.mendTail();
+    } else {
+      // A process that was killed may have left a group unsynced, and later groups sync only themselves.
+      await last.file.sync();
     }
   }
 
@@ -136,8 +138,7 @@ export class Log {
     this.dirtyTail = true;
     // Zeroes on their way must not land on the group.
     if (offset + bytes.length > this.extendingFrom) await this.extending;
-    await tail.file.write([bytes], offset);
-    await tail.file.sync();
+    await tail.file.writeSynced([bytes], offset);
     this.dirtyTail = false;
     tail.end = offset + bytes.length;
     tail.size = Math.max(tail.size, tail.end);
@@ -243,7 +244,8 @@ export class Log {
     this.extendingFrom = from;
     // Before they are written, as some may stay when it fails: a file that is sealed must not end in them.
     tail.size = until;
-    await tail.file.write(chunks, from);
+    // Blocks are allotted when they are synced, which no group is to wait for.
+    await tail.file.writeSynced(chunks, from);
   }
 
   /** Keeps the file readable until `unpin`, even when it is removed meanwhile. */

@@ -2,7 +2,7 @@
  * One record of the log: a fixed head with its key, then meta, then body, each with a CRC32C of its own, so that a
  * record whose body went bad still tells which row it was. `docs/formats/device-log.md` is the byte table.
  */
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from '#common';
 import { readVersion, type Version, writeVersion } from '#wire';
 
 export const recordTypes = {
@@ -46,12 +46,13 @@ export interface RecordFields {
   readonly meta: Buffer;
   readonly body: readonly Buffer[];
   readonly bodyLength: number;
-  /** Where the body was summed before. */
+  /** Where they were summed before. */
+  readonly metaCrc?: number;
   readonly bodyCrc?: number;
 }
 
 /** The head of a record as it was found, and where its parts are. */
-export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'bodyCrc'> {
+export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCrc' | 'bodyCrc'> {
   readonly group: number;
   readonly ordinal: number;
   readonly headBytes: number;
@@ -119,7 +120,7 @@ export function encodeRecord(
   }
   const length = padded(end - at);
   target.fill(0, end, at + length);
-  const metaCrc = fields.meta.length === 0 ? 0 : crc32c(target.subarray(metaAt, bodyAt));
+  const metaCrc = fields.metaCrc ?? sumOf(fields.meta);
   const bodyCrc = end === bodyAt ? 0 : (fields.bodyCrc ?? crc32c(target.subarray(bodyAt, end)));
   target.writeUInt32LE(recordMagic, at);
   target[at + 8] = recordVersion;
@@ -197,5 +198,10 @@ export function parseHead(source: Buffer, at: number, seed: number): RecordHead 
 
 /** True when the bytes are those that the checksum was made of. */
 export function matches(bytes: Buffer, crc: number): boolean {
-  return bytes.length === 0 ? crc === 0 : crc32c(bytes) === crc;
+  return sumOf(bytes) === crc;
+}
+
+/** Of a meta or a body. */
+export function sumOf(bytes: Buffer): number {
+  return bytes.length === 0 ? 0 : crc32c(bytes);
 }

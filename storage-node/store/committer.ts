@@ -3,14 +3,15 @@
  *
  * 1. each change is decided, encoded into the group's buffer and becomes visible to later decisions (`pending`);
  * 2. the group is written to the log and synced: from here on it cannot be lost;
- * 3. its effects go to the index in one batch, not synced, with the log position they reach;
+ * 3. its effects go to the index, which gathers those of several groups into one batch, with the log position they reach;
  * 4. its changes become visible to readers and its callers are answered.
  *
  * The next group goes only after that. When 2 fails, the group and all behind it are refused and forgotten, since
- * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already.
+ * they were decided upon it. When 3 fails, the group is kept and goes first next time: the log has it already. While the index
+ * cannot write its batches, groups are refused before 2.
  */
 import { Failure, isFailure } from '#common';
-import type { IndexStore } from '../index/index-store.ts';
+import type { GatheredIndex } from '../index/gathered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import type { Log, LogPosition } from '../log/log.ts';
 import { type Encoded, encodeRecord, lengthBound, type RecordFields } from '../log/record.ts';
@@ -28,7 +29,7 @@ export interface Effect {
 
 export interface CommitterOptions {
   readonly log: Log;
-  readonly index: IndexStore;
+  readonly index: GatheredIndex;
   readonly ledger: Ledger;
   readonly seed: number;
   /** Bytes of one group; a larger record gets one to itself. */
@@ -81,8 +82,6 @@ const firstBufferBytes = 256 * 1024;
 interface Unapplied {
   readonly group: Pick<Group, 'number' | 'used' | 'members'>;
   readonly start: LogPosition;
-  /** Undefined until all of its effects are known, for which the index is read. */
-  batch: ReadonlyMap<string, string | undefined> | undefined;
 }
 
 export class Committer {
@@ -233,7 +232,8 @@ export class Committer {
   private async commit(group: Group): Promise<void> {
     let start: LogPosition = this.options.log.position;
     try {
-      await this.applyLeftover();
+      if (this.options.index.isBehind) await this.options.index.catchUp();
+      if (this.unapplied !== undefined) await this.applyLeftover();
       if (group.used > 0)
         start = await this.options.log.append(group.buffer.subarray(0, group.used));
     } catch (error) {
@@ -242,12 +242,12 @@ export class Committer {
     }
     this.sinceCheckpointBytes += group.used;
     const { number, used, members } = group;
-    this.unapplied = { group: { number, used, members }, start, batch: undefined };
+    this.unapplied = { group: { number, used, members }, start };
     await this.applyLeftover();
   }
 
   private stage({ group, start }: Unapplied): Map<string, string | undefined> {
-    const { ledger } = this.options;
+    const { ledger, index } = this.options;
     const batch = new Map<string, string | undefined>();
     try {
       for (const member of group.members)
@@ -260,7 +260,9 @@ export class Committer {
     if (group.used > 0) ledger.reach(reached);
     ledger.write(batch);
     const link = writeLink({ ...reached, group: group.number, ...ledger.counters });
-    batch.set(chainKey(this.nextBatch++), link);
+    // A batch has one link, that of its last group.
+    if (!index.isGathering) this.nextBatch++;
+    batch.set(chainKey(this.lastBatch), link);
     return batch;
   }
 
@@ -268,10 +270,9 @@ export class Committer {
     const { unapplied } = this;
     if (unapplied === undefined) return;
     try {
-      unapplied.batch ??= this.stage(unapplied);
-      await this.options.index.apply(unapplied.batch);
+      this.options.index.gather(this.stage(unapplied));
     } catch (error) {
-      // An error of LevelDB's own log sticks to it until it is opened again.
+      // It could not be read, which may be mended by opening it again.
       await this.options.index.reopen();
       throw error;
     }

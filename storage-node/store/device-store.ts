@@ -46,7 +46,7 @@ import {
   totalLength,
 } from '../checks.ts';
 import { refusalOf } from '../failures.ts';
-import type { IndexStore } from '../index/index-store.ts';
+import type { GatheredIndex } from '../index/gathered-index.ts';
 import { cleanKey } from '../index/keys.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageNodeSettings } from '../settings.ts';
@@ -78,7 +78,7 @@ export interface DeviceStore extends DeviceService {
 }
 
 export interface DeviceParts {
-  readonly index: IndexStore;
+  readonly index: GatheredIndex;
   readonly log: Log;
   readonly ledger: Ledger;
   readonly committer: Committer;
@@ -172,7 +172,9 @@ export class DiskDevice implements DeviceStore {
       await space.refresh();
       await slots.shed();
     }
-    return compaction.step(space.pressure > 0 ? undefined : stepMsMax);
+    const outcome = await compaction.step(space.pressure > 0 ? undefined : stepMsMax);
+    if (outcome === 'idle') await index.catchUp();
+    return outcome;
   }
 
   private async admit(bytes: number, mayUseReserve: boolean): Promise<void> {

@@ -2,9 +2,9 @@
  * Opens a device: identity, index (which locks the folder against other processes), log, recovery of what the index
  * has not seen, blob files, and then the background upkeep.
  */
-import { crc32c } from '@node-rs/crc32';
 import {
   type Clock,
+  crc32c,
   type Disk,
   Gate,
   joinPath,
@@ -108,7 +108,7 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     });
   const logFolder = joinPath(folder, 'log');
   const opened = await openIndex(place, {
-    ...{ logger: options.log, anew: options.anew },
+    ...{ logger: options.log, anew: options.anew, batchEntries: settings.indexBatchEntries },
     hasLog: await disk.exists(logFolder),
   });
   try {

@@ -1,5 +1,6 @@
 /** Opens the index and finds out how far it can be believed; one that cannot is thrown away and begun anew. */
 import { isFailure, type Logger } from '#common';
+import { GatheredIndex } from '../index/gathered-index.ts';
 import type { IndexPlace, IndexStore } from '../index/index-store.ts';
 import {
   chainKey,
@@ -13,7 +14,7 @@ import {
 import { Ledger, type Link, readLink, writeLink } from './ledger.ts';
 
 export interface OpenedIndex {
-  readonly index: IndexStore;
+  readonly index: GatheredIndex;
   readonly ledger: Ledger;
   /** The last batch in it, and how far into the log that is. */
   readonly batch: number;
@@ -35,15 +36,22 @@ export interface IndexOptions {
   readonly anew: boolean;
   /** The device has a log, so that an index without anything in it is one that was lost. */
   readonly hasLog: boolean;
+  /** Entries that are gathered into one batch. */
+  readonly batchEntries: number;
 }
 
 export async function openIndex(
   place: IndexPlace,
-  { logger, anew, hasLog }: IndexOptions,
+  { logger, anew, hasLog, batchEntries }: IndexOptions,
 ): Promise<OpenedIndex> {
-  if (anew) return begin(place);
+  const open = async () => new GatheredIndex(await place.open(), batchEntries);
+  const beginAnew = async () => {
+    await place.wipe();
+    return begin(await open());
+  };
+  if (anew) return beginAnew();
   try {
-    const index = await place.open();
+    const index = await open();
     const found = await believe(index);
     if (found !== undefined) return found;
     await index.close();
@@ -52,12 +60,10 @@ export async function openIndex(
     if (!isFailure(error, 'corrupt')) throw error;
     logger.error({ err: error }, 'the index is damaged and is made anew from the log');
   }
-  return begin(place);
+  return beginAnew();
 }
 
-async function begin(place: IndexPlace): Promise<OpenedIndex> {
-  await place.wipe();
-  const index = await place.open();
+async function begin(index: GatheredIndex): Promise<OpenedIndex> {
   await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink)}`]]));
   return {
     index,
@@ -70,7 +76,7 @@ async function begin(place: IndexPlace): Promise<OpenedIndex> {
 }
 
 /** The index is whole when the numbers of its batches since the checkpoint have no gap. */
-async function believe(index: IndexStore): Promise<OpenedIndex | undefined> {
+async function believe(index: GatheredIndex): Promise<OpenedIndex | undefined> {
   const checkpoint = index.get(checkpointKey);
   const format = index.get(formatKey);
   const isMiscounted = format === miscountedFormat;

@@ -17,6 +17,7 @@ export const settings = {
   ownFileBytesMin: 20_000,
   gatherBytes: 16_384,
   directBytesMin: 40_000,
+  indexBatchEntries: 12,
   checkpointBytes: 64 * 1024,
   rowCacheBytes: 20_000,
   reserveBytes: 0,

@@ -18,8 +18,14 @@ export const bugs: readonly Bug[] = [
   {
     name: 'skipped sync of the log',
     file: 'storage-node/log/log.ts',
-    from: '    await tail.file.sync();\n    this.dirtyTail = false;',
-    to: '    this.dirtyTail = false;',
+    from: 'await tail.file.writeSynced([bytes], offset);',
+    to: 'await tail.file.write([bytes], offset);',
+  },
+  {
+    name: 'zeroes ahead land on a group of the log',
+    file: 'storage-node/log/log.ts',
+    from: 'if (offset + bytes.length > this.extendingFrom) await this.extending;',
+    to: 'if (offset + bytes.length > tail.size) await this.extending;',
   },
   {
     name: 'wrong merge: an older version replaces a newer',

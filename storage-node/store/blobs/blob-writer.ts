@@ -1,8 +1,9 @@
 /** A blob being streamed in: gathered into large writes, one of them in flight while the next is gathered. */
-import type { DiskFile } from '#common';
+import { type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockSums } from '../../blobs/block-sums.ts';
+import type { DirectWrites } from '../../blobs/direct-writes.ts';
 import type { FreeSlot } from '../../blobs/slots.ts';
 import { badRequest } from '../../failures.ts';
 import type { BlobContent } from './blobs.ts';
@@ -19,6 +20,7 @@ export interface StreamedOptions {
   readonly options: BlobWriteOptions;
   readonly gatherBytes: number;
   readonly ownFileBytesMin: number;
+  readonly direct: DirectWrites;
 }
 
 export class StreamedBlob implements BlobWriter {
@@ -67,16 +69,24 @@ export class StreamedBlob implements BlobWriter {
     });
   }
 
+  /** Whole blocks of the file; what is over waits for the next time. */
   private async writeGathered(): Promise<void> {
-    const { gathered: chunks, releases } = this;
-    const at = blobHeaderBytes + this.written;
-    this.written += this.gatheredBytes;
-    this.gathered = [];
+    const { gathered: chunks, releases, sums, how } = this;
+    const position = blobHeaderBytes + this.written;
+    const over = takeEnd(chunks, this.gatheredBytes % directBlockBytes);
+    this.written += this.gatheredBytes - over.length;
+    this.gathered = over.length > 0 ? [over] : [];
     this.releases = [];
-    this.gatheredBytes = 0;
-    const length = Math.max(this.how.options.lengthHint ?? 0, this.sums.length);
-    this.slot ??= await this.sink.takeSlot(length);
-    await this.sink.writeSlot(this.slot.slot, (file) => file.write(chunks, at));
+    this.gatheredBytes = over.length;
+    const blobBytes = Math.max(how.options.lengthHint ?? 0, sums.length);
+    const name = `${this.key.id} ${position} ${sums.since(position - blobHeaderBytes)}`;
+    const ready = how.direct.prepare({ chunks, position, blobBytes, name });
+    try {
+      this.slot ??= await this.sink.takeSlot(blobBytes);
+      await this.sink.writeSlot(this.slot.slot, (file) => ready.write(file, { isSynced: false }));
+    } finally {
+      ready.release();
+    }
     for (const release of releases) release();
   }
 
@@ -140,4 +150,18 @@ export class StreamedBlob implements BlobWriter {
     if (this.failure !== undefined) throw this.failure;
     throw badRequest('The blob writer was used up or has failed', { id: this.key.id });
   }
+}
+
+/** Takes the last bytes off the chunks; returns a copy of them, since the chunks go back to their owner. */
+function takeEnd(chunks: Buffer[], bytes: number): Buffer {
+  const end = Buffer.allocUnsafe(bytes);
+  for (let left = bytes; left > 0; ) {
+    const last = chunks.pop();
+    if (last === undefined) throw new RangeError('The chunks are too short');
+    const kept = Math.max(0, last.length - left);
+    left -= last.length - kept;
+    last.copy(end, left, kept);
+    if (kept > 0) chunks.push(last.subarray(0, kept));
+  }
+  return end;
 }

@@ -3,7 +3,7 @@ import { type DiskFile, type Gate, isFailure, type LentBuffers } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { blockBytes, blocksMatch, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
-import type { DirectWrites } from '../../blobs/direct-writes.ts';
+import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
 import type { WarmReads } from '../../blobs/warm-reads.ts';
 import { totalLength } from '../../checks.ts';
@@ -81,23 +81,33 @@ export class Blobs implements BlobSink {
       await this.name(key, { length, table, chunks, slot: undefined }, options);
       return;
     }
+    const header = encodeBlobHeader({ ...key, length, table });
+    const name = `${key.id} ${length} ${table.toString('base64')}`;
+    const ready = direct.prepare({
+      chunks: [header, ...chunks],
+      position: 0,
+      blobBytes: length,
+      name,
+    });
+    const slot = await this.fillSlot(length, ready).finally(ready.release);
+    await this.name(key, { length, table, chunks: [], slot }, options);
+  }
+
+  private async fillSlot(length: number, ready: Ready): Promise<FreeSlot> {
     const slot = await this.takeSlot(length);
     try {
-      await this.writeSlot(slot.slot, async (file) => {
-        await direct.write(file, encodeBlobHeader({ ...key, length, table }), chunks);
-        await file.sync();
-      });
+      await this.writeSlot(slot.slot, (file) => ready.write(file, { isSynced: true }));
+      return slot;
     } catch (error) {
       await this.returnSlot(slot);
       throw error;
     }
-    await this.name(key, { length, table, chunks: [], slot }, options);
   }
 
   open(key: BlobKey, options: BlobWriteOptions): BlobWriter {
     this.options.fences.check(options);
-    const { gatherBytes, ownFileBytesMin } = this.options;
-    return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin });
+    const { gatherBytes, ownFileBytesMin, direct } = this.options;
+    return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin, direct });
   }
 
   /** True when the same content is there; throws when other content is. */

@@ -102,19 +102,15 @@ export class Registers {
   }
 
   /** A change from what is current; it becomes what later ones are decided upon. */
-  change(named: NamedKey, after: Register, part: RecordPart): RegisterChange {
-    return this.begin(named, { before: this.current(named), after, part, isMove: false });
-  }
-
-  /** The same content in another place. */
-  move(named: NamedKey, before: Register, after: Register): RegisterChange {
-    return this.begin(named, { before, after, part: 'row', isMove: true });
-  }
-
-  private begin(named: NamedKey, step: Step): RegisterChange {
-    const change = new RegisterChange(this, named, step);
+  change(
+    named: NamedKey,
+    after: Register,
+    part: RecordPart,
+    before = this.current(named),
+  ): RegisterChange {
+    const change = new RegisterChange(this, named, { before, after, part });
     this.pending.set(named.name, change);
-    if (step.after.promise !== undefined) this.pendingPromises++;
+    if (after.promise !== undefined) this.pendingPromises++;
     return change;
   }
 }
@@ -123,7 +119,6 @@ interface Step {
   readonly before: Register;
   readonly after: Register;
   readonly part: RecordPart;
-  readonly isMove: boolean;
 }
 
 export class RegisterChange implements Effect {
@@ -221,11 +216,12 @@ export class RegisterChange implements Effect {
   }
 
   publish(): void {
-    const { after, isMove } = this.step;
+    const { after } = this.step;
     const { cache } = this.registers.parts;
     const { name } = this.named;
     if (after.row === undefined) cache.delete(name);
-    else if (!isMove || cache.peek(name) !== undefined) cache.set(name, after.row);
+    // A row that is only written would push out those that are read.
+    else if (cache.peek(name) !== undefined) cache.set(name, after.row);
     this.settle();
     if (this.registers.pending.get(this.named.name) === this)
       this.registers.pending.delete(this.named.name);

@@ -15,7 +15,7 @@ import { scanBytesMax } from '../../checks.ts';
 import { aggregateOf, emptySums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import type { IndexRange } from '../../index/index-store.ts';
-import { aggregateKey, partitionPrefix, rowKeyText } from '../../index/keys.ts';
+import { aggregateKey, partitionPrefix } from '../../index/keys.ts';
 import type { Log } from '../../log/log.ts';
 import {
   type Encoded,
@@ -47,6 +47,7 @@ import {
   type Registers,
 } from './registers.ts';
 import { type RowState, rowOf } from './row-state.ts';
+import { contentOf, named } from './same-call.ts';
 
 export interface RowsOptions {
   readonly registers: Registers;
@@ -60,10 +61,6 @@ export interface RowsOptions {
 
 const nothing = Buffer.alloc(0);
 const noBody: readonly Buffer[] = [];
-
-function named(key: RowKey): NamedKey {
-  return { key, name: rowKeyText(key) };
-}
 
 export class Rows {
   private readonly options: RowsOptions;
@@ -89,7 +86,13 @@ export class Rows {
     }
     const previous = this.previousOf(at, before.row);
     if (decision.decision === 'repeated' && before.row?.lost !== true) await pending?.done;
-    else await this.write(at, write, decision.decision === 'repeated' ? before.promise : undefined);
+    else
+      await this.write(
+        at,
+        write,
+        before,
+        decision.decision === 'repeated' ? before.promise : undefined,
+      );
     return { outcome: 'ok', previous };
   }
 
@@ -109,14 +112,16 @@ export class Rows {
     }
   }
 
-  private write(at: NamedKey, write: RowWrite, promise: Register['promise']): Promise<void> {
-    const { key, version, deleted, bytes } = write;
-    // One copy for cache and later readers: the caller's buffers may be slices of something large.
-    const kept = Buffer.allocUnsafe(write.meta.length + write.body.length);
-    kept.set(write.meta, 0);
-    kept.set(write.body, write.meta.length);
-    const meta = kept.subarray(0, write.meta.length);
-    const body = kept.subarray(write.meta.length);
+  private write(
+    at: NamedKey,
+    write: RowWrite,
+    before: Register,
+    promise: Register['promise'],
+  ): Promise<void> {
+    const { key, version, deleted, bytes, body } = write;
+    const { meta, metaCrc, bodyCrc } = contentOf(write);
+    // Only who was read lately is worth the memory; and the caller's buffer may be a slice of something large.
+    const isKept = before.row?.body !== undefined && body.length <= this.options.cachedBodyBytesMax;
     const fields: RecordFields = {
       type: recordTypes.accept,
       flags: deleted ? flagDeleted : 0,
@@ -129,36 +134,29 @@ export class Rows {
       meta,
       body: [body],
       bodyLength: body.length,
+      metaCrc,
+      bodyCrc,
     };
-    return this.append(at, fields, (encoded) => ({
-      row: {
+    return this.appendChange(at, fields, ({ headBytes }) => {
+      const row: RowState = {
         version,
         deleted,
         bytes,
         metaLength: meta.length,
-        metaCrc: encoded.metaCrc,
+        metaCrc,
         bodyLength: body.length,
-        bodyCrc: encoded.bodyCrc,
-        headBytes: encoded.headBytes,
+        bodyCrc,
+        headBytes,
         lost: false,
         meta,
-        body: body.length <= this.options.cachedBodyBytesMax ? body : undefined,
+        body: isKept ? Buffer.from(body) : undefined,
         file: 0,
         offset: 0,
-      },
-      promise,
-    }));
-  }
-
-  private append(
-    at: NamedKey,
-    fields: RecordFields,
-    afterOf: (encoded: Encoded) => Register,
-  ): Promise<void> {
-    const part = fields.type === recordTypes.promise ? 'promise' : 'row';
-    return this.appendChange(at, fields, (encoded) =>
-      this.registers.change(at, afterOf(encoded), part),
-    );
+      };
+      // Telling of the previous row may have found it bad, and noted that.
+      const current = this.registers.pending.get(at.name)?.after ?? before;
+      return this.registers.change(at, { row, promise }, 'row', current);
+    });
   }
 
   private appendChange(
@@ -195,10 +193,10 @@ export class Rows {
     const rest = { version: ballot, bytes: 0, meta: nothing, body: noBody, bodyLength: 0 };
     const fields = { type: recordTypes.promise, flags: 0, ...name, ...rest };
     const length = padded(headBytesOf(at.key));
-    return this.append(at, fields, () => ({
-      row,
-      promise: { ballot, length, file: 0, offset: 0 },
-    }));
+    const promise = { ballot, length, file: 0, offset: 0 };
+    return this.appendChange(at, fields, () =>
+      this.registers.change(at, { row, promise }, 'promise'),
+    );
   }
 
   async read(key: RowKey, body: boolean): Promise<Row | undefined> {
@@ -346,7 +344,7 @@ export class Rows {
     };
     return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {
       const moved = { ...row, headBytes, metaCrc, bodyCrc, lost, file: 0, offset: 0 };
-      return this.registers.move(at, current, { row: moved, promise });
+      return this.registers.change(at, { row: moved, promise }, 'row', current);
     });
   }
 

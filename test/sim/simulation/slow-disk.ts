@@ -18,15 +18,11 @@ export class SlowDisk implements Disk {
   constructor(clock: Clock, inner = new MemoryDisk()) {
     this.clock = clock;
     this.inner = inner;
+    inner.faults.syncing = () => clock.sleep(this.syncMs);
   }
 
-  async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const file = await this.inner.open(path, mode);
-    const sync = async () => {
-      await this.clock.sleep(this.syncMs);
-      await file.sync();
-    };
-    return { ...file, sync };
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    return this.inner.open(path, mode);
   }
 
   async syncDirectory(path: string): Promise<void> {

@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest';
+import { seededRandom } from '#common';
+import { GatheredIndex } from './gathered-index.ts';
+import type { IndexBatch, IndexEntry, IndexPage, IndexRange, TakeEntries } from './index-store.ts';
+import { MemoryIndex } from './memory-index.ts';
+
+/** In the order of UTF-8, which is not that of JavaScript. */
+const keys = ['a', 'b', 'ba', 'bb', 'bé', 'b\uffee', 'b😀', 'b😁', 'c', 'ca', 'd'];
+
+/** Takes its time with batches, hands over two entries at a time, and takes `bytesMax` for a number of entries. */
+class PagedIndex extends MemoryIndex {
+  batches = 0;
+
+  override async apply(batch: IndexBatch): Promise<void> {
+    await undefined;
+    await super.apply(batch);
+    this.batches += 1;
+    await undefined;
+  }
+
+  override async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
+    const page = await super.scan(range, beside);
+    const entries = page.entries.slice(0, range.bytesMax);
+    for (let at = 0; at < entries.length; at += 2) take?.(entries.slice(at, at + 2));
+    return { ...page, entries: take ? [] : entries, cut: entries.length < page.entries.length };
+  }
+}
+
+test('readers find what an index without it would have, whatever has been sent on', async () => {
+  const random = seededRandom(1);
+  const key = () => keys[random.below(keys.length)] ?? '';
+  const coin = () => random.below(2) === 0;
+  const [inner, model] = [new PagedIndex(), new MemoryIndex()];
+  const index = new GatheredIndex(inner, 6);
+  for (let step = 0; step < 5000; step++) {
+    const batch = new Map([[key(), random.below(3) === 0 ? undefined : `value ${step}`]]);
+    index.gather(batch);
+    void model.apply(batch);
+    for (const one of keys) expect(index.get(one)).toBe(model.get(one));
+    if (coin()) continue;
+    const ends = { from: key(), afterFrom: coin(), until: key(), throughUntil: coin() };
+    const range = { ...ends, reverse: coin(), limit: 1 + random.below(8) };
+    const beside = key();
+    const expected = await model.scan(range, beside);
+    expect(await index.scan(range, beside)).toEqual(expected);
+    const taken: IndexEntry[] = [];
+    const { cut } = await index.scan({ ...range, bytesMax: 2 }, beside, (some) =>
+      taken.push(...some),
+    );
+    expect(taken).toEqual(cut ? expected.entries.slice(0, taken.length) : expected.entries);
+    // Who pages takes an empty page for the last.
+    if (expected.entries.length > 0) expect(taken.length).toBeGreaterThan(0);
+  }
+  expect(inner.batches).toBeLessThan(5000 / 5);
+  await index.flush();
+  for (const one of keys) expect(inner.get(one)).toBe(model.get(one));
+});
+
+test('a batch that fails stays readable, and goes first when the index is well again', async () => {
+  const inner = new MemoryIndex();
+  const index = new GatheredIndex(inner, 100);
+  inner.faults.apply = new Error('full');
+  index.gather(new Map([['a', 'first']]).set('b', 'first'));
+  await expect(index.catchUp()).rejects.toThrow('full');
+  expect(index.isBehind).toBe(true);
+  index.gather(new Map([['a', 'second']]));
+  await expect(index.flush()).rejects.toThrow('full');
+  expect((await index.scan({ from: 'a', until: 'z', limit: 9 })).entries).toEqual([
+    ['a', 'second'],
+    ['b', 'first'],
+  ]);
+  inner.faults.apply = undefined;
+  await index.catchUp();
+  expect([index.isBehind, inner.get('a'), inner.get('b')]).toEqual([false, 'second', 'first']);
+});

@@ -1,0 +1,113 @@
+/**
+ * An index in front of another, which gathers small batches into large ones: each batch of LevelDB wakes a thread and is woken by it, which costs more than a
+ * row does. Readers see what is gathered at once. What is still here when the process ends is lost, as a power loss may lose any batch: the log has it.
+ *
+ * 1. `gather` adds to the open batch.
+ * 2. A batch that is large enough, or asked for (`catchUp`), is closed and sent; batches go one at a time, in their order.
+ * 3. One that fails stays, and goes first at the next `catchUp`. Until then the index `isBehind`, and no more should be gathered.
+ */
+import type { IndexBatch, IndexPage, IndexRange, IndexStore, TakeEntries } from './index-store.ts';
+import { scanBeneath } from './scan-beneath.ts';
+
+type Batch = Map<string, string | undefined>;
+
+export class GatheredIndex implements IndexStore {
+  readonly checkFiles?: () => AsyncGenerator<void>;
+  private readonly inner: IndexStore;
+  private readonly entriesMax: number;
+  private open: Batch = new Map();
+  /** The oldest first. */
+  private readonly closed: Batch[] = [];
+  private sending: Promise<void> | undefined;
+  private hasFailed = false;
+
+  constructor(inner: IndexStore, entriesMax: number) {
+    this.inner = inner;
+    this.entriesMax = entriesMax;
+    if (inner.checkFiles !== undefined) this.checkFiles = inner.checkFiles.bind(inner);
+  }
+
+  /** What is gathered next joins a batch that was begun before. */
+  get isGathering(): boolean {
+    return this.open.size > 0;
+  }
+
+  get isBehind(): boolean {
+    return this.hasFailed || this.closed.length > 1;
+  }
+
+  gather(batch: IndexBatch): void {
+    for (const [key, value] of batch) this.open.set(key, value);
+    // Its failure is kept, and met by whoever catches up next.
+    if (this.open.size >= this.entriesMax) this.catchUp().catch(() => {});
+  }
+
+  /** Resolves when the index behind this one has all that was gathered so far. */
+  async catchUp(): Promise<void> {
+    if (this.isGathering) {
+      this.closed.push(this.open);
+      this.open = new Map();
+    }
+    const last = this.closed.at(-1);
+    while (last !== undefined && this.closed.includes(last)) {
+      this.sending ??= this.sendOldest().finally(() => {
+        this.sending = undefined;
+      });
+      await this.sending;
+    }
+  }
+
+  private async sendOldest(): Promise<void> {
+    const [oldest] = this.closed;
+    if (oldest === undefined) return;
+    try {
+      await this.inner.apply(oldest);
+    } catch (error) {
+      this.hasFailed = true;
+      // An error of LevelDB's own log sticks to it until it is opened again.
+      await this.inner.reopen();
+      throw error;
+    }
+    this.closed.shift();
+    this.hasFailed = false;
+  }
+
+  get(key: string): string | undefined {
+    const batch = this.newestWith(key);
+    return batch === undefined ? this.inner.get(key) : batch.get(key);
+  }
+
+  private newestWith(key: string): Batch | undefined {
+    if (this.open.has(key)) return this.open;
+    return this.closed.length === 0 ? undefined : this.closed.findLast((batch) => batch.has(key));
+  }
+
+  async scan(range: IndexRange, beside?: string, take?: TakeEntries): Promise<IndexPage> {
+    // Nothing is waited for until the inner scan has taken its instant.
+    const batch = beside === undefined ? undefined : this.newestWith(beside);
+    const value = batch?.get(beside ?? '');
+    const newer = [...this.closed, this.open];
+    const page = await scanBeneath(this.inner, newer, { range, beside, take });
+    return batch === undefined ? page : { ...page, beside: value };
+  }
+
+  async apply(batch: IndexBatch): Promise<void> {
+    await this.catchUp();
+    await this.inner.apply(batch);
+  }
+
+  async flush(): Promise<void> {
+    await this.catchUp();
+    await this.inner.flush();
+  }
+
+  reopen(): Promise<void> {
+    return this.inner.reopen();
+  }
+
+  async close(): Promise<void> {
+    // Whoever asked for a batch has been told of its failure.
+    while (this.sending !== undefined) await Promise.allSettled([this.sending]);
+    await this.inner.close();
+  }
+}

@@ -1,0 +1,109 @@
+/** A scan of an index as it will be once it has some newer batches. */
+import { compareUtf8 } from '#common';
+import {
+  type IndexBatch,
+  type IndexEntry,
+  type IndexPage,
+  type IndexRange,
+  type IndexStore,
+  isInRange,
+  type TakeEntries,
+} from './index-store.ts';
+
+export interface Scan {
+  readonly range: IndexRange;
+  readonly beside: string | undefined;
+  readonly take: TakeEntries | undefined;
+}
+
+type Change = readonly [key: string, value: string | undefined];
+
+/** `newer`: the oldest first. The index may have some of them already. `beside` is the index's own. */
+export async function scanBeneath(
+  index: IndexStore,
+  newer: readonly IndexBatch[],
+  { range, beside, take }: Scan,
+): Promise<IndexPage> {
+  const changes = changesIn(range, newer);
+  if (changes.length === 0) return index.scan(range, beside, take);
+  const entries: IndexEntry[] = [];
+  const merge = new Merge(range, changes, take ?? ((some) => entries.push(...some)));
+  const deleted = changes.filter(([, value]) => value === undefined).length;
+  // A page that was cut might hold nothing but what is deleted, and an empty one would pass for the last.
+  const wider = { ...range, limit: range.limit + deleted, bytesMax: Number.POSITIVE_INFINITY };
+  const page = await index.scan(deleted === 0 ? range : wider, beside, (some) => merge.add(some));
+  // Behind the end of a page that was cut there is more in the index, which comes before some of the changes.
+  if (!page.cut) merge.end();
+  return { entries, beside: page.beside, cut: page.cut && merge.room > 0 };
+}
+
+/** In the order of the scan. */
+function changesIn(range: IndexRange, newer: readonly IndexBatch[]): Change[] {
+  const prefix = sharedPrefix(range);
+  const changes = new Map<string, string | undefined>();
+  for (const batch of newer)
+    for (const [key, value] of batch)
+      if (key.startsWith(prefix) && isInRange(key, range)) changes.set(key, value);
+  const sorted = [...changes].sort(([a], [b]) => compareUtf8(a, b));
+  return range.reverse === true ? sorted.reverse() : sorted;
+}
+
+function sharedPrefix({ from, until }: IndexRange): string {
+  let length = 0;
+  while (length < from.length && from[length] === until[length]) length++;
+  return from.slice(0, length);
+}
+
+class Merge {
+  room: number;
+  private readonly direction: number;
+  private readonly changes: readonly Change[];
+  private readonly take: TakeEntries;
+  private next = 0;
+  private merged: IndexEntry[] = [];
+
+  constructor(range: IndexRange, changes: readonly Change[], take: TakeEntries) {
+    this.room = range.limit;
+    this.direction = range.reverse === true ? -1 : 1;
+    this.changes = changes;
+    this.take = take;
+  }
+
+  add(entries: readonly IndexEntry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    if (this.isDue(last[0])) for (const entry of entries) this.addOne(entry);
+    else this.merged = entries.slice();
+    this.handOver();
+  }
+
+  end(): void {
+    while (this.next < this.changes.length) this.addChange();
+    this.handOver();
+  }
+
+  private addOne(entry: IndexEntry): void {
+    let isChanged = false;
+    while (this.isDue(entry[0])) isChanged = this.addChange() === entry[0];
+    if (!isChanged) this.merged.push(entry);
+  }
+
+  /** The next change comes before this key, or is to it. */
+  private isDue(key: string): boolean {
+    const change = this.changes[this.next];
+    return change !== undefined && this.direction * compareUtf8(change[0], key) <= 0;
+  }
+
+  private addChange(): string | undefined {
+    const [key, value] = this.changes[this.next++] ?? [];
+    if (key !== undefined && value !== undefined) this.merged.push([key, value]);
+    return key;
+  }
+
+  private handOver(): void {
+    const some = this.merged.splice(0, this.room);
+    this.merged = [];
+    this.room -= some.length;
+    if (some.length > 0) this.take(some);
+  }
+}
