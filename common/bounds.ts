@@ -50,6 +50,13 @@ export class Gate {
     });
   }
 
+  /** Enters only where there is room now. */
+  tryEnter(weight = 1): boolean {
+    const hasRoom = this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;
+    if (hasRoom) this.inFlight += weight;
+    return hasRoom;
+  }
+
   leave(weight = 1): void {
     this.inFlight -= Math.min(weight, this.options.inFlightMax);
     let next = this.waiters[0];

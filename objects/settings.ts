@@ -24,6 +24,14 @@ export const objectSettings = declareSettings({
     max: 4_194_304,
     about: 'How much of an arriving body is gathered before it is sent on to the replicas.',
   },
+  spareBodyBytes: {
+    type: 'integer',
+    default: 50_331_648,
+    min: 0,
+    max: 4_294_967_296,
+    about:
+      'Memory that all arriving bodies may take together beyond `bodyBufferBytes` each, to be sent on in fewer and larger pieces.',
+  },
   objectBytesMax: {
     type: 'integer',
     default: 5_368_709_122,

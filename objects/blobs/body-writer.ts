@@ -2,7 +2,8 @@
  * Takes a body in, once, as it comes:
  * 1. a body within the inline limit is gathered and goes into the row;
  * 2. a larger one is cut into blobs; what has arrived is sent on in batches of `bodyBufferBytes`, and the body is not
- *    read further until a majority of replicas can take more;
+ *    read further until a majority of replicas can take more. While there is memory to spare (`spareBodyBytes`), batches are four times as large, and a
+ *    body of two such batches goes in one piece: each batch wakes threads or processes of all replicas;
  * 3. while a full blob is being committed the next one is opened and filled; never more than two are unfinished;
  * 4. the MD5 is computed on the way, that of a large body together with those of others. Nothing is visible: that is the row's doing.
  *
@@ -11,7 +12,7 @@
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import type { BlobRef, Blobs, ClusterBlobWriter, Code, Release } from '#cluster';
-import { type Clock, giveBack, Md5 } from '#common';
+import { type Clock, type Gate, giveBack, Md5 } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
@@ -40,20 +41,29 @@ export type BodySettings = Pick<
   'inlineBytesMax' | 'bodyDurationMsMax' | 'blobBytesMax' | 'bodyBufferBytes' | 'objectBytesMax'
 >;
 
+export interface BodyParts {
+  readonly blobs: Blobs;
+  readonly clock: Clock;
+  /** Counts bytes. */
+  readonly spareBodyMemory: Gate;
+}
+
 export const noBody = Buffer.alloc(0);
 
 /** From here on a body is large. No more than this is ever sent on before (`bodyBufferBytes`). */
 const summedBytesMin = 65_536;
 
+const wideFactor = 4;
+
 /** `discard` is given blobs that were stored and will not be referred to. */
 export async function storeBody(
-  { blobs, clock }: { readonly blobs: Blobs; readonly clock: Clock },
+  { blobs, clock, spareBodyMemory }: BodyParts,
   settings: BodySettings,
   request: BodyRequest,
   discard: (blobs: readonly BodyBlob[]) => void,
 ): Promise<StoredBody> {
   if ((request.length ?? 0) > settings.objectBytesMax) throw tooLarge(settings);
-  const writer = new BodyWriter(blobs, settings, request);
+  const writer = new BodyWriter({ blobs, spareBodyMemory }, settings, request);
   const tookMs = stopwatch(clock);
   try {
     if (Buffer.isBuffer(request.body)) await writer.write(request.body);
@@ -66,6 +76,8 @@ export async function storeBody(
   } catch (error) {
     discard(await writer.abandon());
     throw error;
+  } finally {
+    writer.close();
   }
 }
 
@@ -103,6 +115,10 @@ class BodyWriter {
   private readonly settings: BodySettings;
   private readonly length: number | undefined;
   private readonly code: Code | undefined;
+  private readonly spareMemory: Gate;
+  /** Taken from it. */
+  private spareBytes = 0;
+  private batchBytes: number;
   private size = 0;
   /** Of a body whose sum is computed on its way here. */
   private readonly knownMd5: (() => string) | undefined;
@@ -117,12 +133,14 @@ class BodyWriter {
   private readonly done: BodyBlob[] = [];
 
   constructor(
-    blobs: Blobs,
+    { blobs, spareBodyMemory }: Omit<BodyParts, 'clock'>,
     settings: BodySettings,
     { length, code, body }: Pick<BodyRequest, 'length' | 'code' | 'body'>,
   ) {
     this.blobs = blobs;
     this.settings = settings;
+    this.spareMemory = spareBodyMemory;
+    this.batchBytes = settings.bodyBufferBytes;
     this.length = length;
     this.code = code;
     if (!Buffer.isBuffer(body)) this.knownMd5 = body.md5?.bind(body);
@@ -138,8 +156,24 @@ class BodyWriter {
     this.pending.push(chunk);
     this.pendingBytes += chunk.length;
     this.sum(chunk);
-    if (this.pendingBytes >= this.settings.bodyBufferBytes && this.pendingBytes !== this.length)
-      await this.flush();
+    if (this.pendingBytes < this.batchBytes || this.pendingBytes === this.length) return;
+    if (this.spareBytes === 0) this.widen();
+    if (this.pendingBytes >= this.batchBytes) await this.flush();
+  }
+
+  close(): void {
+    if (this.spareBytes > 0) this.spareMemory.leave(this.spareBytes);
+  }
+
+  /** One batch is gathered here, one by the devices, and one is being written. */
+  private widen(): void {
+    const { length = Number.POSITIVE_INFINITY, settings } = this;
+    const wideBytes = wideFactor * settings.bodyBufferBytes;
+    const isWhole = !this.isSentOn && length <= Math.min(2 * wideBytes, settings.blobBytesMax);
+    const bytes = Math.min(length, 3 * wideBytes);
+    if (!this.spareMemory.tryEnter(bytes)) return;
+    this.spareBytes = bytes;
+    this.batchBytes = isWhole ? length : Math.min(wideBytes, settings.blobBytesMax);
   }
 
   async finish(): Promise<StoredBody> {
