@@ -1,5 +1,13 @@
 /** The way to one node: a connection that is made anew, with growing rests, whenever it breaks. */
-import { type Address, type Clock, Failure, type Logger, messageOf, type Random } from '#common';
+import {
+  type Address,
+  type Clock,
+  Failure,
+  Gate,
+  type Logger,
+  messageOf,
+  type Random,
+} from '#common';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-links.ts';
 import type { Link } from '../link.ts';
@@ -51,6 +59,7 @@ class Connection implements NodeClient {
   devices: readonly number[] = [];
   connected = false;
   private readonly parts: NodeClientParts;
+  private readonly wholeBlobs: Gate;
   private exchange: Exchange | undefined;
   private lastFailure: Failure | undefined;
   private speaksEpochs = false;
@@ -64,11 +73,17 @@ class Connection implements NodeClient {
     this.parts = parts;
     this.near = parts.nearby !== undefined;
     this.ringEpoch = parts.ringEpoch ?? 0;
+    const { pendingBytesMax, inFlightMax: waitingMax } = parts.settings;
+    this.wholeBlobs = new Gate({ name: 'blobs', inFlightMax: pendingBytesMax / 4, waitingMax });
     this.connect();
   }
 
   device(device: number): DeviceService {
-    const way = { exchange: () => this.current(), connections: () => this.connections };
+    const way = {
+      exchange: () => this.current(),
+      connections: () => this.connections,
+      wholeBlobs: this.wholeBlobs,
+    };
     return new RemoteDevice(device, way, this.parts.settings);
   }
 

@@ -39,12 +39,10 @@ export class RemoteBlobWriter implements BlobWriter {
       unanswered -= 1;
       if (unanswered === 0) onReleased?.();
     };
-    for (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += this.settings.batchBytesMax) {
-        await this.room();
-        unanswered += 1;
-        this.sendPart(chunk.subarray(at, at + this.settings.batchBytesMax), answered);
-      }
+    for (const part of partsOf(chunks, this.settings.batchBytesMax)) {
+      await this.room();
+      unanswered += 1;
+      this.sendPart(part, answered);
     }
     answered();
     await this.room();
@@ -67,15 +65,14 @@ export class RemoteBlobWriter implements BlobWriter {
   }
 
   /** `taken`: the node has all of it, so nothing of it is on its way any more. */
-  private sendPart(data: Buffer, taken: () => void): void {
-    this.unansweredBytes += data.length;
+  private sendPart({ pieces, length }: Part, taken: () => void): void {
+    this.unansweredBytes += length;
     const write = (to: Encoder) => {
       const start = to.begin(frameKind.appendBlob);
       to.uint(1, this.writer);
-      to.bytes(2, data);
+      to.chunks(2, pieces, length);
       to.end(start);
     };
-    const { length } = data;
     const settled = () => {
       this.unansweredBytes -= length;
       this.wake?.();
@@ -125,4 +122,27 @@ export class RemoteBlobWriter implements BlobWriter {
       sent?.(id);
     });
   }
+}
+
+interface Part {
+  readonly pieces: Buffer[];
+  length: number;
+}
+
+/** The same bytes in as few parts as may be. */
+function partsOf(chunks: readonly Buffer[], bytesMax: number): Part[] {
+  const parts: Part[] = [];
+  let last: Part | undefined;
+  for (const chunk of chunks)
+    for (let at = 0; at < chunk.length; ) {
+      if (last === undefined || last.length === bytesMax) {
+        last = { pieces: [], length: 0 };
+        parts.push(last);
+      }
+      const piece = chunk.subarray(at, at + bytesMax - last.length);
+      last.pieces.push(piece);
+      last.length += piece.length;
+      at += piece.length;
+    }
+  return parts;
 }

@@ -1,4 +1,5 @@
 /** A device on another node: each method is a frame out and a frame in. */
+import type { Gate } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
 import { badMessage } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
@@ -37,6 +38,7 @@ import type {
   ScanRequest,
 } from '../device-service.ts';
 import { scanRowsMax } from '../device-service.ts';
+import { lentBytesMin } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { SurveyReply, SurveyRequest } from '../survey.ts';
 import type { Version } from '../versions.ts';
@@ -49,7 +51,12 @@ export interface DeviceWay {
   /** Throws when there is none. */
   readonly exchange: () => Exchange;
   readonly connections: () => number;
+  /** Counts the bytes of whole blobs that the node has not answered yet: they wait here, and leave room in the connection for others. */
+  readonly wholeBlobs: Gate;
 }
+
+/** Up to this length a blob goes in one message: each message wakes both processes. */
+const wholeBytesMax = 2 * 1024 * 1024;
 
 export class RemoteDevice implements DeviceService {
   private readonly number: number;
@@ -118,13 +125,15 @@ export class RemoteDevice implements DeviceService {
 
   async putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-    if (length > this.settings.batchBytesMax) return this.putParts(key, chunks, options, length);
-    return this.ask(frameKind.done, nothing, (to) => {
+    if (length > wholeBytesMax) return this.putParts(key, chunks, options, length);
+    const write = (to: Encoder) => {
       const start = to.begin(frameKind.putBlob);
       writeOpening(to, 1, { key, options });
       to.chunks(2, chunks, length);
       to.end(start);
-    });
+    };
+    if (length < lentBytesMin) return this.ask(frameKind.done, nothing, write);
+    return this.way.wholeBlobs.within(() => this.ask(frameKind.done, nothing, write, true), length);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
@@ -224,6 +233,7 @@ export class RemoteDevice implements DeviceService {
     expected: number,
     read: (content: Decoder) => T,
     write: (to: Encoder) => void,
+    alone = false,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const take = (kind: number, content: Decoder) => {
@@ -231,7 +241,7 @@ export class RemoteDevice implements DeviceService {
         resolve(read(content));
         return true;
       };
-      this.way.exchange().request(this.number, write, take, reject);
+      this.way.exchange().request(this.number, write, take, reject, alone);
     });
   }
 

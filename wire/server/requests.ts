@@ -1,5 +1,5 @@
 /** From a request's frame to the device's method and the reply's frame. */
-import { Failure, type LentBuffers } from '#common';
+import { Failure, giveBack, type LentBuffers } from '#common';
 import { badMessage, type Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, writeEmpty } from '../codec/frames.ts';
@@ -88,9 +88,13 @@ const handlers: Readonly<Record<number, Handler>> = {
       .aggregate(table, partition, hash)
       .then((aggregate) => (to) => writeAggregate(to, frameKind.aggregated, aggregate));
   },
-  [frameKind.putBlob]: ({ device, content }) => {
+  [frameKind.putBlob]: ({ device, content, buffers }) => {
     const { opening, data } = readPut(content);
-    return device.putBlob(opening.key, [data], opening.options).then(() => done);
+    const lent = lentView(data, buffers);
+    return device.putBlob(opening.key, [lent], opening.options).then(() => {
+      giveBack(lent);
+      return done;
+    });
   },
   [frameKind.openBlob]: ({ device, content, id, writers }) =>
     writers.open(id, device, readOpening(content)).then(() => done),
