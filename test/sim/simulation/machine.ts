@@ -3,6 +3,7 @@ import {
   createMetrics,
   defaultsOf,
   isFailure,
+  MemoryDisk,
   type Random,
   silentLogger,
   type VirtualClock,
@@ -23,6 +24,7 @@ const settings = {
   groupBytesMax: 32 * 1024,
   ownFileBytesMin: 8 * 1024,
   directBytesMin: 16 * 1024,
+  indexBatchEntries: 16,
   checkpointBytes: 32 * 1024,
   reserveBytes: 16 * 1024,
   upkeepIdleMs: 300_000,
@@ -53,7 +55,7 @@ export class Machine implements Callee {
     this.time = parts.time;
     this.random = parts.random;
     this.clock = new HostClock(this.time, this.skew);
-    this.disk = new SlowDisk(this.clock);
+    this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
   }
 
   get device(): DeviceService | undefined {
@@ -89,7 +91,7 @@ export class Machine implements Callee {
     this.died = Promise.withResolvers<void>();
     const left = this.disk.powerOff(this.random);
     this.clock = new HostClock(this.time, this.skew);
-    this.disk = new SlowDisk(this.clock, left);
+    this.disk = new SlowDisk(this.clock, left, this.random);
     this.store = undefined;
     // Every second life finds no index and makes it anew from the log.
     this.index = this.random.below(2) === 0 ? new MemoryIndex() : this.index.crash(this.random);
@@ -104,7 +106,7 @@ export class Machine implements Callee {
 
   /** It must be off. An empty disk stands where this one was. */
   replaceDisk(): void {
-    this.disk = new SlowDisk(this.clock);
+    this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
     this.index = new MemoryIndex();
     this.isReplaced = true;
   }

@@ -1,4 +1,4 @@
-/** A disk in memory on which syncing takes time, and whose bytes may rot. */
+/** A disk in memory on which syncing takes time, writes overtake each other, and whose bytes may rot. */
 import {
   type Clock,
   type Disk,
@@ -10,19 +10,39 @@ import {
   type Random,
 } from '#common';
 
+/** As in a pool of threads, one write in so many begins late: by up to so many times what a sync takes. */
+const lateOneIn = 8;
+const lateSyncsMax = 30;
+
 export class SlowDisk implements Disk {
   readonly inner: MemoryDisk;
   syncMs = 1;
   private readonly clock: Clock;
+  private readonly random: Random | undefined;
 
-  constructor(clock: Clock, inner = new MemoryDisk()) {
+  /** Without `random` every write begins at once. */
+  constructor(clock: Clock, inner = new MemoryDisk(), random?: Random) {
+    this.random = random;
     this.clock = clock;
     this.inner = inner;
     inner.faults.syncing = () => clock.sleep(this.syncMs);
   }
 
-  open(path: string, mode: OpenMode): Promise<DiskFile> {
-    return this.inner.open(path, mode);
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const file = await this.inner.open(path, mode);
+    return {
+      ...file,
+      write: (chunks, position) => this.inTime(() => file.write(chunks, position)),
+      writeSynced: (chunks, position) => this.inTime(() => file.writeSynced(chunks, position)),
+      writeDirect: (chunks, at, how) => this.inTime(() => file.writeDirect(chunks, at, how)),
+    };
+  }
+
+  private inTime<T>(write: () => Promise<T>): Promise<T> {
+    const { random, clock, syncMs } = this;
+    if (random === undefined || random.below(lateOneIn) > 0) return write();
+    // A disk that is slow already is not made slower by as much again.
+    return clock.sleep(random.unit() * lateSyncsMax * Math.min(syncMs, 10)).then(write);
   }
 
   async syncDirectory(path: string): Promise<void> {
