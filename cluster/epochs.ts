@@ -44,6 +44,10 @@ export class Epochs {
   }
 }
 
-async function started<T>(run: () => Promise<T>): Promise<T> {
-  return run();
+function started<T>(run: () => Promise<T>): Promise<T> {
+  try {
+    return run();
+  } catch (error) {
+    return Promise.reject(error);
+  }
 }

@@ -166,11 +166,15 @@ export class Replica {
 }
 
 /** A thrown error and a rejected promise are one and the same. */
-async function started<T>(
+function started<T>(
   run: (service: DeviceService) => Promise<T>,
   service: DeviceService,
 ): Promise<T> {
-  return run(service);
+  try {
+    return run(service);
+  } catch (error) {
+    return Promise.reject(error);
+  }
 }
 
 /** Kinds with which a healthy device answers. */

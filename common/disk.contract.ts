@@ -37,6 +37,20 @@ export function diskContract(
       await file.close();
     });
 
+    test('keeps a synced write, and reads of it what is at hand', async () => {
+      const { disk, folder } = await make();
+      const file = await disk.open(joinPath(folder, 'synced'), 'create');
+      await file.writeSynced([Buffer.from('hello '), Buffer.from('world')], 2);
+      const target = Buffer.alloc(30, '.');
+      const got = file.readCached(target.subarray(1, 21), 2);
+      expect(target.toString()).toBe(`.${'hello world'.slice(0, got)}`.padEnd(30, '.'));
+      expect(await file.read(target, 2)).toBe(11);
+      expect(target.toString('latin1', 0, 11)).toBe('hello world');
+      expect(file.readCached(target, 13)).toBe(0);
+      await file.close();
+      await expect(file.writeSynced([target], 0)).rejects.toMatchObject({ kind: 'closed' });
+    });
+
     test('says what is missing and what exists', async () => {
       const { disk, folder } = await make();
       await expect(disk.open(joinPath(folder, 'none'), 'write')).rejects.toMatchObject({

@@ -7,6 +7,7 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { readCached } from './cached-reads.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 
 export type OpenMode =
@@ -40,6 +41,8 @@ export interface DiskFile {
   read(target: Uint8Array, position: number): Promise<number>;
   /** The same, blocking: three times cheaper when the bytes are in the page cache, a stall when they are not. */
   readNow(target: Uint8Array, position: number): number;
+  /** The same as far as the bytes are in the page cache, which may be not at all: it never waits for the disk. */
+  readCached(target: Uint8Array, position: number): number;
   /** fdatasync: after it, every write that had returned survives a power loss. */
   sync(): Promise<void>;
   truncate(size: number): Promise<void>;
@@ -146,6 +149,7 @@ async function guarded<T>(path: string, work: () => Promise<T>): Promise<T> {
 const flagsOf: Readonly<Record<OpenMode, string>> = { read: 'r', write: 'r+', create: 'wx+' };
 
 const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
+const isLinux = O_DIRECT !== undefined;
 
 /** Returns how many bytes the system took. */
 type WriteSome = (pieces: readonly Uint8Array[], position: number) => Promise<number>;
@@ -222,7 +226,7 @@ class SystemFile implements DiskFile {
   /** The same file once more, whatever became of its name. It is known to the system, so this waits for no disk. */
   private openAgain(flags: number): number | undefined {
     // Other systems than Linux have no such folder, and no `O_DIRECT`.
-    if (O_DIRECT === undefined) return undefined;
+    if (!isLinux) return undefined;
     try {
       return fs.openSync(`/proc/self/fd/${this.handle.fd}`, O_WRONLY | flags);
     } catch (error) {
@@ -269,6 +273,10 @@ class SystemFile implements DiskFile {
     } catch (error) {
       throw diskFailure(error, this.path);
     }
+  }
+
+  readCached(target: Uint8Array, position: number): number {
+    return isLinux ? readCached(this.handle.fd, target, position) : 0;
   }
 
   sync(): Promise<void> {

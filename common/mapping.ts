@@ -1,18 +1,11 @@
 /** The four calls of the system that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-kept-memory.md). */
-import { createRequire } from 'node:module';
+import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
   /** The file's first `bytes`, made for the purpose, as memory that is shared with it; undefined when there is no room. */
   map(file: number, bytes: number): Buffer | undefined;
   /** Locks the file for as long as it is open; false when another process has it. */
   lock(file: number): boolean;
-}
-
-/** What is used of koffi. Its pointers are opaque. */
-interface Koffi {
-  load(path: null): { func(declaration: string): (...values: unknown[]) => unknown };
-  view(pointer: unknown, bytes: number): ArrayBuffer;
-  address(pointer: unknown): bigint;
 }
 
 const readAndWrite = 3;
@@ -31,7 +24,7 @@ export function loadMapping(): Mapping {
 }
 
 function load(): Mapping {
-  const koffi: Koffi = createRequire(import.meta.url)('koffi');
+  const koffi = loadKoffi();
   const system = koffi.load(null);
   const allocate = system.func('int posix_fallocate(int fd, int64_t offset, int64_t length)');
   const mmap = system.func(

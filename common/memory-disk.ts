@@ -188,6 +188,8 @@ export class MemoryDisk implements Disk {
     return {
       path,
       readNow,
+      // Half of it, so that both ways are gone.
+      readCached: (target, position) => readNow(target.subarray(0, target.length >> 1), position),
       read: async (target, position) => readNow(target, position),
       write: async (chunks, position) => void write(chunks, position),
       writeSynced,

@@ -1,8 +1,9 @@
 /** Sends a reply: headers and body in one write where the body is at hand; a stream as fast as the client takes it. */
 import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
-import { type Clock, Failure, giveBack } from '#common';
+import type { Clock } from '#common';
 import type { Reply } from './exchange.ts';
+import { sendStream } from './send-stream.ts';
 import type { WireBody } from './wire-body.ts';
 
 export interface SendOptions {
@@ -51,7 +52,12 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
     response.end();
     return 0;
   }
-  return await sendStream(options, content);
+  const sent = await sendStream(
+    { to: response, clock: options.clock, idleMs: options.idleMs },
+    content,
+  );
+  response.end();
+  return sent;
 }
 
 /**
@@ -70,56 +76,6 @@ function hasLength({ headers }: Reply): boolean {
 
 function isBodiless(status: number): boolean {
   return status === 204 || status === 304 || status < 200;
-}
-
-async function sendStream(options: SendOptions, content: AsyncIterable<Buffer>): Promise<number> {
-  const { response } = options;
-  let sent = 0;
-  try {
-    for await (const chunk of content) {
-      if (response.destroyed) throw clientGone();
-      sent += chunk.length;
-      // Only when the system has taken all of it; after an error somebody may still be reading.
-      const done = (error?: Error | null) => {
-        if (error === undefined || error === null) giveBack(chunk);
-      };
-      if (!response.write(chunk, done)) await drained(options);
-    }
-  } catch (error) {
-    // The head is out: the only way left to say that the body is not whole is to cut it short.
-    response.destroy();
-    throw error;
-  }
-  response.end();
-  return sent;
-}
-
-function clientGone(): Failure {
-  return new Failure('closed', 'client-gone', 'The client left before the answer was sent');
-}
-
-/** Waits until the client has taken what was written. */
-function drained(options: SendOptions): Promise<void> {
-  const { response, clock, idleMs } = options;
-  return new Promise((resolve, reject) => {
-    const settle = (failure?: Failure) => {
-      timer.cancel();
-      response.off('drain', onDrain);
-      response.off('close', onClose);
-      if (failure === undefined) resolve();
-      else reject(failure);
-    };
-    const onDrain = () => settle();
-    const onClose = () => settle(clientGone());
-    const timer = clock.after(idleMs, () => {
-      settle(
-        new Failure('closed', 'client-slow', 'The client takes nothing', { facts: { idleMs } }),
-      );
-    });
-    response.on('drain', onDrain);
-    response.on('close', onClose);
-    if (response.destroyed) onClose();
-  });
 }
 
 /**

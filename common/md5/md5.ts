@@ -65,6 +65,11 @@ export class Md5 implements Lane {
     if (this.waitingBytes > 0) this.wait(this.takeRest());
   }
 
+  /** For a moment in which its caller only waits: a body that is the only one has nothing to gain by putting its sum off. */
+  settleIfAlone(): void {
+    if (waiting.size === 1 && waiting.has(this)) this.settle();
+  }
+
   /** Of a piece that came by `update`: its memory goes back to who lent it, now or as soon as it is summed. */
   release(piece: Buffer): void {
     if (this.pieces.includes(piece, this.next)) this.released.add(piece);

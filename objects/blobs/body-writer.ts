@@ -211,7 +211,10 @@ class BodyWriter {
       if (how === 'free') this.release(pending);
     };
     const code = codeForLength(this.code, size);
-    const ref = await this.blobs.put(pending, { onReleased, code });
+    const storing = this.blobs.put(pending, { onReleased, code });
+    // In the next turn the disks are at work.
+    if (this.md5 !== undefined) setImmediate(() => this.md5?.settleIfAlone());
+    const ref = await storing;
     this.done.push({ id: ref.id, length: ref.length });
     return { size, md5: early ?? this.wholeSum(pending), blobs: this.done, inline: noBody };
   }

@@ -5,19 +5,20 @@
  * 1. What comes is a request's head, or belongs to the body of the one before.
  * 2. A head that is not ordinary (`read-head.ts`) ends this: Node's server takes the connection over, with those bytes, for good.
  * 3. One request is answered at a time. What comes behind it waits, and the connection is paused.
- * 4. An answer that is whole goes in one write; any other by Node's writer, as does one to a client that is still sending.
+ * 4. An answer that is whole goes in one write, a stream of known length piece by piece; any other by Node's writer, as does one to a client that is still sending.
  */
 import { Buffer } from 'node:buffer';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '#common';
+import { type Clock, lendForeign, lendParts } from '#common';
 import type { Exchange, Reply } from '../exchange.ts';
 import { sendReply } from '../send-reply.ts';
+import { sendStream } from '../send-stream.ts';
 import type { ProxySettings } from '../settings.ts';
 import type { WireBody } from '../wire-body.ts';
 import { PlainBody } from './plain-body.ts';
 import { type PlainHead, readPlainHead } from './read-head.ts';
-import { wholeReply } from './whole-reply.ts';
+import { streamHead, wholeReply } from './whole-reply.ts';
 
 /** A request as it is read, whoever read it. */
 export interface Asked extends Omit<Exchange, 'transactionId' | 'startedMs'> {
@@ -85,7 +86,14 @@ export class PlainConnection implements Way {
     const isTold = headers.connection !== undefined;
     const connection = connectionLines(isTold, isLast, settings.keepAliveMs);
     const frame = { method, connection, date: dateOf(clock) };
-    const whole = body.isDone ? wholeReply(reply, frame) : undefined;
+    if (!body.isDone) return this.sendByNode(reply, head, body);
+    const { body: content } = reply;
+    if (typeof content === 'object' && !Buffer.isBuffer(content)) {
+      const lines = streamHead(reply, frame);
+      if (lines === undefined) return this.sendByNode(reply, head, body);
+      return sendStream({ to: socket, clock, idleMs: settings.sendIdleMs }, content, lines);
+    }
+    const whole = wholeReply(reply, frame);
     if (whole === undefined) return this.sendByNode(reply, head, body);
     socket.write(whole);
     return undefined;
@@ -121,7 +129,7 @@ export class PlainConnection implements Way {
     this.head = head;
     this.body = body;
     this.isAnswering = true;
-    if (rest.length > head.bytes) this.arrived(rest.subarray(head.bytes));
+    if (rest.length > head.bytes) this.arrived(behindHead(rest, head));
     const { secure } = this;
     const asked = { method, url, headers, rawHeaders, body, peer: socket, secure };
     void parts.answer(asked, this).then(this.answered);
@@ -209,6 +217,13 @@ export class PlainConnection implements Way {
     ['error', () => this.socket.destroy()],
     ['close', this.closed],
   ] as const;
+}
+
+/** The beginning of a large body can be given back like the pieces after it, and takes the head's bytes along. */
+function behindHead(bytes: Buffer, head: PlainHead): Buffer {
+  const behind = bytes.subarray(head.bytes);
+  if (behind.length < head.length) lendParts(lendForeign(bytes), [behind]);
+  return behind;
 }
 
 /** As Node's parser and server name it. */

@@ -81,14 +81,12 @@ export class MendingDevice implements DeviceStore {
   }
 
   /** What was under way when the device was closed is told why. */
-  private async ask<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
+  private ask<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
     const device = this.now;
-    if (device === undefined) throw reindexing();
-    try {
-      return await work(device);
-    } catch (error) {
+    if (device === undefined) return Promise.reject(reindexing());
+    return work(device).catch((error: unknown) => {
       throw this.now === device ? error : reindexing();
-    }
+    });
   }
 
   readonly readRow: DeviceService['readRow'] = (key, want) =>

@@ -15,7 +15,6 @@ import {
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
 import type { Slots } from '../blobs/slots.ts';
-import { WarmReads } from '../blobs/warm-reads.ts';
 import type { IndexPlace } from '../index/index-store.ts';
 import { cleanKey, formatKey, indexFormat } from '../index/keys.ts';
 import { levelIndex } from '../index/level-index.ts';
@@ -212,9 +211,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const { diskCallsMax, scansMax, waitingMax } = settings;
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
-  const warm = new WarmReads(clock);
   const blobs = new Blobs({
-    ...{ holdings, fences, committer, log, heads, slots, warm, gate },
+    ...{ holdings, fences, committer, log, heads, slots, gate },
     direct: new DirectWrites(settings.directBytesMin),
     readBuffers: new LentBuffers(settings.readBufferBytes),
     ownFileBytesMin: settings.ownFileBytesMin,
@@ -247,7 +245,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onDeadDamage: (file) => compaction.renew(file),
   });
   const refilled = () => refill.end();
-  const contents = new RowContents(log, gate, warm);
+  const contents = new RowContents(log, gate);
   const surveys = new Surveys({
     ...{ index, scans, contents, scrub, forgetting },
     ...{ onIndexDamage, refilled },

@@ -52,9 +52,11 @@ const headerNames: Readonly<Record<string, Permission>> = {
   'x-amz-grant-write-acp': 'WRITE_ACP',
 };
 
+const grantingHeaders = Object.entries(headerNames);
+
 async function grantHeaders(request: S3Request, services: S3Services): Promise<readonly Grant[]> {
   const grants: Grant[] = [];
-  for (const [header, permission] of Object.entries(headerNames)) {
+  for (const [header, permission] of grantingHeaders) {
     const value = request.head.headers.get(header);
     if (value === undefined) continue;
     for (const word of value.split(',')) {

@@ -19,18 +19,20 @@ export function headerOf(algorithm: ChecksumAlgorithm): string {
   return `x-amz-checksum-${algorithm}`;
 }
 
+const sumHeaders = checksumAlgorithms.map((name) => ({ name, header: headerOf(name) }));
+
 export function declaredChecksum(
   head: RequestHead,
   hasTrailers: boolean,
 ): DeclaredChecksum | undefined {
-  const inHeader = checksumAlgorithms.filter((name) => head.headers.has(headerOf(name)));
+  const inHeader = sumHeaders.filter(({ header }) => head.headers.has(header));
   const trailer = trailerAlgorithm(head, hasTrailers);
   if (inHeader.length + (trailer === undefined ? 0 : 1) > 1)
     throw new S3Failure('InvalidRequest', {
       message:
         'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
     });
-  const algorithm = inHeader[0] ?? trailer;
+  const algorithm = inHeader[0]?.name ?? trailer;
   if (algorithm === undefined) refuseUnknown(head);
   checkNamed(head, algorithm);
   if (algorithm === undefined) return undefined;

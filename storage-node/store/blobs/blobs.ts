@@ -2,10 +2,10 @@
 import { type DiskFile, type Gate, isFailure, type LentBuffers } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
-import { blockBytes, blocksMatch, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
+import { blockBytes, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
 import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
+import { readBlocks } from '../../blobs/read-blocks.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
-import type { WarmReads } from '../../blobs/warm-reads.ts';
 import { totalLength } from '../../checks.ts';
 import { blobCorrupt, blobExists, blobMissing } from '../../failures.ts';
 import { blobKeyOf, blobKeyText, hashFloor } from '../../index/keys.ts';
@@ -25,7 +25,6 @@ export interface BlobsOptions {
   readonly log: Log;
   readonly heads: RecordHeads;
   readonly slots: Slots;
-  readonly warm: WarmReads;
   readonly direct: DirectWrites;
   /** Bounds what is asked of the file system at once. */
   readonly gate: Gate;
@@ -123,17 +122,17 @@ export class Blobs implements BlobSink {
   private async hasBytes(key: BlobKey, state: BlobState): Promise<boolean> {
     if (state.slot === 0) return true;
     const size = await this.useIfThere(state.slot, (file) => file.size());
-    if (size >= blobHeaderBytes + state.length) return true;
+    if (size !== undefined && size >= blobHeaderBytes + state.length) return true;
     this.markLost(key, state);
     return false;
   }
 
-  /** 0 when there is no such file. */
-  private async useIfThere(slot: number, work: (file: DiskFile) => Promise<number>) {
+  /** Undefined when there is no such file. */
+  private async useIfThere<T>(slot: number, work: (file: DiskFile) => Promise<T>) {
     try {
       return await this.options.slots.use(slot, work);
     } catch (error) {
-      if (isFailure(error, 'missing')) return 0;
+      if (isFailure(error, 'missing')) return undefined;
       throw error;
     }
   }
@@ -221,39 +220,26 @@ export class Blobs implements BlobSink {
     const { readBuffers } = this.options;
     const memory = readBuffers.take(until - from);
     const target = memory.subarray(0, until - from);
-    const got = await this.fetch(state, target, from);
-    if (got < target.length || !blocksMatch(state.table, first, target)) {
+    if (!(await this.fetch(state, target, first))) {
       this.markLost(key, state);
       throw blobCorrupt(key, 'checksum');
     }
     return readBuffers.lend(memory, offset - from, end - from);
   }
 
-  private async fetch(state: BlobState, target: Buffer, from: number): Promise<number> {
-    const { gate, log, warm } = this.options;
-    if (state.slot !== 0) {
-      // Taking hold of the file before any wait keeps it from being given to another blob meanwhile.
-      return this.useIfThere(state.slot, async (file) => {
-        await gate.enter();
-        try {
-          return await file.read(target, blobHeaderBytes + from);
-        } finally {
-          gate.leave();
-        }
-      });
-    }
+  /** Fills `target` from block `first` on; false when the bytes are not there, or not what they were. */
+  private async fetch(state: BlobState, target: Buffer, first: number): Promise<boolean> {
+    const { log, gate } = this.options;
+    const from = first * blockBytes;
+    const read = (file: DiskFile, start: number) =>
+      readBlocks({ file, gate }, { table: state.table, first, position: start + from }, target);
+    // Taking hold of the file before any wait keeps it from being given to another blob meanwhile.
+    if (state.slot !== 0)
+      return (await this.useIfThere(state.slot, (file) => read(file, blobHeaderBytes))) === true;
     const file = log.pin(state.file);
-    if (file === undefined) return 0;
+    if (file === undefined) return false;
     try {
-      const at = state.offset + state.bodyAt + from;
-      if (target.length <= blockBytes && warm.isLikely())
-        return warm.readNow(file.file, target, at);
-      await gate.enter();
-      try {
-        return await file.file.read(target, at);
-      } finally {
-        gate.leave();
-      }
+      return await read(file.file, state.offset + state.bodyAt);
     } finally {
       await log.unpin(file);
     }

@@ -4,8 +4,6 @@
  */
 import type { Gate } from '#common';
 import type { Row } from '#wire';
-import { blockBytes } from '../../blobs/block-sums.ts';
-import type { WarmReads } from '../../blobs/warm-reads.ts';
 import type { Log } from '../../log/log.ts';
 import { matches } from '../../log/record.ts';
 import { type RowState, rowOf } from './row-state.ts';
@@ -32,12 +30,10 @@ export class RowContents {
   private readonly log: Log;
   /** Bounds what is asked of the file system at once. */
   private readonly gate: Gate;
-  private readonly warm: WarmReads;
 
-  constructor(log: Log, gate: Gate, warm: WarmReads) {
+  constructor(log: Log, gate: Gate) {
     this.log = log;
     this.gate = gate;
-    this.warm = warm;
   }
 
   /** By sort key. Left out is what cannot be had like this: bad copies, and records that compaction has moved since. */
@@ -59,9 +55,9 @@ export class RowContents {
     if (pinned === undefined) return;
     try {
       const bytes = Buffer.allocUnsafeSlow(until - from);
-      const isQuick = bytes.length <= blockBytes && this.warm.isLikely();
-      const got = isQuick
-        ? this.warm.readNow(pinned.file, bytes, from)
+      const isAtHand = pinned.file.readCached(bytes, from) === bytes.length;
+      const got = isAtHand
+        ? bytes.length
         : await this.gate.within(() => pinned.file.read(bytes, from));
       for (const { sort, state } of rows) {
         const bodyAt = metaAt(state) + state.metaLength - from;

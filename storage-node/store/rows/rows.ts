@@ -199,7 +199,7 @@ export class Rows {
     );
   }
 
-  async read(key: RowKey, body: boolean): Promise<Row | undefined> {
+  read(key: RowKey, body: boolean): Row | undefined {
     const at = named(key);
     const row = this.registers.committedRow(at);
     if (row === undefined) return undefined;

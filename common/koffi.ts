@@ -1,0 +1,21 @@
+/** The way to calls of the system that Node does not offer. */
+import { createRequire } from 'node:module';
+
+type Call = (...values: unknown[]) => unknown;
+
+/** What is used of koffi. Its pointers and types are opaque. */
+export interface Koffi {
+  load(path: null): {
+    func(declaration: string): Call;
+    func(name: string, result: string, parameters: readonly unknown[]): Call;
+  };
+  struct(fields: Readonly<Record<string, string>>): unknown;
+  pointer(type: unknown): unknown;
+  view(pointer: unknown, bytes: number): ArrayBuffer;
+  address(pointer: unknown): bigint;
+}
+
+/** Throws where koffi has no binary for this system. */
+export function loadKoffi(): Koffi {
+  return createRequire(import.meta.url)('koffi');
+}
