@@ -247,12 +247,17 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
 }
 
 const checksumsKey = Buffer.from('"c":{');
+/** The whole tail of most objects that came by S3. */
+const onlyChecksum = /^\{"c":\{"([a-z0-9]+)":"([A-Za-z0-9+/=-]*)"\}\}$/;
 
 /** Most rows have none: the tail is parsed only where they are named in it. */
 function checksumsOf(row: StoredRow, meta: Buffer): { readonly checksums?: Fields } {
   const at = tailStart(meta);
   if (at >= meta.length || meta.indexOf(checksumsKey, at) < 0) return {};
-  const { c } = parseTail(row, meta.toString('utf8', at));
+  const text = meta.toString('utf8', at);
+  const [, algorithm, sum] = onlyChecksum.exec(text) ?? [];
+  if (algorithm !== undefined && sum !== undefined) return { checksums: { [algorithm]: sum } };
+  const { c } = parseTail(row, text);
   return c === undefined || isEmpty(c) ? {} : { checksums: c };
 }
 
@@ -342,14 +347,14 @@ function parseTail(row: StoredRow, text: string): Tail {
     });
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const given: Readonly<Record<string, unknown>> = { ...tail };
-  return {
-    m: fieldsOf(row, given.m),
-    h: fieldsOf(row, given.h),
-    s: fieldsOf(row, given.s),
-    c: fieldsOf(row, given.c),
-    ...(typeof given.u === 'string' ? { u: given.u } : {}),
+  const { m, h, s, c, u }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const fields = {
+    m: fieldsOf(row, m),
+    h: fieldsOf(row, h),
+    s: fieldsOf(row, s),
+    c: fieldsOf(row, c),
   };
+  return typeof u === 'string' ? { ...fields, u } : fields;
 }
 
 function isFields(value: object): value is Fields {

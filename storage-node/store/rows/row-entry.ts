@@ -44,7 +44,7 @@ export function sumOfKey(text: string, before = seed): number {
 function sumOf(keySum: number, view: DataView, start: number, end: number): number {
   let sum = keySum;
   let at = start + 4;
-  for (; at + 4 <= end; at += 4) sum = mix(sum, view.getUint32(at, true), murmur1, murmur2);
+  for (; at + 4 <= end; at += 4) sum = mix(sum, view.getInt32(at, true), murmur1, murmur2);
   for (; at < end; at++) sum = mix(sum, view.getUint8(at), murmur1, murmur2);
   return finishMix(sum, end - start);
 }
