@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
-import { readResult } from './result.ts';
+import { type Row, readResult } from './result.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import {
@@ -46,7 +46,7 @@ interface Options {
 
 export function benchProgram(print: (text: string) => void, say: (line: string) => void): Command {
   const program = new Command('pileus bench')
-    .description('measure an object store or a volume, and compare two')
+    .description('measure an object store or a volume, and compare several')
     .showHelpAfterError('(see --help)');
   program.addCommand(
     serverOptions(objectOptions(commonOptions(new Command('object'))))
@@ -68,28 +68,30 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
   );
   program.addCommand(
     volumeOptions(objectOptions(commonOptions(new Command('compare'))))
-      .description('run the same work on two targets in turns, and show ratios')
+      .description(
+        'run the same work on several targets in turns, and set the first against each other',
+      )
       .argument('<a>', targetHelp)
-      .argument('<b>', targetHelp)
+      .argument('<b>', 'the same')
+      .argument('[more...]', 'the same')
       .option('--pid-folder-a <dir>', 'folder of the pid files of A')
       .option('--pid-folder-b <dir>', 'folder of the pid files of B')
-      .action(async (a: string, b: string, options: Options) => {
-        const targets = distinct(
+      .action(async (a: string, b: string, more: string[], options: Options) => {
+        const targets = distinct([
           parseTarget(a, { dialect: options.dialect, server: placeOf(options.pidFolderA) }),
           parseTarget(b, { dialect: options.dialect, server: placeOf(options.pidFolderB) }),
-        );
-        const rows = await measure(targets, measureOptions(options, say));
-        const [nameA = 'A', nameB = 'B'] = targets.map((target) => target.name);
-        print(
-          `${renderRows(rows)}\n\n${renderComparison(compareRows(rows, nameA, nameB), nameA, nameB)}`,
-        );
+          ...more.map((given) => parseTarget(given, { dialect: options.dialect })),
+        ]);
+        print(renderWithRatios(await measure(targets, measureOptions(options, say))));
       }),
   );
   program.addCommand(
     new Command('show')
-      .description('print recorded results again; of two targets also the ratios')
+      .description('print recorded results again; of several targets also the ratios')
       .argument('<files...>', 'results written with --json')
-      .action((files: string[]) => print(renderFiles(files))),
+      .action((files: string[]) =>
+        print(renderWithRatios(files.flatMap((file) => readResult(file).rows))),
+      ),
   );
   return program;
 }
@@ -176,13 +178,12 @@ const placeOf = (pidFolder: string | undefined): Target['server'] =>
   pidFolder === undefined ? undefined : { pid_folder: pidFolder };
 
 /** Two targets of one name would be one in the result. */
-function distinct(a: Target, b: Target): Target[] {
-  return a.name === b.name
-    ? [
-        { ...a, name: `${a.name} A` },
-        { ...b, name: `${b.name} B` },
-      ]
-    : [a, b];
+function distinct(targets: readonly Target[]): Target[] {
+  return targets.map((target, at) =>
+    targets.some((other) => other !== target && other.name === target.name)
+      ? { ...target, name: `${target.name} ${String.fromCharCode(65 + at)}` }
+      : target,
+  );
 }
 
 function measureOptions(options: Options, say: (line: string) => void): MeasureOptions {
@@ -228,12 +229,12 @@ function ownWorkload(options: Options): ObjectWorkload {
   };
 }
 
-function renderFiles(files: readonly string[]): string {
-  const rows = files.flatMap((file) => readResult(file).rows);
-  const [a, b, ...more] = [...new Set(rows.map((row) => row.target))];
-  const table = renderRows(rows);
-  if (a === undefined || b === undefined || more.length > 0) return table;
-  return `${table}\n\n${renderComparison(compareRows(rows, a, b), a, b)}`;
+function renderWithRatios(rows: readonly Row[]): string {
+  const [first = '', ...others] = new Set(rows.map((row) => row.target));
+  const ratios = others.map((other) =>
+    renderComparison(compareRows(rows, first, other), first, other),
+  );
+  return [renderRows(rows), ...ratios].join('\n\n');
 }
 
 function within(min: number, max: number): (text: string) => number {
