@@ -62,6 +62,16 @@ describe('bench commands', () => {
     expect(await run('show', json)).toBe(printed);
   });
 
+  it('sets the first of three targets against each of the others', async () => {
+    const printed = await run('compare', url(0), url(1), url(1), ...brief, '--only', 'GET');
+    const heads = printed.split('\n').filter((line) => line.includes('p99 ratio'));
+    const other = `swift 127.0.0.1:${servers[1]?.port}`;
+    expect(heads).toEqual([
+      expect.stringContaining(`${other} B ops/s`),
+      expect.stringContaining(`${other} C ops/s`),
+    ]);
+  });
+
   it('runs a workload of one’s own, and only the rows asked for', async () => {
     const own = await run(
       'object',

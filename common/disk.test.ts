@@ -62,6 +62,24 @@ test('a sync waits for the disk itself, be it of a file or of a directory', asyn
   for (const spy of [ofFile, ofDirectory]) spy.mockRestore();
   await file.close();
 });
+test('a synced write goes through a descriptor that waits for the disk', async () => {
+  const path = join(scratch, 'synced-write');
+  const file = await systemDisk.open(path, 'create');
+  const isSynced = (): boolean =>
+    fs.readdirSync('/proc/self/fd').some((descriptor) => {
+      const link = `/proc/self/fd/${descriptor}`;
+      // That of the listing itself is gone.
+      if (!fs.existsSync(link) || fs.readlinkSync(link) !== fs.realpathSync(path)) return false;
+      const [, flags = ''] =
+        /flags:\s+(\d+)/.exec(fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8')) ?? [];
+      return (Number.parseInt(flags, 8) & fs.constants.O_DSYNC) !== 0;
+    });
+  const writing = file.writeSynced([Buffer.from('safe')], 0);
+  expect(isSynced()).toBe(true);
+  await writing;
+  expect(isSynced()).toBe(false);
+  await file.close();
+});
 diskContract('memory', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/d');
@@ -69,6 +87,21 @@ diskContract('memory', async () => {
 });
 
 describe('a crash of the disk in memory', () => {
+  test('keeps a synced write, which makes no write before it safe', async () => {
+    const seen = new Set<string>();
+    for (let seed = 0; seed < 20; seed++) {
+      const disk = new MemoryDisk();
+      const file = await disk.open('/f', 'create');
+      await disk.syncDirectory('/');
+      await file.write([Buffer.from('aaaa')], 0);
+      await file.writeSynced([Buffer.from('bb')], 2);
+      const found = Buffer.alloc(4);
+      await (await disk.crash(seededRandom(seed)).open('/f', 'read')).read(found, 0);
+      seen.add(found.toString());
+    }
+    expect([...seen].sort()).toEqual(['\0\0bb', 'aabb']);
+  });
+
   test('keeps what was synced, and each later write whole, torn at a sector, or not at all', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 200; seed++) {

@@ -1,5 +1,18 @@
+import { expect, test } from 'vitest';
 import { deviceServiceContract } from './device-service.contract.ts';
 import { nodePair } from './testing/node-pair.ts';
 
 deviceServiceContract('a device over a framed socket', () => nodePair());
 deviceServiceContract('a device over gRPC', () => nodePair({ settings: { transport: 'grpc' } }));
+
+test('more whole blobs than the connection has room for wait their turn, and each keeps its bytes', async () => {
+  const pair = await nodePair({ settings: { pendingBytesMax: 4 * 1024 * 1024 } });
+  const blobs = Array.from({ length: 24 }, (_, hash) => ({
+    key: { id: String(hash).padStart(32, '0'), hash },
+    bytes: Buffer.alloc(1024 * 1024, `blob ${hash} `),
+  }));
+  await Promise.all(blobs.map(({ key, bytes }) => pair.device.putBlob(key, [bytes], {})));
+  for (const { key, bytes } of blobs)
+    expect((await pair.memory.readBlob(key, 0, bytes.length)).equals(bytes)).toBe(true);
+  await pair.close();
+});

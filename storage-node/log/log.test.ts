@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Disk, type DiskFile, MemoryDisk } from '#common';
-import { Log } from './log.ts';
+import { type Disk, type DiskFile, MemoryDisk, readWhole, seededRandom } from '#common';
+import { Log, logHeaderBytes } from './log.ts';
 
 const aheadBytes = 8192;
 
@@ -41,4 +41,22 @@ test('zeroes that are on their way do not land on a later group', async () => {
   const found = Buffer.alloc(group.length);
   log.find(file)?.file.readNow(found, offset);
   expect(found.equals(group)).toBe(true);
+});
+
+test('a group that a killed process left unsynced is safe once the log goes on', async () => {
+  const disk = new MemoryDisk();
+  const group = Buffer.alloc(64, 'left');
+  let [isBegun, isWritten] = [false, false];
+  disk.faults.before = (operation) => {
+    if (operation === 'sync' && isWritten) throw new Error('killed');
+    if (operation === 'syncDirectory') isBegun = true;
+    if (operation === 'write') isWritten = isBegun;
+  };
+  await expect((await openLog(disk)).append(group)).rejects.toThrow('killed');
+  const left = disk.survivors();
+  await (await openLog(left)).resume(logHeaderBytes + group.length);
+  for (let seed = 0; seed < 10; seed++) {
+    const found = await readWhole(left.crash(seededRandom(seed)), '/log/00000001.log', 65_536);
+    expect(found.subarray(logHeaderBytes).equals(group)).toBe(true);
+  }
 });

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { defaultsOf, Gate, seededRandom, systemClock } from '#common';
+import { patterned } from '../object-service.contract.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { storeBody } from './body-writer.ts';
+
+const mebibyte = 1024 * 1024;
+const pieceBytes = 65_536;
+
+async function* pieces(bytes: Buffer, breaksAt = bytes.length): AsyncIterable<Buffer> {
+  for (let at = 0; at < bytes.length; at += pieceBytes) {
+    if (at >= breaksAt) throw new Error('the client left');
+    yield bytes.subarray(at, at + pieceBytes);
+  }
+}
+
+function world(spareBytes: number) {
+  const cluster = createMemoryCluster(seededRandom(1));
+  const spareBodyMemory = new Gate({ name: 'bodies', inFlightMax: spareBytes, waitingMax: 0 });
+  const appends = { count: 0 };
+  cluster.fault = (operation) => {
+    if (operation === 'append') appends.count += 1;
+  };
+  const store = async (length: number, breaksAt?: number) => {
+    const bytes = patterned(length);
+    const parts = { blobs: cluster.blobs, clock: systemClock, spareBodyMemory };
+    const request = { body: pieces(bytes, breaksAt), length };
+    const { blobs } = await storeBody(parts, defaultsOf(objectSettings), request, () => {});
+    const found: Buffer[] = [];
+    for (const { id } of blobs)
+      for await (const piece of cluster.blobs.stream(id, 0, length)) found.push(piece);
+    expect(Buffer.concat(found).equals(bytes)).toBe(true);
+  };
+  return { store, appends, spareBodyMemory };
+}
+
+test.each([
+  { spareMib: 8, bodyMib: 2, appends: 0 },
+  { spareMib: 8, bodyMib: 5, appends: 5 },
+  { spareMib: 1, bodyMib: 2, appends: 8 },
+  { spareMib: 0, bodyMib: 5, appends: 20 },
+])('with $spareMib MiB to spare, $bodyMib MiB go on in $appends batches', async (row) => {
+  const { store, appends, spareBodyMemory } = world(row.spareMib * mebibyte);
+  await store(row.bodyMib * mebibyte);
+  expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);
+});
+
+test('bodies share the spare memory, and one that breaks off gives its part back', async () => {
+  const { store, appends, spareBodyMemory } = world(2 * mebibyte);
+  await Promise.all([store(2 * mebibyte), store(2 * mebibyte)]);
+  // The second goes in small batches, until the first is done.
+  expect(appends.count).toBeGreaterThan(2);
+  await expect(store(2 * mebibyte, mebibyte)).rejects.toThrow('the client left');
+  expect(spareBodyMemory.inUse).toBe(0);
+});
