@@ -14,7 +14,8 @@ import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { TimerWheel } from './timer-wheel.ts';
 
-export type CallClass = 'row' | 'blob';
+/** Calls that take about equally long. */
+export type CallClass = 'row' | 'scan' | 'blob';
 
 export interface ReplicaParts {
   readonly device: number;
@@ -46,9 +47,16 @@ export class Replica {
     const { settings } = parts;
     this.parts = parts;
     this.device = parts.device;
-    this.timeoutMs = { row: settings.rowTimeoutMs, blob: settings.blobTimeoutMs };
+    this.timeoutMs = {
+      row: settings.rowTimeoutMs,
+      scan: settings.rowTimeoutMs,
+      blob: settings.blobTimeoutMs,
+    };
     const bounds = { floorMs: settings.hedgeFloorMs, ceilingMs: settings.hedgeCeilingMs };
-    this.latency = { row: new Latency(bounds), blob: new Latency(bounds) };
+    // Under load scans wait for each other on all devices alike, and one more for each would double the load.
+    const ceilingMs = Math.max(bounds.ceilingMs, settings.rowTimeoutMs / 2);
+    const scan = new Latency({ ...bounds, ceilingMs });
+    this.latency = { row: new Latency(bounds), scan, blob: new Latency(bounds) };
   }
 
   isWayTo(service: DeviceService): boolean {

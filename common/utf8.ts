@@ -3,10 +3,11 @@
 /**
  * Compares two well-formed strings by UTF-8 byte order. JavaScript's own `<` compares UTF-16 units, which
  * puts characters beyond U+FFFF before U+E000–U+FFFF; lifting surrogates above that range mends it.
+ * `from`: so many units are known to be the same.
  */
-export function compareUtf8(a: string, b: string): number {
+export function compareUtf8(a: string, b: string, from = 0): number {
   const shared = Math.min(a.length, b.length);
-  for (let at = 0; at < shared; at++) {
+  for (let at = from; at < shared; at++) {
     const left = a.charCodeAt(at);
     const right = b.charCodeAt(at);
     if (left !== right) return lifted(left) - lifted(right);

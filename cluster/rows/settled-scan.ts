@@ -86,10 +86,10 @@ export class SettledScan {
   private scan(request: ScanRequest, candidates: readonly Replica[], needed: number) {
     return askHedged<ScanPage>({
       wheel: this.core.wheel,
-      kind: 'row',
+      kind: 'scan',
       candidates,
       needed,
-      send: (replica) => replica.call('row', 0, (device) => device.scanRows(request)),
+      send: (replica) => replica.call('scan', 0, (device) => device.scanRows(request)),
     });
   }
 

@@ -88,7 +88,7 @@ export const s3Settings = declareSettings({
     default: 'crc64nvme',
     choices: ['crc64nvme', 'none'],
     about:
-      'The checksum that objects get whose clients send none: S3 makes a CRC64NVME, at a sixth of what its MD5 costs.',
+      'The checksum that objects get whose clients send none: S3 makes a CRC64NVME, at a quarter of what its MD5 costs.',
   },
   deletesInFlightMax: {
     type: 'integer',

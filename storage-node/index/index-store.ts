@@ -18,10 +18,11 @@ export interface IndexRange {
   readonly bytesMax?: number;
 }
 
-export function isInRange(key: string, range: IndexRange): boolean {
-  const low = compareUtf8(key, range.from);
+/** `shared`: so many units are known to be the same in the key and both ends. */
+export function isInRange(key: string, range: IndexRange, shared = 0): boolean {
+  const low = compareUtf8(key, range.from, shared);
   if (range.afterFrom === true ? low <= 0 : low < 0) return false;
-  const high = compareUtf8(key, range.until);
+  const high = compareUtf8(key, range.until, shared);
   return range.throughUntil === true ? high <= 0 : high < 0;
 }
 

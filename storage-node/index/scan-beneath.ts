@@ -43,8 +43,8 @@ function changesIn(range: IndexRange, newer: readonly IndexBatch[]): Change[] {
   const changes = new Map<string, string | undefined>();
   for (const batch of newer)
     for (const [key, value] of batch)
-      if (key.startsWith(prefix) && isInRange(key, range)) changes.set(key, value);
-  const sorted = [...changes].sort(([a], [b]) => compareUtf8(a, b));
+      if (key.startsWith(prefix) && isInRange(key, range, prefix.length)) changes.set(key, value);
+  const sorted = [...changes].sort(([a], [b]) => compareUtf8(a, b, prefix.length));
   return range.reverse === true ? sorted.reverse() : sorted;
 }
 
@@ -57,6 +57,8 @@ function sharedPrefix({ from, until }: IndexRange): string {
 class Merge {
   room: number;
   private readonly direction: number;
+  /** Units that all keys have in common. */
+  private readonly shared: number;
   private readonly changes: readonly Change[];
   private readonly take: TakeEntries;
   private next = 0;
@@ -65,6 +67,7 @@ class Merge {
   constructor(range: IndexRange, changes: readonly Change[], take: TakeEntries) {
     this.room = range.limit;
     this.direction = range.reverse === true ? -1 : 1;
+    this.shared = sharedPrefix(range).length;
     this.changes = changes;
     this.take = take;
   }
@@ -91,7 +94,7 @@ class Merge {
   /** The next change comes before this key, or is to it. */
   private isDue(key: string): boolean {
     const change = this.changes[this.next];
-    return change !== undefined && this.direction * compareUtf8(change[0], key) <= 0;
+    return change !== undefined && this.direction * compareUtf8(change[0], key, this.shared) <= 0;
   }
 
   private addChange(): string | undefined {
