@@ -7,8 +7,8 @@ import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { type FileHandle, open as openHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readCached } from './cached-reads.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
+import { readCached } from './system/cached-reads.ts';
 
 export type OpenMode =
   /** The file must exist; reading only. */

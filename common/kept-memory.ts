@@ -8,8 +8,8 @@ import type { Clock } from './clock.ts';
 import { type Disk, joinPath, readWhole, replaceWhole } from './disk.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
 import type { Logger } from './log.ts';
-import { loadMapping, type Mapping } from './mapping.ts';
 import { type Random, randomHex } from './random.ts';
+import { loadMapping, type Mapping } from './system/mapping.ts';
 
 export interface KeptMemory {
   /** The place was taken away while this process runs: nothing more is kept, and what was is not found. */

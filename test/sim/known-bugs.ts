@@ -136,7 +136,7 @@ export const bugs: readonly Bug[] = [
     also: [
       {
         file: 'storage-node/store/blobs/blobs.ts',
-        from: "      if (isFailure(error, 'missing')) return 0;\n",
+        from: "      if (isFailure(error, 'missing')) return undefined;\n",
         to: '',
       },
     ],

@@ -1,15 +1,15 @@
 /**
  * What a small request costs in clouds of three sizes, each with ten times the objects, containers, connections and volumes of the one before:
- * `node bench/growth.ts [ROUNDS]`. The clouds take turns, so that what disturbs the machine disturbs all alike.
+ * `node bench/scale/growth.ts [ROUNDS]`. The clouds take turns, so that what disturbs the machine disturbs all alike.
  */
-import { TestCloud } from '../test/support/cloud.ts';
-import { ProjectClient } from '../test/support/project-client.ts';
-import { median } from './compare.ts';
-import { ObjectBench } from './object-bench.ts';
-import { objectPreset } from './presets.ts';
-import type { Row } from './result.ts';
-import { renderTable, shown } from './table.ts';
-import type { ObjectWorkload } from './workload.ts';
+import { TestCloud } from '../../test/support/cloud.ts';
+import { ProjectClient } from '../../test/support/project-client.ts';
+import { median } from '../compare.ts';
+import { ObjectBench } from '../object-bench.ts';
+import { objectPreset } from '../presets.ts';
+import type { Row } from '../result.ts';
+import { renderTable, shown } from '../table.ts';
+import type { ObjectWorkload } from '../workload.ts';
 
 const rounds = Number(process.argv[2] ?? 3);
 const settings = [
