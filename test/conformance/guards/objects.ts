@@ -155,6 +155,11 @@ const parameters = {
     '{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"*"},"Action":"sts:AssumeRole"}}',
 };
 
+/** Probes run side by side: a policy that somebody may put on a user of their own is not the one that they try to read or delete. */
+function parametersOf(action: string): Readonly<Record<string, string>> {
+  return action.startsWith('Put') ? { ...parameters, PolicyName: 'put' } : parameters;
+}
+
 /** A member of another team has users of its own, and no way to name another's but by roles and policies. */
 export function iamProbes(team: Team, box: Box, signers: readonly Signer[]): readonly Probe[] {
   const arns = {
@@ -167,7 +172,7 @@ export function iamProbes(team: Team, box: Box, signers: readonly Signer[]): rea
       .filter(({ caller }) => caller.name !== 'other member' || /Policy$|^AssumeRole/.test(Action))
       .map(({ caller, key }) => ({
         ...{ place: `IAM ${Action}`, caller, only401: false, isOpen: false },
-        call: signed(formCall({ Action, ...parameters, ...arns }), key),
+        call: signed(formCall({ Action, ...parametersOf(Action), ...arns }), key),
       })),
   );
 }
