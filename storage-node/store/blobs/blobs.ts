@@ -2,9 +2,9 @@
 import { type DiskFile, type Gate, isFailure, type LentBuffers } from '#common';
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
+import { BlockReader } from '../../blobs/block-reader.ts';
 import { blockBytes, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
 import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
-import { readBlocks } from '../../blobs/read-blocks.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
 import { totalLength } from '../../checks.ts';
 import { blobCorrupt, blobExists, blobMissing } from '../../failures.ts';
@@ -65,9 +65,11 @@ export interface BlobContent {
 
 export class Blobs implements BlobSink {
   private readonly options: BlobsOptions;
+  private readonly reader: BlockReader;
 
   constructor(options: BlobsOptions) {
     this.options = options;
+    this.reader = new BlockReader(options.gate);
   }
 
   async put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
@@ -229,10 +231,10 @@ export class Blobs implements BlobSink {
 
   /** Fills `target` from block `first` on; false when the bytes are not there, or not what they were. */
   private async fetch(state: BlobState, target: Buffer, first: number): Promise<boolean> {
-    const { log, gate } = this.options;
+    const { log } = this.options;
     const from = first * blockBytes;
     const read = (file: DiskFile, start: number) =>
-      readBlocks({ file, gate }, { table: state.table, first, position: start + from }, target);
+      this.reader.read(file, { table: state.table, first, position: start + from }, target);
     // Taking hold of the file before any wait keeps it from being given to another blob meanwhile.
     if (state.slot !== 0)
       return (await this.useIfThere(state.slot, (file) => read(file, blobHeaderBytes))) === true;

@@ -1,0 +1,48 @@
+/**
+ * Reads blocks of a blob and checks them. What the page cache has is read here and now, a few blocks at a time, and summed while the processor's cache has
+ * it still: waking a thread and fetching the bytes from memory a second time cost as much again. The rest is left to a thread.
+ */
+import type { DiskFile, Gate } from '#common';
+import { blockBytes, blocksMatch } from './block-sums.ts';
+
+export interface Blocks {
+  /** The blob's checksums. */
+  readonly table: Buffer;
+  /** The first block, and where it lies in the file. */
+  readonly first: number;
+  readonly position: number;
+}
+
+const pieceBytes = 4 * blockBytes;
+
+/** Reads from the cache never wait, so a long download to a quick client would keep the thread to itself. */
+const turnBytesMax = 2 * 1024 * 1024;
+
+export class BlockReader {
+  private readonly gate: Gate;
+  private sinceTurnBytes = 0;
+
+  /** `gate` bounds what is asked of the disk at once. */
+  constructor(gate: Gate) {
+    this.gate = gate;
+  }
+
+  /** False when the file is too short, or the bytes are not what the table says. */
+  async read(file: DiskFile, { table, first, position }: Blocks, target: Buffer): Promise<boolean> {
+    this.sinceTurnBytes += target.length;
+    if (this.sinceTurnBytes > turnBytesMax) {
+      this.sinceTurnBytes = target.length;
+      await new Promise(setImmediate);
+    }
+    let at = 0;
+    for (; at < target.length; at += pieceBytes) {
+      const piece = target.subarray(at, at + pieceBytes);
+      if (file.readCached(piece, position + at) < piece.length) break;
+      if (!blocksMatch(table, first + at / blockBytes, piece)) return false;
+    }
+    if (at >= target.length) return true;
+    const rest = target.subarray(at);
+    const got = await this.gate.within(() => file.read(rest, position + at));
+    return got === rest.length && blocksMatch(table, first + at / blockBytes, rest);
+  }
+}
