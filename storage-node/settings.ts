@@ -163,7 +163,7 @@ export const storageNodeSettings = declareSettings({
     default: 512 * mebibyte,
     min: 0,
     max: 1024 * 1024 * mebibyte,
-    about: 'Free space below which a device takes deletes only.',
+    about: 'Free space below which a device takes no new data. Deletes go on.',
   },
   compactBelowFraction: {
     type: 'number',

@@ -118,3 +118,29 @@ it('keeps a volume open that nobody uses, as long as neither store nor log takes
   await expect(volumes.get(id)).rejects.toMatchObject({ kind: 'missing' });
   await end();
 });
+
+it('deletes snapshots and volumes while every device is full, which makes room', async () => {
+  const { clock, devices, volumes, until, id, release, write, end } = await start();
+  await write(0);
+  for (const snapshot of ['one', 'two']) await until(volumes.snapshot(id, { id: snapshot }));
+  const from = { volume: id, snapshot: 'two' };
+  const clone = await until(volumes.create({ name: 'clone', project: 'p', from }));
+  const blobs = async () => {
+    const lists = [...devices.values()].map((device) => device.listBlobs({ limit: 100 }));
+    return (await Promise.all(lists)).flat();
+  };
+  expect(await blobs()).not.toEqual([]);
+
+  for (const device of devices.values()) device.setState('full');
+  // It is still open, and holds what cannot be stored.
+  await write(1);
+  release();
+  await until(volumes.deleteSnapshot(id, 'one'));
+  await until(volumes.delete(id, { cascade: true }));
+  await until(volumes.delete(clone.id));
+  await clock.advance(10_000);
+  for (const gone of [id, clone.id])
+    await expect(volumes.get(gone)).rejects.toMatchObject({ kind: 'missing' });
+  expect(await blobs()).toEqual([]);
+  await end();
+});

@@ -38,6 +38,7 @@ import {
 } from '../checks.ts';
 import { blobMissing, refilling, refusalOf, rowCorrupt } from '../failures.ts';
 import { decideAccept, decidePrepare, forgottenInTheWay, type RegisterState } from '../register.ts';
+import { keepsSize } from '../reserve.ts';
 import { checkSurvey } from '../survey.ts';
 import { MemoryBlobs, MemoryBlobWriter } from './memory-blobs.ts';
 import { MemoryRows, withoutBody } from './memory-rows.ts';
@@ -106,8 +107,7 @@ class Device implements MemoryDevice {
 
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
-    // A tombstone may use the reserve of a full device: it is how room is made.
-    if (!(this.state === 'full' && write.deleted)) this.checkWritable();
+    if (!(this.state === 'full' && this.mayUseReserve(write))) this.checkWritable();
     const register = this.rows.ensure(write.key);
     const state = { accepted: register.row?.version, promised: register.promised };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
@@ -126,6 +126,12 @@ class Device implements MemoryDevice {
 
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
     return forgottenInTheWay(state, version, this.blobs.fenceOf(forgottenScope));
+  }
+
+  private mayUseReserve(write: RowWrite): boolean {
+    const row = this.rows.find(write.key)?.row;
+    const isThere = row !== undefined && !row.deleted;
+    return write.deleted || (isThere && keepsSize(write, row.meta.length + row.bodyLength));
   }
 
   async prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome> {

@@ -254,6 +254,35 @@ test('a full device refuses writes, takes deletes, and recovers', async () => {
   await device.close();
 });
 
+test('a full device takes rows that keep their size, and leaves the end of its reserve to deletes', async () => {
+  const world = newWorld();
+  const device = await open(world, { reserveBytes: 100_000 });
+  await fill(device);
+  const leave = async (freeBytes: number) => {
+    const space = await world.disk.space();
+    world.disk.faults.capacityBytes = space.totalBytes - space.freeBytes + freeBytes;
+    expect((await device.status()).state).toBe('full');
+  };
+  const first = writeOf(5);
+  const again = (turn: number, moreBytes: number) => ({
+    ...first,
+    version: { ...first.version, timeUs: first.version.timeUs + turn },
+    meta: Buffer.concat([first.meta, Buffer.alloc(moreBytes)]),
+  });
+  const full = { kind: 'busy', code: 'device-full' };
+  await device.compactNow();
+  await leave(50_000);
+  await expect(device.acceptRow(again(1, 65))).rejects.toMatchObject(full);
+  await expect(device.acceptRow(writeOf(2000))).rejects.toMatchObject(full);
+  expect((await device.acceptRow(again(2, 64))).outcome).toBe('ok');
+  await leave(20_000);
+  await expect(device.acceptRow(again(3, 0))).rejects.toMatchObject(full);
+  const nothing = Buffer.alloc(0);
+  const tombstone = { ...again(4, 0), deleted: true, meta: nothing, body: nothing, bytes: 0 };
+  expect((await device.acceptRow(tombstone)).outcome).toBe('ok');
+  await device.close();
+});
+
 async function inspectRow(device: DeviceStore, i: number): Promise<boolean> {
   const row = await device.readRow(keyOf(i), { body: true });
   return row?.body?.equals(writeOf(i).body) === true;

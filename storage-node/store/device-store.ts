@@ -49,6 +49,7 @@ import { refusalOf } from '../failures.ts';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { cleanKey } from '../index/keys.ts';
 import type { Log } from '../log/log.ts';
+import { keepsSize } from '../reserve.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import { checkSurvey } from '../survey.ts';
 import type { Blobs } from './blobs/blobs.ts';
@@ -177,6 +178,11 @@ export class DiskDevice implements DeviceStore {
     return outcome;
   }
 
+  private mayUseReserve(write: RowWrite): boolean {
+    const { space, rows } = this.parts;
+    return write.deleted || (space.hasReserveToSpare && keepsSize(write, rows.sizeOf(write.key)));
+  }
+
   private async admit(bytes: number, mayUseReserve: boolean): Promise<void> {
     const { space } = this.parts;
     const { clock } = this;
@@ -218,7 +224,7 @@ export class DiskDevice implements DeviceStore {
     checkRowWrite(write);
     const { space, committer, rows, refill } = this.parts;
     const bytes = write.body.length + write.meta.length;
-    if (!space.isOpen(bytes)) await this.admit(bytes, write.deleted);
+    if (!space.isOpen(bytes)) await this.admit(bytes, this.mayUseReserve(write));
     committer.checkRoom();
     this.turns.served();
     space.charge(bytes);

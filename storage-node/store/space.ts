@@ -16,6 +16,8 @@ export interface SpaceOptions {
 const freshMs = 1000;
 /** Of the disk: as long as so much is free, nothing is done for the sake of space. */
 const plentyShare = 1 / 16;
+/** Of the reserve: this is for deletes and compaction alone. */
+const lastShare = 1 / 4;
 
 export class Space {
   private readonly options: SpaceOptions;
@@ -37,6 +39,12 @@ export class Space {
   /** What clients may still fill. */
   get freeBytes(): number {
     return Math.max(0, this.known.freeBytes - this.chargedBytes - this.options.reserveBytes);
+  }
+
+  /** Whether rows that keep their size may still use the reserve. */
+  get hasReserveToSpare(): boolean {
+    const leftBytes = this.known.freeBytes - this.chargedBytes;
+    return !this.closed && leftBytes > this.options.reserveBytes * lastShare;
   }
 
   get state(): DeviceState {

@@ -96,6 +96,12 @@ export class Rows {
     return { outcome: 'ok', previous };
   }
 
+  /** Of meta and body; undefined where there is no row, or a tombstone. */
+  sizeOf(key: RowKey): number | undefined {
+    const { row } = this.registers.current(named(key));
+    return row === undefined || row.deleted ? undefined : row.metaLength + row.bodyLength;
+  }
+
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
     return forgottenInTheWay(state, version, this.options.fences.forgottenUs);
   }
