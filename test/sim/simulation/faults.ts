@@ -240,6 +240,10 @@ export class Faults {
     return this.forgetful === machine;
   }
 
+  mayHaveForgotten(machine: Machine): boolean {
+    return this.forgetful === machine;
+  }
+
   private async rot(machine: Machine): Promise<void> {
     if (!this.mayForget(machine)) return;
     for (let flips = 1 + this.parts.random.below(4); flips > 0; flips--) {

@@ -1,6 +1,6 @@
 /** Carries calls from processes to devices, late, twice, out of order or not at all; everything by one seed. */
 import { Failure, type Random, type Timer, type VirtualClock } from '#common';
-import type { DeviceService, RowKey } from '#wire';
+import type { BlobKey, DeviceService, RowKey } from '#wire';
 
 /** Who calls. */
 export interface Caller {
@@ -69,6 +69,8 @@ export class Network {
   readonly unheard = new Set<Unheard>();
   /** Told of what took effect where. */
   onDone: (at: string, what: string) => void = () => undefined;
+  /** Told of a blob that is about to be deleted there. */
+  onDeleting: (at: string, key: BlobKey) => void = () => undefined;
   /** Every kind of message that was ever sent. */
   readonly kinds = new Set<string>();
   messages = 0;
@@ -138,7 +140,11 @@ export class Network {
       readBlob: (key, offset, length) =>
         call('read-blob', (device) => device.readBlob(key, offset, length)),
       statBlob: (key) => call('stat-blob', (device) => device.statBlob(key)),
-      deleteBlob: (key) => call('delete-blob', (device) => device.deleteBlob(key)),
+      deleteBlob: (key) =>
+        call('delete-blob', (device) => {
+          this.onDeleting(to.name, key);
+          return device.deleteBlob(key);
+        }),
       listBlobs: (request) => call('list-blobs', (device) => device.listBlobs(request)),
       raiseFence: (fence) => call('raise-fence', (device) => device.raiseFence(fence)),
       status: () => call('status', (device) => device.status()),

@@ -9,6 +9,7 @@ import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing, parseRingSpec, Ring } from '#ring';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
+import { DeletionCheck } from './deletion-check.ts';
 import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
 import { Front } from './front.ts';
@@ -136,10 +137,15 @@ class Simulation {
         return rings.view;
       },
       ...{ machines, registers, report },
+      mayHaveForgotten: (machine: Machine) => this.faults.mayHaveForgotten(machine),
     };
     const refills = new RefillCheck(now);
     network.onDone = (at, what) => {
       if (what === 'refilled') refills.look(at).catch((error: unknown) => network.fail(error));
+    };
+    const deletions = new DeletionCheck(now);
+    network.onDeleting = (at, key) => {
+      deletions.look(at, key).catch((error: unknown) => network.fail(error));
     };
     this.checks = new Checks(Object.assign(now, { time, bodies, front: one, paces }));
   }
