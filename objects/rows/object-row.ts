@@ -215,11 +215,16 @@ function contentTypeOf(meta: Buffer): string {
   const start = fixedOf(meta);
   const length = meta.readUInt16BE(atContentType);
   const end = start + length;
-  if (length === lastTypeBytes.length && lastTypeBytes.compare(meta, start, end) === 0)
-    return lastType;
+  if (length === lastTypeBytes.length && holdsAt(meta, start, lastTypeBytes)) return lastType;
   lastTypeBytes = Buffer.from(meta.subarray(start, end));
   lastType = meta.toString('utf8', start, end);
   return lastType;
+}
+
+/** For a few bytes, which a call into Node would take longer to begin with. */
+function holdsAt(meta: Buffer, at: number, bytes: Buffer): boolean {
+  for (let next = 0; next < bytes.length; next++) if (meta[at + next] !== bytes[next]) return false;
+  return true;
 }
 
 /** What a listing shows of a row; only a symlink's target, and an owner that is not the container's, lie in the tail. */
@@ -247,18 +252,34 @@ export function decodeSummary(row: StoredRow): ObjectSummary {
 }
 
 const checksumsKey = Buffer.from('"c":{');
-/** The whole tail of most objects that came by S3. */
-const onlyChecksum = /^\{"c":\{"([a-z0-9]+)":"([A-Za-z0-9+/=-]*)"\}\}$/;
+/** The whole tail of most objects that came by S3 is one of these, the sum, and `"}}`. */
+const onlyChecksums = ['crc64nvme', 'crc32', 'crc32c', 'sha256', 'sha1'].map((algorithm) => ({
+  algorithm,
+  start: Buffer.from(`{"c":{"${algorithm}":"`),
+}));
+const onlyChecksumEnd = Buffer.from('"}}');
+const plainSum = /^[A-Za-z0-9+/=-]*$/;
 
-/** Most rows have none: the tail is parsed only where they are named in it. */
+/** The tail is parsed only where checksums are named in it, and more than one of them. */
 function checksumsOf(row: StoredRow, meta: Buffer): { readonly checksums?: Fields } {
   const at = tailStart(meta);
-  if (at >= meta.length || meta.indexOf(checksumsKey, at) < 0) return {};
-  const text = meta.toString('utf8', at);
-  const [, algorithm, sum] = onlyChecksum.exec(text) ?? [];
-  if (algorithm !== undefined && sum !== undefined) return { checksums: { [algorithm]: sum } };
-  const { c } = parseTail(row, text);
+  if (at >= meta.length) return {};
+  const only = onlyChecksumOf(meta, at);
+  if (only !== undefined) return { checksums: only };
+  if (meta.indexOf(checksumsKey, at) < 0) return {};
+  const { c } = parseTail(row, meta.toString('utf8', at));
   return c === undefined || isEmpty(c) ? {} : { checksums: c };
+}
+
+function onlyChecksumOf(meta: Buffer, at: number): Fields | undefined {
+  const known = onlyChecksums.find(({ start }) => holdsAt(meta, at, start));
+  const end = meta.length - onlyChecksumEnd.length;
+  if (known === undefined || !holdsAt(meta, end, onlyChecksumEnd)) return undefined;
+  const sum = meta.toString('latin1', at + known.start.length, end);
+  if (!plainSum.test(sum)) return undefined;
+  const checksums: Record<string, string> = {};
+  checksums[known.algorithm] = sum;
+  return checksums;
 }
 
 function tailStart(meta: Buffer): number {
