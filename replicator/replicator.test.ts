@@ -638,8 +638,9 @@ describe('reclaim', () => {
     expect(await held()).toBe(0);
     expect(replicator.status().forgottenRows).toBe(1);
     const old = rowWrite(key, version.timeUs - 1);
-    for (const device of owners)
-      expect(await world.memory(device).acceptRow(old)).toMatchObject({ outcome: 'superseded' });
+    // A stand-in too, which would hand it back.
+    for (const device of world.memories)
+      expect(await device.acceptRow(old)).toMatchObject({ outcome: 'superseded' });
     await cluster.tables.put(ref, { meta: Buffer.from('again'), bytes: 1, body: nothing });
     expect((await cluster.tables.get(ref))?.meta.toString()).toBe('again');
   });

@@ -1,10 +1,10 @@
 /**
  * Tombstones that have done their work: older than `tombstoneAgeMs` by the clock, seen on all owners and nowhere else, and seen so again after
  * `tombstoneSettleMs` by a clock that only rises, so that a jump of the clock hurries nothing. What may still be under way is kept out by the
- * time that a device remembers of what it forgot.
+ * time that every device remembers of what was forgotten.
  */
 import { type Clock, isFailure } from '#common';
-import { compareVersions, type RowKey, type Version } from '#wire';
+import { compareVersions, forgottenScope, type RowKey, type Version } from '#wire';
 import { rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { Peer } from '../peer.ts';
@@ -52,14 +52,32 @@ export class Tombstones {
   async forget(rest: () => Promise<void>): Promise<number> {
     const { clock, settings } = this.parts;
     const dueMs = clock.monotonicMs() - settings.tombstoneSettleMs;
+    const due = [...this.now].filter(([, { sinceMs }]) => sinceMs <= dueMs);
+    const newestUs = due.reduce((most, [, { version }]) => Math.max(most, version.timeUs), 0);
+    if (due.length === 0 || !(await this.fenceAll(newestUs))) return 0;
     let count = 0;
-    for (const [name, { key, version, sinceMs }] of this.now) {
-      if (sinceMs > dueMs) continue;
+    for (const [name, { key, version }] of due) {
       this.now.delete(name);
       if (await this.forgetOne(key, version)) count += 1;
       await rest();
     }
     return count;
+  }
+
+  /**
+   * Not only the owners must refuse what is older: a stand-in that took a late write would hand it back as a copy, which owners let through. False when a
+   * device could not be told; the next pass tries again.
+   */
+  private async fenceAll(timeUs: number): Promise<boolean> {
+    const fence = { scope: forgottenScope, epoch: timeUs };
+    try {
+      const { peers } = this.parts.layout;
+      await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
+      return true;
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return false;
+    }
   }
 
   /** Invariant: a tombstone goes only when at that moment every owner has it, and no other device has anything of the row. */

@@ -105,6 +105,12 @@ export const bugs: readonly Bug[] = [
     to: 'if (forgottenUs >= 0)',
   },
   {
+    name: 'a stand-in takes a late write of what was deleted and forgotten',
+    file: 'replicator/reclaim/tombstones.ts',
+    from: 'if (due.length === 0 || !(await this.fenceAll(newestUs))) return 0;',
+    to: '',
+  },
+  {
     name: 'the end of a refill is not synced',
     file: 'storage-node/store/refill-mark.ts',
     from: 'await this.disk.syncDirectory(this.folder);',
