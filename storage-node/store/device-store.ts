@@ -223,6 +223,7 @@ export class DiskDevice implements DeviceStore {
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
     const { space, committer, rows, refill } = this.parts;
+    refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
     if (!space.isOpen(bytes)) await this.admit(bytes, this.mayUseReserve(write));
     committer.checkRoom();

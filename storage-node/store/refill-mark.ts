@@ -2,11 +2,14 @@
  * The mark of a device that was put in place empty: a file beside `device.json`, written before it, gone once the device holds
  * again what it should.
  */
-import { type Disk, joinPath, replaceWhole } from '#common';
+import { type Clock, type Disk, joinPath, replaceWhole } from '#common';
+import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
 
 const fileName = 'refilling';
 const text = 'This device lacks what it held. It answers no reader until it is refilled.\n';
+/** Longer than any write waits for its answer, and far shorter than tombstones are kept. */
+const lateUs = 3_600_000_000;
 
 export class RefillMark {
   private readonly disk: Disk;
@@ -40,6 +43,12 @@ export class RefillMark {
   /** For questions whose answer may have been forgotten. */
   check(): void {
     if (this.active) throw refilling();
+  }
+
+  /** Nor does it know which tombstones were forgotten: a write that comes late may be older than one of them, and repair would spread it. */
+  checkWrite({ copied, version }: RowWrite, clock: Clock): void {
+    if (this.active && copied !== true && version.timeUs < clock.nowUs() - lateUs)
+      throw refilling();
   }
 
   async end(): Promise<void> {

@@ -28,7 +28,8 @@ test('an empty device in the place of one that was in use takes writes and answe
   const disk = new MemoryDisk();
   const index = new MemoryIndex();
   const first = await open(disk, index, true);
-  const write = { key, version: { timeUs: 1, coordinator: 1 }, deleted: false, meta: empty };
+  const version = { timeUs: systemClock.nowUs(), coordinator: 1 };
+  const write = { key, version, deleted: false, meta: empty };
   const taken = await first.acceptRow({ ...write, bytes: 0, body: empty });
   expect(taken).toEqual({ outcome: 'ok', previous: undefined, refilling: true });
   await first.close();
@@ -57,6 +58,17 @@ test('an empty device in the place of one that was in use takes writes and answe
   const after = await open(disk, index, true);
   expect((await after.status()).refilling).toBeUndefined();
   await after.close();
+});
+
+test('while it is refilled it refuses a write that was on its way for hours, and takes copies of any age', async () => {
+  const device = await open(new MemoryDisk(), new MemoryIndex(), true);
+  const version = { timeUs: systemClock.nowUs() - 2 * 3_600_000_000, coordinator: 1 };
+  const write = { key, version, deleted: false, meta: empty, bytes: 0, body: empty };
+  await expect(device.acceptRow(write)).rejects.toMatchObject(refused);
+  expect((await device.acceptRow({ ...write, copied: true })).outcome).toBe('ok');
+  await device.survey({ what: 'refilled' });
+  expect((await device.acceptRow({ ...write, key: { ...key, sort: 't' } })).outcome).toBe('ok');
+  await device.close();
 });
 
 test('an empty device that never was in use is simply new', async () => {
