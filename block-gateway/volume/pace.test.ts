@@ -13,7 +13,7 @@ const settings = {
 };
 
 /** Everything on its way shares what the store can do, so segments that begin together arrive together. */
-function shareStore(world: World, msAlone: number): void {
+function shareStore(world: World, msAlone: number): { readonly isIdle: () => boolean } {
   let running = 0;
   world.store.hook = async (operation) => {
     if (operation !== 'put-blob') return;
@@ -21,6 +21,7 @@ function shareStore(world: World, msAlone: number): void {
     await world.clock.sleep((msAlone * running) / 2);
     running--;
   };
+  return { isIdle: () => running === 0 };
 }
 
 test('writes beyond what memory holds wait evenly, at the rate of the store', async () => {
@@ -53,5 +54,32 @@ test('writes beyond what memory holds wait evenly, at the rate of the store', as
   const mean = late.reduce((sum, one) => sum + one, 0) / late.length;
   const p99 = late[Math.floor(late.length * 0.99)] ?? 0;
   expect(p99).toBeLessThan(mean * 1.5);
+  await engine.close();
+});
+
+test('the uploader does not rest while a volume has all the memory that it may have', async () => {
+  const world = new World({
+    settings: { ...settings, volumeSegmentsMax: 8, checkpointSegments: 1000 },
+  });
+  const sizeBytes = 100 * settings.segmentBytes;
+  await world.addVolume(sizeBytes);
+  const engine = await world.engine();
+  const volume = await engine.open(volumeId);
+  const store = shareStore(world, 20);
+  const data = Buffer.alloc(8 * kib, 1);
+  let done = false;
+  const writer = async () => {
+    for (let at = 0; at < sizeBytes; at += data.length)
+      await volume.write(at, data, 0, data.length);
+    done = true;
+  };
+  const all = writer();
+  let idleMs = 0;
+  while (!done) {
+    await world.clock.advance(1);
+    if (store.isIdle()) idleMs += 1;
+  }
+  await all;
+  expect(idleMs).toBe(0);
   await engine.close();
 });

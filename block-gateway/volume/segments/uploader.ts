@@ -55,23 +55,26 @@ export class Uploader implements SegmentListener {
     }
   }
 
+  /** From 0 to 1: how much is taken of the memory of all volumes, or of what this one may have. */
+  private get pressure(): number {
+    const { context, queue } = this.options;
+    return Math.max(context.buffers.pressure, queue.behind / context.settings.volumeSegmentsMax);
+  }
+
   /** While memory is plenty and nobody waits, most of the machine is left to clients; the fuller it is the more haste is made. */
   private runningMax(): number {
     if (this.options.queue.isAwaited) return uploadWindow;
-    return Math.min(
-      uploadWindow,
-      1 + Math.floor(uploadWindow * 2 * this.options.context.buffers.pressure),
-    );
+    return Math.min(uploadWindow, 1 + Math.floor(uploadWindow * 2 * this.pressure));
   }
 
   private hurries(): boolean {
-    return this.options.queue.isAwaited || this.options.context.buffers.pressure > busyPressure;
+    return this.options.queue.isAwaited || this.pressure > busyPressure;
   }
 
   /** Rests for as long as the last segment took, times what there is time for. */
   private restAfter(tookMs: number): void {
     const { clock, settings } = this.options.context;
-    const spare = Math.max(0, 1 - 2 * this.options.context.buffers.pressure);
+    const spare = Math.max(0, 1 - 2 * this.pressure);
     this.resting?.cancel();
     this.resting = clock.after(tookMs * settings.uploadRestRatio * spare, () => {
       this.resting = undefined;
