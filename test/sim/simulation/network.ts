@@ -62,6 +62,8 @@ export class Network {
   weather: Weather = fair;
   /** What stayed in a stuck connection comes that late: longer than tombstones are kept. */
   stuckMsMax = 5 * 3_600_000;
+  /** The share of the writes of rows that do so at least, whatever the weather. */
+  stuckWrites = 0;
   /** Pairs of caller and callee between whom nothing goes through. */
   readonly cuts = new Set<string>();
   readonly traps = new Set<Trap>();
@@ -208,7 +210,8 @@ export class Network {
       if (!this.isLost(from, to)) this.time.after(this.delayMs(), arrive);
       if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
         this.time.after(this.random.unit() * this.delayMs() * 100, arrive);
-      if (request.again === 'late' && this.random.unit() < this.weather.stuck)
+      const stuck = Math.max(this.weather.stuck, what === 'accept-row' ? this.stuckWrites : 0);
+      if (request.again === 'late' && this.random.unit() < stuck)
         this.time.after(this.random.unit() * this.stuckMsMax, arriveLate);
     });
   }

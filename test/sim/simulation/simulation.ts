@@ -18,7 +18,7 @@ import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
 import { RingChanges } from './ring-changes.ts';
-import { type Tempo, tempos } from './tempo.ts';
+import { type Tempo, tempoOf } from './tempo.ts';
 import type { Verdicts } from './verdicts.ts';
 
 export interface SimulationOptions {
@@ -94,7 +94,7 @@ class Simulation {
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
-    this.tempo = tempos[this.moments.below(2) === 0 ? 0 : 1];
+    this.tempo = tempoOf(this.moments);
     const report = (violation: string) => this.report(violation);
     this.network = new Network(time, random(), (what) => this.trace(what));
     for (const device of ring.devices)
@@ -104,8 +104,9 @@ class Simulation {
           new Machine({ name: `m${device.id}`, zone: device.zone, time, random: random() }),
         );
     const { network, machines } = this;
-    const { paces, stuckMsMax } = this.tempo;
+    const { paces, stuckMsMax, stuckWrites = 0 } = this.tempo;
     network.stuckMsMax = stuckMsMax;
+    network.stuckWrites = stuckWrites;
     const front = (name: string) =>
       new Front({ name, time, random: random(), network, map, machines, paces });
     const [one, other] = [front('f1'), front('f2')];
@@ -214,6 +215,7 @@ class Simulation {
   /** At some moment within so long. */
   private changeRing(withinMs: number): void {
     const { time, rings, network } = this;
+    if (this.tempo.keepsRing === true) return;
     time.after(this.moments.unit() * withinMs, () => {
       rings.one().catch((error: unknown) => network.fail(error));
     });

@@ -1,4 +1,5 @@
 /** How fast things go in a simulated cluster: the paces of weeks, in hours; the order of the times to one another is that of the defaults. */
+import type { Random } from '#common';
 
 const minuteMs = 60_000;
 
@@ -29,6 +30,9 @@ export interface Tempo {
   readonly thinkMs: number;
   /** What stayed in a stuck connection comes that late. */
   readonly stuckMsMax: number;
+  /** What share of the writes of rows does so, where it is more than of other messages. */
+  readonly stuckWrites?: number;
+  readonly keepsRing?: boolean;
 }
 
 const usual: Tempo = {
@@ -49,5 +53,12 @@ const reclaimFirst: Tempo = {
   stuckMsMax: 2 * minuteMs,
 };
 
+/** What was sent by an older ring is refused. Where the ring stays, many writes come once more when their row's tombstone has been forgotten. */
+const lateWrites: Tempo = { ...usual, stuckWrites: 0.3, keepsRing: true };
+
 /** Each seed has one of these. */
-export const tempos: readonly [Tempo, Tempo] = [usual, reclaimFirst];
+export function tempoOf(random: Random): Tempo {
+  const lot = random.below(5);
+  if (lot === 0) return lateWrites;
+  return lot <= 2 ? usual : reclaimFirst;
+}
