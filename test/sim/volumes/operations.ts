@@ -308,13 +308,15 @@ export class Operations {
     volume.content.grow(sectors);
   }
 
+  /** Now and then its guests are cut off just then: what waited for the old limit is overtaken by what they send again. */
   private async limit(volume: KnownVolume): Promise<void> {
     const { random, controllers } = this.parts;
     const qos =
-      random.below(3) === 0 ? {} : { writeBytesPerS: 16_384 * (1 + random.below(8)), burstS: 1 };
+      random.below(3) === 0 ? {} : { writeBytesPerS: 4096 * 2 ** random.below(6), burstS: 1 };
     const what = `limit volume ${volume.number} to ${qos.writeBytesPerS}`;
     const at = { id: volume.id, home: volume.home, stays: true };
     await controllers.operate(what, at, (volumes) => volumes.change(volume.id, { qos }));
+    if (random.below(2) === 0) this.cut(volume);
   }
 
   private async forget(volume: KnownVolume): Promise<void> {
