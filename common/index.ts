@@ -19,6 +19,7 @@ export * from './server-tls.ts';
 export * from './settings.ts';
 export * from './settings-reference.ts';
 export * from './snappy.ts';
+export { returnFreeMemory } from './system/free-memory.ts';
 export * from './tallies.ts';
 export * from './undo.ts';
 export * from './utf8.ts';

@@ -24,7 +24,7 @@ export async function runCloud(
     tellReady();
     const idleMemory = watchIdleMemory(systemClock);
     await stopped;
-    idleMemory?.close();
+    idleMemory.close();
     const limit = setTimeout(() => process.exit(1), closeMsMax);
     await cloud.close();
     clearTimeout(limit);

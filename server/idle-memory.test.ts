@@ -1,4 +1,6 @@
 /** Memory is given back once after each busy spell, and never in the midst of one. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { IdleMemory } from './idle-memory.ts';
@@ -12,7 +14,9 @@ test('the heap is collected once after the start and once after each busy spell'
     // Collecting is work as well, and no reason for another one.
     cpuMs += 5_000;
   };
-  const watch = new IdleMemory({ clock, cpuMs: () => cpuMs, collect });
+  const returnedAfter: number[] = [];
+  const returnFree = () => void returnedAfter.push(collected);
+  const watch = new IdleMemory({ clock, cpuMs: () => cpuMs, collect, returnFree });
   const pass = async (seconds: number, share: number) => {
     for (let at = 0; at < seconds; at++) {
       cpuMs += 1_000 * share;
@@ -28,4 +32,25 @@ test('the heap is collected once after the start and once after each busy spell'
   watch.close();
   expect(await pass(40, 0.9)).toBe(2);
   expect(await pass(300, 0)).toBe(2);
+  expect(returnedAfter).toEqual([1, 2]);
+});
+
+test('a process gives back the buffers that lay between others which it keeps', async () => {
+  const program = `
+    import { VirtualClock } from '#common';
+    import { watchIdleMemory } from './idle-memory.ts';
+    const clock = new VirtualClock();
+    let buffers = Array.from({ length: 4000 }, () => Buffer.alloc(50_000, 1));
+    buffers = buffers.filter((_, at) => at % 20 === 19);
+    const before = process.memoryUsage.rss();
+    watchIdleMemory(clock);
+    await clock.advance(60_000);
+    console.log(JSON.stringify([before - process.memoryUsage.rss(), buffers.length]));`;
+  // On a clock that does not wait, V8's threads would have no time to free them.
+  const flags = ['--no-concurrent-array-buffer-sweeping', '--input-type=module', '--eval', program];
+  const { stdout } = await promisify(execFile)(process.execPath, flags, {
+    cwd: import.meta.dirname,
+  });
+  const [returnedBytes] = JSON.parse(stdout);
+  expect(returnedBytes).toBeGreaterThan(150_000_000);
 });

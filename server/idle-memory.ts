@@ -4,8 +4,11 @@
  *
  *  1. Every `lookMs` it looks at the processor time used since the last look.
  *  2. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
+ *  3. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
  */
-import type { Clock, Timer } from '#common';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { type Clock, returnFreeMemory, type Timer } from '#common';
 import { dropAlignedMemory } from '#storage-node';
 
 const lookMs = 10_000;
@@ -18,6 +21,7 @@ export interface IdleMemoryParts {
   /** Milliseconds of processor time this process has used. */
   cpuMs(): number;
   collect(): void;
+  returnFree(): void;
 }
 
 export class IdleMemory {
@@ -52,17 +56,15 @@ export class IdleMemory {
     const share = (now.cpuMs - this.before.cpuMs) / (now.atMs - this.before.atMs);
     this.before = now;
     this.quiet = share > busyShare ? 0 : this.quiet + 1;
-    if (this.quiet !== quietLooks) return;
-    this.parts.collect();
+    if (this.quiet === quietLooks) this.parts.collect();
+    else if (this.quiet === quietLooks + 1) this.parts.returnFree();
     // Its own work is not what it waits for.
     this.before = this.now();
   }
 }
 
-/** Watches this process, when it was started with `--expose-gc`. */
-export function watchIdleMemory(clock: Clock): IdleMemory | undefined {
-  const { gc } = globalThis;
-  if (gc === undefined) return undefined;
+export function watchIdleMemory(clock: Clock): IdleMemory {
+  let gc: NodeJS.GCFunction | undefined;
   return new IdleMemory({
     clock,
     cpuMs: () => {
@@ -71,8 +73,18 @@ export function watchIdleMemory(clock: Clock): IdleMemory | undefined {
     },
     collect: () => {
       dropAlignedMemory();
+      gc ??= findCollector();
       // Only this kind also gives back the pages of the young generation, which are most of it.
       gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     },
+    returnFree: returnFreeMemory,
   });
+}
+
+/** V8 gives it to contexts that are made while the flag is set. The flag is set back, since compiled code is cached by the flags. */
+function findCollector(): NodeJS.GCFunction {
+  setFlagsFromString('--expose-gc');
+  const gc: NodeJS.GCFunction = runInNewContext('gc');
+  setFlagsFromString('--no-expose-gc');
+  return gc;
 }

@@ -1,5 +1,5 @@
 /** Reading what the page cache has without waiting for a disk: `preadv2` with `RWF_NOWAIT`, which Node does not offer, through koffi. */
-import { type Koffi, loadKoffi } from './koffi.ts';
+import { findKoffi } from './koffi.ts';
 
 type Read = (file: number, target: Uint8Array, position: number) => number;
 
@@ -22,14 +22,4 @@ function load(): Read {
   const preadv2 = koffi.load(null).func('preadv2', 'intptr_t', parameters);
   return (file, base, position) =>
     Number(preadv2(file, { base, length: base.length }, 1, position, withoutWaiting));
-}
-
-/** Undefined where it has no binary, of which the start of volumes warns. */
-function findKoffi(): Koffi | undefined {
-  try {
-    return loadKoffi();
-  } catch (error) {
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
 }

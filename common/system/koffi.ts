@@ -19,3 +19,13 @@ export interface Koffi {
 export function loadKoffi(): Koffi {
   return createRequire(import.meta.url)('koffi');
 }
+
+/** Undefined where it has no binary, of which the start of volumes warns. */
+export function findKoffi(): Koffi | undefined {
+  try {
+    return loadKoffi();
+  } catch (error) {
+    if (error instanceof Error) return undefined;
+    throw error;
+  }
+}

@@ -18,6 +18,7 @@ import { OpeningFront } from '#membership/opening-front';
 import { decodeRingFile } from '#ring';
 import { connectNode, type DeviceServer, serveDevices } from '#wire';
 import { firstSignal } from '../first-signal.ts';
+import { watchIdleMemory } from '../idle-memory.ts';
 import { tellReady } from '../start-steps.ts';
 import type { RoleContext } from './context.ts';
 import { closeDevices } from './devices.ts';
@@ -82,6 +83,8 @@ async function live(
     await open(opened);
     say(`${config.name} is ready`);
     tellReady();
+    const idleMemory = watchIdleMemory(systemClock);
+    opened.add(() => idleMemory.close());
     await stopped;
   } finally {
     await opened.run();
