@@ -94,7 +94,7 @@ class Simulation {
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
-    this.tempo = tempoOf(this.moments);
+    this.tempo = tempoOf(options.seed);
     const report = (violation: string) => this.report(violation);
     this.network = new Network(time, random(), (what) => this.trace(what));
     for (const device of ring.devices)

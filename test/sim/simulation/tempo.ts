@@ -1,5 +1,4 @@
 /** How fast things go in a simulated cluster: the paces of weeks, in hours; the order of the times to one another is that of the defaults. */
-import type { Random } from '#common';
 
 const minuteMs = 60_000;
 
@@ -53,12 +52,10 @@ const reclaimFirst: Tempo = {
   stuckMsMax: 2 * minuteMs,
 };
 
-/** What was sent by an older ring is refused. Where the ring stays, many writes come once more when their row's tombstone has been forgotten. */
-const lateWrites: Tempo = { ...usual, stuckWrites: 0.3, keepsRing: true };
+/** What was sent by an older ring is refused. Where the ring stays, every write comes once more, many when their row's tombstone has been forgotten. */
+const lateWrites: Tempo = { ...usual, stuckWrites: 1, keepsRing: true };
 
-/** Each seed has one of these. */
-export function tempoOf(random: Random): Tempo {
-  const lot = random.below(5);
-  if (lot === 0) return lateWrites;
-  return lot <= 2 ? usual : reclaimFirst;
+/** Seeds take turns with them. */
+export function tempoOf(seed: number): Tempo {
+  return [reclaimFirst, usual, lateWrites, reclaimFirst, usual][seed % 5] ?? usual;
 }
