@@ -81,6 +81,14 @@ export class Content {
     }
   }
 
+  /** For each sector that was written twice: from the end of its last write but one to the beginning of the last. */
+  lastPauses(): Bounds[] {
+    return this.sectors.flatMap((writes) => {
+      const [before, last] = writes.slice(-2);
+      return before && last ? [{ from: before.answered, until: last.asked }] : [];
+    });
+  }
+
   /** What is wrong with what was read sector by sector while all of the bounds passed; undefined when nothing is. */
   misread(first: number, seen: Seen, within: Bounds): string | undefined {
     if (this.isUnknown) return undefined;

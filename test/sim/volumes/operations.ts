@@ -2,9 +2,9 @@
 import type { BackupRecord } from '#block-gateway';
 import { randomUuid } from '#common';
 import { SlowBackups } from './backups.ts';
-import { Content } from './content.ts';
+import { Content, type Moment } from './content.ts';
 import type { Controllers } from './controllers.ts';
-import { KnownVolume, type Point } from './known-volume.ts';
+import { KnownVolume, type Point, retainedMs } from './known-volume.ts';
 import { sectorBytes, stamped } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
 import type { Visits } from './visits.ts';
@@ -35,6 +35,7 @@ const volumesMax = 8;
 const pointsMax = 5;
 const backupsMax = 12;
 const instantAgeMs = 5000;
+const pauseMsMax = 1500;
 const togetherMs = 30;
 const visitsMax = 3;
 const project = 'p';
@@ -150,7 +151,7 @@ export class Operations {
     const { random, moments, controllers, time } = this.parts;
     if (volume.points.size >= pointsMax) await this.forget(volume);
     const id = `s${++this.numbers}`;
-    const at = moments.next() - random.below(instantAgeMs);
+    const at = this.instantOf(volume);
     const isPast = volume.retentionS > 0 && random.below(3) > 0;
     const past = isPast ? volume.pointAt(at, this.parts.instantMs + 2) : undefined;
     const when = past && { atMs: Math.round(at + time.nowUs() / 1000 - time.monotonicMs()) };
@@ -170,6 +171,18 @@ export class Operations {
     }
     volume.points.set(id, point);
     return point;
+  }
+
+  /** Half of them lie between two writes to one place that came soon after each other, and so mostly into one segment. */
+  private instantOf({ content }: KnownVolume): Moment {
+    const { random, moments, instantMs } = this.parts;
+    const now = moments.next();
+    const pauses = content.lastPauses().filter(({ from, until }) => {
+      const isShort = until - from > 2 * instantMs && until - from < pauseMsMax;
+      return isShort && from - pauseMsMax > now - retainedMs;
+    });
+    const pause = random.below(2) === 0 ? this.one(pauses) : undefined;
+    return pause ? Math.round((pause.from + pause.until) / 2) : now - random.below(instantAgeMs);
   }
 
   /** Two volumes at one gateway, as they are at one moment. */
