@@ -62,8 +62,8 @@ export class Network {
   weather: Weather = fair;
   /** What stayed in a stuck connection comes that late: longer than tombstones are kept. */
   stuckMsMax = 5 * 3_600_000;
-  /** The share of the writes of rows that do so at least, whatever the weather. */
-  stuckWrites = 0;
+  /** When set, every write of a row does so, whatever the weather, and so much later at the earliest. */
+  writesAgainMs: number | undefined;
   /** Pairs of caller and callee between whom nothing goes through. */
   readonly cuts = new Set<string>();
   readonly traps = new Set<Trap>();
@@ -210,10 +210,17 @@ export class Network {
       if (!this.isLost(from, to)) this.time.after(this.delayMs(), arrive);
       if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
         this.time.after(this.random.unit() * this.delayMs() * 100, arrive);
-      const stuck = Math.max(this.weather.stuck, what === 'accept-row' ? this.stuckWrites : 0);
-      if (request.again === 'late' && this.random.unit() < stuck)
-        this.time.after(this.random.unit() * this.stuckMsMax, arriveLate);
+      const lateByMs = request.again === 'late' ? this.stuckMs(what) : undefined;
+      if (lateByMs !== undefined) this.time.after(lateByMs, arriveLate);
     });
+  }
+
+  /** Undefined for a message that is not stuck. */
+  private stuckMs(what: string): number | undefined {
+    const { random, stuckMsMax, writesAgainMs } = this;
+    if (what === 'accept-row' && writesAgainMs !== undefined)
+      return writesAgainMs + random.unit() * (stuckMsMax - writesAgainMs);
+    return random.unit() < this.weather.stuck ? random.unit() * stuckMsMax : undefined;
   }
 
   private spring(at: string, what: string, when: Trap['when'], row: RowKey | undefined): void {

@@ -104,9 +104,9 @@ class Simulation {
           new Machine({ name: `m${device.id}`, zone: device.zone, time, random: random() }),
         );
     const { network, machines } = this;
-    const { paces, stuckMsMax, stuckWrites = 0 } = this.tempo;
+    const { paces, stuckMsMax, writesAgainMs } = this.tempo;
     network.stuckMsMax = stuckMsMax;
-    network.stuckWrites = stuckWrites;
+    network.writesAgainMs = writesAgainMs;
     const front = (name: string) =>
       new Front({ name, time, random: random(), network, map, machines, paces });
     const [one, other] = [front('f1'), front('f2')];
@@ -157,10 +157,11 @@ class Simulation {
   }
 
   private registers(): Register[] {
+    const { availableNames = 1 } = this.tempo;
     const found: Register[] = [];
     for (let container = 0; container < containers; container++)
       for (let name = 0; name < namesPerContainer; name++)
-        found.push(new Register(`container-${container}`, `name-${name}`, name === 0));
+        found.push(new Register(`container-${container}`, `name-${name}`, name < availableNames));
     return found;
   }
 

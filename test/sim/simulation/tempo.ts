@@ -29,8 +29,10 @@ export interface Tempo {
   readonly thinkMs: number;
   /** What stayed in a stuck connection comes that late. */
   readonly stuckMsMax: number;
-  /** What share of the writes of rows does so, where it is more than of other messages. */
-  readonly stuckWrites?: number;
+  /** Every write of a row comes once more, so much later at the earliest. */
+  readonly writesAgainMs?: number;
+  /** Of the names of a container so many are written with stand-ins where need be; one when left out. */
+  readonly availableNames?: number;
   readonly keepsRing?: boolean;
 }
 
@@ -52,8 +54,11 @@ const reclaimFirst: Tempo = {
   stuckMsMax: 2 * minuteMs,
 };
 
-/** What was sent by an older ring is refused. Where the ring stays, every write comes once more, many when their row's tombstone has been forgotten. */
-const lateWrites: Tempo = { ...usual, stuckWrites: 1, keepsRing: true };
+/** What was sent by an older ring is refused. Here the ring stays, and the writes of the chaos come once more between the end of their tombstones and the next check. */
+const lateWrites: Tempo = {
+  ...{ ...usual, keepsRing: true, availableNames: 3 },
+  ...{ writesAgainMs: 215 * minuteMs, stuckMsMax: 240 * minuteMs },
+};
 
 /** Seeds take turns with them. */
 export function tempoOf(seed: number): Tempo {
