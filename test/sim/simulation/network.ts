@@ -1,6 +1,6 @@
 /** Carries calls from processes to devices, late, twice, out of order or not at all; everything by one seed. */
 import { Failure, type Random, type Timer, type VirtualClock } from '#common';
-import type { BlobKey, DeviceService, RowKey } from '#wire';
+import type { BlobKey, DeviceService, RowKey, RowWrite } from '#wire';
 
 /** Who calls. */
 export interface Caller {
@@ -21,8 +21,8 @@ export interface Callee {
   readonly ringEpoch: number;
 }
 
-/** Whether a message may arrive twice, and the second time hours later. */
-type Again = 'never' | 'soon' | 'late';
+/** Whether a message may arrive twice, and the second time hours later; `value`: like `late`, of a write that is no tombstone. */
+type Again = 'never' | 'soon' | 'late' | 'value';
 
 export interface Weather {
   readonly loss: number;
@@ -62,7 +62,7 @@ export class Network {
   weather: Weather = fair;
   /** What stayed in a stuck connection comes that late: longer than tombstones are kept. */
   stuckMsMax = 5 * 3_600_000;
-  /** When set, every write of a row does so, whatever the weather, and so much later at the earliest. */
+  /** When set, every write of a value does so, whatever the weather, and so much later at the earliest. No tombstone: it would hide them. */
   writesAgainMs: number | undefined;
   /** Pairs of caller and callee between whom nothing goes through. */
   readonly cuts = new Set<string>();
@@ -110,14 +110,8 @@ export class Network {
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
     return {
       readRow: (key, want) => call('read-row', (device) => device.readRow(key, want), 'late', key),
-      // A copy is let through whatever was forgotten, so it must not be on its way for longer than tombstones are kept.
       acceptRow: (write) =>
-        call(
-          'accept-row',
-          (device) => device.acceptRow(write),
-          write.copied === true ? 'soon' : 'late',
-          write.key,
-        ),
+        call('accept-row', (device) => device.acceptRow(write), againOf(write), write.key),
       prepareRow: (key, ballot) =>
         call('prepare', (device) => device.prepareRow(key, ballot), 'late', key),
       scanRows: (request) => call('scan', (device) => device.scanRows(request)),
@@ -210,15 +204,16 @@ export class Network {
       if (!this.isLost(from, to)) this.time.after(this.delayMs(), arrive);
       if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
         this.time.after(this.random.unit() * this.delayMs() * 100, arrive);
-      const lateByMs = request.again === 'late' ? this.stuckMs(what) : undefined;
+      const lateByMs = this.stuckMs(request.again);
       if (lateByMs !== undefined) this.time.after(lateByMs, arriveLate);
     });
   }
 
   /** Undefined for a message that is not stuck. */
-  private stuckMs(what: string): number | undefined {
+  private stuckMs(again: Again): number | undefined {
     const { random, stuckMsMax, writesAgainMs } = this;
-    if (what === 'accept-row' && writesAgainMs !== undefined)
+    if (again === 'never' || again === 'soon') return undefined;
+    if (again === 'value' && writesAgainMs !== undefined)
       return writesAgainMs + random.unit() * (stuckMsMax - writesAgainMs);
     return random.unit() < this.weather.stuck ? random.unit() * stuckMsMax : undefined;
   }
@@ -253,6 +248,12 @@ export class Network {
     const usual = delayMs * (1 + this.random.unit());
     return Math.min(this.random.unit() < 0.01 ? usual * 50 : usual, lateMs);
   }
+}
+
+/** A copy is let through whatever was forgotten, so it must not be on its way for longer than tombstones are kept. */
+function againOf({ copied, deleted }: RowWrite): Again {
+  if (copied === true) return 'soon';
+  return deleted ? 'late' : 'value';
 }
 
 function lost(device: string): Failure {

@@ -29,7 +29,7 @@ export interface Tempo {
   readonly thinkMs: number;
   /** What stayed in a stuck connection comes that late. */
   readonly stuckMsMax: number;
-  /** Every write of a row comes once more, so much later at the earliest. */
+  /** Every write of a value comes once more, so much later at the earliest. */
   readonly writesAgainMs?: number;
   /** Of the names of a container so many are written with stand-ins where need be; one when left out. */
   readonly availableNames?: number;
