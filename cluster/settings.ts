@@ -29,7 +29,8 @@ export const clusterSettings = declareSettings({
     default: 500,
     min: 1,
     max: 60_000,
-    about: 'A read is always asked of a second replica after this long.',
+    about:
+      'A read is always asked of a second replica after this long; a page of a listing after half of `rowTimeoutMs`.',
   },
   failuresMax: {
     type: 'integer',
