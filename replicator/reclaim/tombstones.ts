@@ -3,7 +3,7 @@
  * `tombstoneSettleMs` by a clock that only rises, so that a jump of the clock hurries nothing. What may still be under way is kept out by the
  * time that every device remembers of what was forgotten.
  */
-import { type Clock, isFailure } from '#common';
+import { type Clock, isFailure, type Logger } from '#common';
 import { compareVersions, forgottenScope, type RowKey, type Version } from '#wire';
 import { rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
@@ -12,6 +12,7 @@ import type { Peer } from '../peer.ts';
 export interface TombstoneParts {
   readonly layout: Layout;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly settings: {
     readonly tombstoneAgeMs: number;
     readonly tombstoneSettleMs: number;
@@ -76,6 +77,7 @@ export class Tombstones {
       return true;
     } catch (error) {
       if (!isFailure(error)) throw error;
+      this.parts.log.warn({ err: error }, 'old tombstones stay: a device did not take the fence');
       return false;
     }
   }
