@@ -155,7 +155,8 @@ describe('full devices', () => {
     expect(entries.map(({ row }) => row?.sort)).toContain('a');
     // One device took what the others refused; before and after, readers agree on what was acknowledged.
     expect(await tables.get(ref('b'))).toBeUndefined();
-    expect(await thrownBy(tables.put(ref('c'), value('refused')))).toMatchObject({
+    // A row that keeps its size would be taken.
+    expect(await thrownBy(tables.put(ref('c'), value('refused'.repeat(20))))).toMatchObject({
       code: 'device-full',
     });
     for (let round = 0; round < 4; round++)

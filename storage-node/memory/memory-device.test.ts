@@ -29,13 +29,16 @@ test('a damaged row is corrupt, not missing, until the same version is accepted 
   expect(await device.status()).toMatchObject({ quarantined: 0, healed: 1 });
 });
 
-test('a full device refuses rows but takes tombstones', async () => {
+test('a full device refuses new and growing rows, and takes tombstones and rows that keep their size', async () => {
   const device = createMemoryDevice();
   await device.acceptRow(write);
   device.setState('full');
-  await expect(
-    device.acceptRow({ ...write, version: { timeUs: 2, coordinator: 1 } }),
-  ).rejects.toMatchObject({ kind: 'busy', code: 'device-full' });
+  const again = { ...write, version: { timeUs: 2, coordinator: 1 } };
+  const full = { kind: 'busy', code: 'device-full' };
+  const other = { ...again, key: { ...key, sort: 'other' } };
+  await expect(device.acceptRow(other)).rejects.toMatchObject(full);
+  await expect(device.acceptRow({ ...again, meta: Buffer.alloc(100) })).rejects.toMatchObject(full);
+  expect(await device.acceptRow(again)).toMatchObject({ outcome: 'ok' });
   const empty = Buffer.alloc(0);
   const tombstone = { deleted: true, meta: empty, body: empty, bytes: 0 };
   const version = { timeUs: 3, coordinator: 1 };
