@@ -84,7 +84,9 @@ function open(folder: string): Promise<DeviceStore> {
 }
 
 async function store(device: DeviceStore): Promise<void> {
-  await Promise.all(Array.from({ length: rowCount }, (_, i) => device.acceptRow(writeOf(i))));
+  // As the replicator brings them: a device that is being refilled takes no other row of this age.
+  const copyOf = (i: number) => ({ ...writeOf(i), copied: true });
+  await Promise.all(Array.from({ length: rowCount }, (_, i) => device.acceptRow(copyOf(i))));
   for (const i of blobSizes.keys()) await device.putBlob(blobOf(i), [contentOf(i)], {});
   for (let i = 0; i < 5; i++) await device.raiseFence({ scope: scopeOf(i), epoch: 10 + i });
 }
