@@ -164,7 +164,8 @@ export class HostSwitch {
 
   /** Bridges and what the controller must know; may be repeated. */
   async setUp(): Promise<void> {
-    const { names } = this;
+    // Once, and first: a leg that changes meanwhile differs from this one at the next look.
+    const { names, legAddress } = this;
     this.told = new Map();
     const kind = datapath();
     const bridge = (name: string, ...more: readonly string[]) => [
@@ -183,7 +184,7 @@ export class HostSwitch {
     await ensurePhysical(this);
     await this.tell();
     await this.addUplink(kind);
-    await this.changeLeg();
+    await this.changeLeg(legAddress);
     this.setUps++;
   }
 
@@ -338,24 +339,27 @@ export class HostSwitch {
   }
 
   /** An earlier subnet's address would answer for others, should they have that range by now. */
-  private async changeLeg(): Promise<void> {
-    await this.addLeg();
-    this.leggedAs = this.legAddress;
+  private async changeLeg(address: string | undefined): Promise<void> {
+    await this.addLeg(address);
+    await this.dropAddressesBut(address);
+    this.leggedAs = address;
+  }
+
+  private async dropAddressesBut(kept: string | undefined): Promise<void> {
     const { device, namespace } = this.leg;
     // A host that never had a leg has no wire either.
     if (!(await succeeds('ip', ['link', 'show', 'dev', device], { namespace }))) return;
     const show = ['-br', '-4', 'address', 'show', 'dev', device];
     const [, , ...addresses] = (await run('ip', show, { namespace })).trim().split(/\s+/);
     for (const address of addresses)
-      if (address !== this.leggedAs)
+      if (address !== kept)
         await run('ip', ['address', 'delete', address, 'dev', device], { namespace });
   }
 
   /** The bridge's own device, or a wire from it, is the machine's leg in the external network; nothing leads on from there. */
-  private async addLeg(): Promise<void> {
+  private async addLeg(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
     const { ownNamespace, guestPorts = [] } = this.options;
-    const address = this.legAddress;
     if (address !== undefined) await guardLeg({ ...this.leg, ports: guestPorts });
     if (ownNamespace === true && address !== undefined) return await this.addWire(address);
     await this.tool('ip', 'link', 'set', bridge, 'up');
