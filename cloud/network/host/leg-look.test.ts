@@ -19,3 +19,23 @@ test('a subnet that came between the start and the first look is taken up', asyn
   }
   expect(prepared).toBe(2);
 });
+
+test('a refusal ends when the subnet is as it was before', async () => {
+  let range = '';
+  let problem: unknown;
+  const watch = new LegWatch({
+    prepare: async () => {
+      if (range === '172.24.6') throw new Error('taken');
+    },
+    prepared: (error) => {
+      problem = error;
+    },
+  });
+  const refused: boolean[] = [];
+  for (range of ['172.24.5', '172.24.6', '172.24.5']) {
+    watch.look(modelOf(range));
+    await watch.close();
+    refused.push(problem !== undefined);
+  }
+  expect(refused).toEqual([false, true, false]);
+});

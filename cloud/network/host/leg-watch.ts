@@ -31,6 +31,8 @@ export class LegWatch {
   }
 
   private async prepare(leg: string | undefined): Promise<void> {
+    // Should this be refused, the leg before it is prepared for anew: only that ends the refusal.
+    this.done = undefined;
     try {
       await this.parts.prepare();
       this.done = { leg };
