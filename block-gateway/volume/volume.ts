@@ -107,8 +107,7 @@ export class Volume {
     this.lease = new Lease({
       tables: context.tables,
       clock: context.clock,
-      volumeId: this.id,
-      epoch,
+      holder: head,
       leaseMs: context.settings.leaseMs,
       retryMs: context.settings.retryMsMax,
       lost: (failure) => queue.lose(failure),

@@ -16,6 +16,7 @@ export class LeftVolumes {
   private readonly options: Omit<OpenVolumesOptions, 'onLeft'>;
   private readonly closing = new Set<string>();
   private readonly waiting = new Map<string, Timer>();
+  private isStopped = false;
 
   constructor(options: Omit<OpenVolumesOptions, 'onLeft'>) {
     this.options = options;
@@ -48,8 +49,8 @@ export class LeftVolumes {
     }
   }
 
-  private closeLater(id: string): void {
-    if (this.waiting.has(id)) return;
+  closeLater(id: string): void {
+    if (this.isStopped || this.waiting.has(id)) return;
     const { clock, settings } = this.options;
     const timer = clock.after(settings.idleCloseMs, () => {
       this.waiting.delete(id);
@@ -59,6 +60,7 @@ export class LeftVolumes {
   }
 
   stop(): void {
+    this.isStopped = true;
     for (const timer of this.waiting.values()) timer.cancel();
   }
 }

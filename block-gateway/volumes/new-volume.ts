@@ -1,8 +1,7 @@
-/** The head of a new volume: empty, or over what a point of another volume is made of. */
+/** The head of a new volume, still without content, and the checks of what is asked for. */
 import { Failure, type Random, randomUuid } from '#common';
 import { type KeyStore, newEncryption } from '../volume/ciphers.ts';
-import { isVolumeId, type Manifest, type VolumeHead } from '../volume/head/head.ts';
-import type { Pin } from '../volume/points/pin-rows.ts';
+import { isVolumeId, type VolumeHead } from '../volume/head/head.ts';
 import { decodeQos } from '../volume/qos.ts';
 import { sectorBytes, volumeBytesMax } from '../volume/units.ts';
 import type { CreateVolume } from './service.ts';
@@ -17,7 +16,7 @@ export interface NewHeadParts {
   readonly random: Random;
   readonly keys: KeyStore;
   /** What it is a clone of. */
-  readonly source?: { readonly head: VolumeHead; readonly pin: Pin };
+  readonly source?: VolumeHead;
 }
 
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
@@ -26,7 +25,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   checkWanted(wanted);
   const id = wanted.id ?? randomUuid(random);
   const filled = from !== undefined && ('stream' in from || 'file' in from);
-  const from_ = source?.head.encryption;
+  const from_ = source?.encryption;
   const keyId = wanted.encryption?.keyId ?? from_?.keyId;
   if (source !== undefined && (keyId === undefined) !== (from_ === undefined))
     throw badVolume('A clone is encrypted when its source is');
@@ -50,20 +49,10 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
     ...(qos === undefined ? {} : { qos }),
     ...(encryption === undefined ? {} : { encryption }),
     ...(retentionS === undefined || retentionS === 0 ? {} : { retentionS }),
-    ...(source === undefined ? {} : { parent: { volume: source.head.id, pin: source.pin.id } }),
     epoch: 0,
     gateway: '',
     sinceUs: nowUs,
-    ...(source === undefined ? { tail: [] } : sharedManifest(source.pin)),
-  };
-}
-
-/** The same segments, named as another volume's. */
-function sharedManifest(pin: Pin): Manifest {
-  const { volume, checkpoint, tail } = pin;
-  return {
-    ...(checkpoint === undefined ? {} : { checkpoint: { volume, ...checkpoint } }),
-    tail: tail.map((run) => ({ volume, ...run })),
+    tail: [],
   };
 }
 

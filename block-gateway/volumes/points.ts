@@ -2,7 +2,13 @@
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { decodeHead, endOf, headRef, type Lent, type VolumeHead } from '../volume/head/head.ts';
-import { changeHead, changeThisHead, findHead, missingVolume } from '../volume/head/head-row.ts';
+import {
+  changeHead,
+  changeThisHead,
+  findHead,
+  isHeldBy,
+  missingVolume,
+} from '../volume/head/head-row.ts';
 import { Meeting } from '../volume/points/meeting.ts';
 import { closeRuns } from '../volume/points/past.ts';
 import {
@@ -132,7 +138,7 @@ export class Points {
   private async isAtRest(head: VolumeHead): Promise<boolean> {
     let still = false;
     await changeHead(this.options.context.tables, head.id, (now) => {
-      still = now.epoch === head.epoch && now.gateway === '' && now.state === 'ready';
+      still = isHeldBy(now, head) && now.gateway === '' && now.state === 'ready';
       return now;
     });
     return still;
@@ -309,7 +315,10 @@ export class Points {
     if (!(await deleteVolumeBlobs(context, made))) {
       await changeThisHead(tables, made, (head) => ({ ...head, state: 'gone' }));
       // A snapshot that was taken, or being deleted, while the volume was, goes with it.
-      for (const pin of await listPins(tables, id)) await this.endOfDeleted(id, pin);
+      const pins = await listPins(tables, id);
+      // Those of another volume, which has its id by now, do not.
+      if ((await this.find(made)) === undefined) return;
+      for (const pin of pins) await this.endOfDeleted(id, pin);
       // The last clone may have gone while this was decided.
       if ((await listPins(tables, id)).length > 0) return;
       await deleteVolumeBlobs(context, made);
@@ -318,7 +327,8 @@ export class Points {
     if (head === undefined) return;
     for (const lent of [head, ...(head.former ?? [])]) {
       await this.options.ended(lent);
-      if (lent.parent !== undefined) await this.stopUsing(lent.parent.volume, lent.parent.pin, id);
+      const { parent } = lent;
+      if (parent !== undefined) await this.stopUsing(parent.volume, parent.pin, parent.user ?? id);
     }
     await deleteBootSet(tables, id);
     // While there is a head the deletion can be asked for again; without one nothing would take the volume off the list.

@@ -16,13 +16,14 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from '../volume/ciphers.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
 import { isVolumeId, nobody, type VolumeHead } from '../volume/head/head.ts';
-import { changeHead, findHead } from '../volume/head/head-row.ts';
+import { changeHead, findHead, isHeldBy, missingVolume } from '../volume/head/head-row.ts';
 import { raiseEpoch } from '../volume/head/raise-epoch.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
 import { missingSnapshot } from '../volume/points/pin-rows.ts';
 import type { Compress } from '../volume/segments/packing.ts';
 import type { Volume } from '../volume/volume.ts';
 import { Attachments } from './attachments.ts';
+import { Attempts } from './attempts.ts';
 import { backUp } from './backups/backup.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
 import { closedElsewhere } from './elsewhere.ts';
@@ -129,7 +130,9 @@ export class VolumesOfGateway implements Volumes {
       },
     });
     this.reader = new PointReader(context, this.points, random);
-    this.maker = new VolumeMaker({ options, engine, points: this.points });
+    const attempts = new Attempts(options, this.points);
+    const onLeft = (id: string) => this.left.closeLater(id);
+    this.maker = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
     exposeVolumes(options.metrics, { cache: context.cache, open: this.held });
   }
 
@@ -192,8 +195,12 @@ export class VolumesOfGateway implements Volumes {
   }
 
   /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
-  private async markDeleting({ id, state }: VolumeHead): Promise<void> {
-    const deleting = (present: VolumeHead): VolumeHead => ({ ...present, state: 'deleting' });
+  private async markDeleting({ id, state, createdUs }: VolumeHead): Promise<void> {
+    const deleting = (present: VolumeHead): VolumeHead => {
+      // Who stood still since it read the head may find another volume under the id.
+      if (present.createdUs !== createdUs) throw missingVolume(id);
+      return { ...present, state: 'deleting' };
+    };
     if (!this.held.has(id) || state !== 'ready') {
       await changeHead(this.options.tables, id, deleting);
       return;
@@ -354,7 +361,7 @@ export class VolumesOfGateway implements Volumes {
     try {
       const reverted = await this.atRest(id, (head) =>
         changeHead(tables, id, (present) => {
-          if (present.epoch === head.epoch && present.gateway === '')
+          if (isHeldBy(present, head) && present.gateway === '')
             return revertedHead(present, pin, clock.nowUs());
           throw new Failure('conflict', 'volume-in-use', 'The volume was opened meanwhile', {
             facts: { volumeId: id },

@@ -239,15 +239,15 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a clone whose creation failed lets its source go, though its row may be there',
     only: 'volumes',
-    file: 'block-gateway/volumes/volume-maker.ts',
-    from: 'await this.takeBack(head);',
-    to: 'await attempt(() => this.parts.points.stopUsing(source.id, pin.id, id));',
+    file: 'block-gateway/volumes/cloning.ts',
+    from: 'if (await attempts.undo(head)) await',
+    to: 'await',
   },
   {
     name: 'who fails to make a volume deletes what another controller made',
     only: 'volumes',
-    file: 'block-gateway/volumes/volume-maker.ts',
-    from: 'await this.parts.points.purge(head);',
-    to: 'await this.parts.points.purge((await findHead(tables, head.id)) ?? head);',
+    file: 'block-gateway/volumes/attempts.ts',
+    from: 'if ((await this.giveUp(made)) !== undefined) return false;',
+    to: 'await this.points.purge((await findHead(tables, made.id)) ?? made);',
   },
 ];

@@ -2,20 +2,20 @@
 import type { Tables } from '#cluster';
 import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeHead } from './head.ts';
-import { changeOwnHead } from './head-row.ts';
+import { changeOwnHead, type Holder } from './head-row.ts';
 
 export class HeadKeeper {
   private readonly tables: Tables;
   private readonly pins: PinSet;
-  private readonly epoch: number;
+  private readonly holder: Holder;
   private head: VolumeHead;
   private queue: Promise<unknown> = Promise.resolve();
 
   constructor(tables: Tables, pins: PinSet, head: VolumeHead) {
     this.tables = tables;
     this.pins = pins;
+    this.holder = head;
     this.head = head;
-    this.epoch = head.epoch;
     pins.notePast(head);
   }
 
@@ -31,7 +31,7 @@ export class HeadKeeper {
   }
 
   private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
-    this.head = await changeOwnHead(this.tables, this.head.id, this.epoch, change);
+    this.head = await changeOwnHead(this.tables, this.holder, change);
     this.pins.notePast(this.head);
     return this.head;
   }

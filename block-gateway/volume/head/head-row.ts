@@ -31,15 +31,20 @@ export async function changeHead(
   return changed;
 }
 
+/** Who took a volume. The epoch alone does not tell: a volume that is made anew under an id counts from the beginning. */
+export type Holder = Pick<VolumeHead, 'id' | 'createdUs' | 'epoch'>;
+
+export const isHeldBy = (head: Holder, { createdUs, epoch }: Holder): boolean =>
+  head.createdUs === createdUs && head.epoch === epoch;
+
 /** The same for who has the volume open: `denied` when someone opened it since. */
 export function changeOwnHead(
   tables: Tables,
-  volumeId: string,
-  epoch: number,
+  holder: Holder,
   change: (head: VolumeHead) => VolumeHead,
 ): Promise<VolumeHead> {
-  return changeHead(tables, volumeId, (head) => {
-    if (head.epoch !== epoch) throw lostVolume(volumeId, epoch, head.epoch);
+  return changeHead(tables, holder.id, (head) => {
+    if (!isHeldBy(head, holder)) throw lostVolume(holder.id, holder.epoch, head.epoch);
     return change(head);
   });
 }

@@ -53,10 +53,17 @@ export interface HeadEncryption {
   readonly keys: Readonly<Record<string, string>>;
 }
 
+export interface Parent {
+  readonly volume: string;
+  readonly pin: string;
+  /** Under which name it uses the pin; without one, under the volume's id. */
+  readonly user?: string;
+}
+
 /** What a volume was made of that is not its own. */
 export interface Lent {
   /** What its first content was, and which of its parent's pins keeps that. */
-  readonly parent?: { readonly volume: string; readonly pin: string };
+  readonly parent?: Parent;
   /** Holders of blobs that are no segments: the images this volume was made from. */
   readonly hold?: string;
 }
@@ -189,8 +196,10 @@ function decodeLent(fields: Fields): Lent {
   };
 }
 
-function decodeParent(fields: Fields): { volume: string; pin: string } {
-  return { volume: fields.text('volume'), pin: fields.text('pin') };
+function decodeParent(fields: Fields): Parent {
+  const user = fields.maybeText('user');
+  const named = user === undefined ? {} : { user };
+  return { volume: fields.text('volume'), pin: fields.text('pin'), ...named };
 }
 
 export function decodeEncryption(fields: Fields): HeadEncryption {

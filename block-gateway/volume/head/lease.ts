@@ -5,13 +5,12 @@
  */
 import type { Tables } from '#cluster';
 import { type Clock, isFailure } from '#common';
-import { findHead, lostVolume, missingVolume } from './head-row.ts';
+import { findHead, type Holder, isHeldBy, lostVolume, missingVolume } from './head-row.ts';
 
 export interface LeaseOptions {
   readonly tables: Tables;
   readonly clock: Clock;
-  readonly volumeId: string;
-  readonly epoch: number;
+  readonly holder: Holder;
   readonly leaseMs: number;
   readonly retryMs: number;
   /** Someone else has the volume. */
@@ -61,10 +60,11 @@ export class Lease {
   }
 
   private async askNow(): Promise<void> {
-    const { tables, clock, volumeId, epoch, lost } = this.options;
+    const { tables, clock, holder, lost } = this.options;
+    const { id: volumeId, epoch } = holder;
     const sinceMs = clock.monotonicMs();
     const head = await findHead(tables, volumeId);
-    if (head?.epoch === epoch) {
+    if (head !== undefined && isHeldBy(head, holder)) {
       this.note(sinceMs);
       return;
     }

@@ -8,7 +8,7 @@
 import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { VolumeHead } from './head.ts';
-import { changeHead } from './head-row.ts';
+import { changeHead, isHeldBy } from './head-row.ts';
 
 type Store = Pick<EngineContext, 'tables' | 'blobs'>;
 
@@ -23,15 +23,15 @@ export async function raiseEpoch(
     epoch: present.epoch + 1,
   }));
   for (;;) {
-    const { epoch } = head;
+    const taken = head;
     try {
-      await blobs.raiseFence({ scope: volumeId, epoch });
+      await blobs.raiseFence({ scope: volumeId, epoch: taken.epoch });
       return head;
     } catch (error) {
       const inForce = epochInForce(error);
       if (inForce === undefined) throw error;
       head = await changeHead(tables, volumeId, (present) => {
-        if (present.epoch !== epoch) throw error;
+        if (!isHeldBy(present, taken)) throw error;
         return { ...present, epoch: inForce + 1 };
       });
     }

@@ -125,7 +125,7 @@ class Recovery {
       await this.takeOver(before.abandoned ?? [], first + 1);
       const kept = last === undefined ? nothingKept(first) : await this.tail(last, logs);
       const tail = [...closed, ...closedRun(last, kept.settled), { epoch, first: kept.settled }];
-      const head = await changeOwnHead(context.tables, before.id, epoch, (present) => ({
+      const head = await changeOwnHead(context.tables, { ...before, epoch }, (present) => ({
         ...present,
         tail,
       }));

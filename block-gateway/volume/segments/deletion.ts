@@ -71,8 +71,8 @@ async function deleteNamed(
 
 async function deleteRun(context: EngineContext, head: VolumeHead, run: Run): Promise<void> {
   const end = run.end ?? (await lastOf(context, head.id, run)) + strayWindow;
-  // An opening that died may have stored some of them again under its own epoch.
-  const epochs = run.end === undefined ? head.epoch : run.epoch;
+  // An opening that died may have stored some of them again under its own epoch. Nobody wrote under the deletion's, which the next volume of this id may have.
+  const epochs = run.end === undefined ? head.epoch - 1 : run.epoch;
   for (let number = end - 1; number >= run.first; number--) {
     for (let epoch = run.epoch; epoch <= epochs; epoch++)
       await context.blobs.delete(segmentBlobId(head.id, number, epoch));

@@ -1,0 +1,110 @@
+/**
+ * Making a volume over what a point of another is made of. The head names the pin and this attempt's use of it before either is there: so who purges the
+ * volume lets go of what this attempt took, and never of what another attempt's clone needs.
+ */
+import { isFailure, randomHex, randomUuid } from '#common';
+import { isVolumeId, type Manifest, type VolumeHead } from '../volume/head/head.ts';
+import { findHead } from '../volume/head/head-row.ts';
+import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
+import { badVolume, newHead, wholeSize } from './new-volume.ts';
+import { attempt, checkReady, requireHead } from './points.ts';
+import type { CreateVolume } from './service.ts';
+import type { MakerParts } from './volume-maker.ts';
+
+/** A pin that clones of a sealed volume share has an id that begins so. */
+const sealedPin = 'sealed';
+/** How often the shared pin may end just before it is used. */
+const sharedPinTries = 20;
+
+interface From {
+  readonly volume: string;
+  readonly snapshot?: string;
+  readonly atMs?: number;
+}
+
+interface Point {
+  readonly source: VolumeHead;
+  /** Undefined when one is to be made. */
+  readonly pin: Pin | undefined;
+  readonly atMs?: number | undefined;
+}
+
+export class Cloning {
+  private readonly parts: MakerParts;
+
+  constructor(parts: MakerParts) {
+    this.parts = parts;
+  }
+
+  async clone(wanted: CreateVolume, from: From): Promise<VolumeHead> {
+    const { tables } = this.parts.options;
+    const found = isVolumeId(from.volume) ? await findHead(tables, from.volume) : undefined;
+    const source = requireHead(found, from.volume);
+    checkReady(source);
+    if (source.sealed === true) return await this.ofSealed(wanted, source);
+    if (from.snapshot === undefined)
+      return await this.make(wanted, { source, pin: undefined, atMs: from.atMs });
+    const pin = await findPin(tables, source.id, from.snapshot);
+    if (pin === undefined) throw missingSnapshot(source.id, from.snapshot);
+    return await this.make(wanted, { source, pin });
+  }
+
+  /**
+   * A sealed volume never changes, so all its clones can use one pin. It ends with the last of them, perhaps this very moment: then the next has
+   * another id, since whoever ends the old one may do so twice.
+   */
+  private async ofSealed(wanted: CreateVolume, source: VolumeHead): Promise<VolumeHead> {
+    for (let tries = 1; ; tries++) {
+      const pin = await this.parts.points.findHidden(source.id, sealedPin);
+      try {
+        return await this.make(wanted, { source, pin });
+      } catch (error) {
+        const hasEnded = isFailure(error) && error.code === 'snapshot-missing';
+        if (!hasEnded || tries === sharedPinTries) throw error;
+      }
+    }
+  }
+
+  private async make(wanted: CreateVolume, { source, pin, atMs }: Point): Promise<VolumeHead> {
+    const { options, engine, points, attempts } = this.parts;
+    const { random } = options;
+    const id = wanted.id ?? randomUuid(random);
+    const user = `${id}-${randomHex(random, 8)}`;
+    const pinId = pin?.id ?? `${source.sealed === true ? sealedPin : 'clone'}-${user}`;
+    // The source may have been smaller at its point.
+    const sizeBytes = wholeSize(wanted.sizeBytes ?? (pin ?? source).sizeBytes);
+    const made = await newHead({
+      ...{ wanted: { ...wanted, id }, sizeBytes, source },
+      ...{ nowUs: attempts.nextUs(), random, keys: engine.context.keys },
+    });
+    const parent = { volume: source.id, pin: pinId, user };
+    const head = await attempts.begin({ ...made, state: 'creating', parent });
+    try {
+      const when = atMs === undefined ? {} : { atMs };
+      if (pin === undefined)
+        await points.pin(source, { id: pinId, name: '', state: 'hidden', ...when });
+      return await this.finish(wanted, head, await points.use(source.id, pinId, user));
+    } catch (error) {
+      // Who gave this attempt up may have done so before it took anything.
+      if (await attempts.undo(head)) await attempt(() => points.stopUsing(source.id, pinId, user));
+      throw error;
+    }
+  }
+
+  private async finish(wanted: CreateVolume, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
+    const { attempts } = this.parts;
+    const sizeBytes = wholeSize(wanted.sizeBytes ?? pin.sizeBytes);
+    if (sizeBytes < pin.sizeBytes) throw badVolume('The volume is smaller than its source');
+    if (sizeBytes !== head.sizeBytes) await attempts.list({ ...head, sizeBytes });
+    return await attempts.finish(head, { sizeBytes, ...sharedManifest(pin) });
+  }
+}
+
+/** The same segments, named as another volume's. */
+function sharedManifest(pin: Pin): Manifest {
+  const { volume, checkpoint, tail } = pin;
+  return {
+    ...(checkpoint === undefined ? {} : { checkpoint: { volume, ...checkpoint } }),
+    tail: tail.map((run) => ({ volume, ...run })),
+  };
+}

@@ -1,0 +1,198 @@
+/**
+ * Two controllers make one volume, and each stands still at any of its writes of rows; the first may hear that this write failed, although it took effect.
+ * From the moment that either says "done", the volume is in use and stays.
+ */
+import { expect, it } from 'vitest';
+import type { Tables } from '#cluster';
+import {
+  createMetrics,
+  Failure,
+  isFailure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { MemoryStore } from '../testing/memory-store.ts';
+import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { listPins } from '../volume/points/pin-rows.ts';
+import type { CreateVolume } from './service.ts';
+import { createVolumes, type VolumesOfGateway } from './volumes.ts';
+
+const blockBytes = 4096;
+const sizeBytes = 2 ** 18;
+const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
+const source = '0b7e1c1e-52f4-4d0a-8c55-3f0f6c9d2a11';
+
+async function* stream() {
+  yield Buffer.alloc(blockBytes, 0x11);
+}
+
+const sources = {
+  stream: () => ({ stream: stream() }),
+  volume: () => ({ volume: source }),
+  snapshot: () => ({ volume: source, snapshot: 's' }),
+  'sealed volume': () => ({ volume: source }),
+} satisfies Record<string, () => CreateVolume['from']>;
+type Kind = keyof typeof sources;
+
+/** Steps are the moments before and after each write. */
+class Stall {
+  isReached = false;
+  private readonly gate = Promise.withResolvers<void>();
+  private left: number;
+  private readonly fails: boolean;
+
+  constructor(step: number, fails = false) {
+    this.left = step;
+    this.fails = fails;
+  }
+
+  over(tables: Tables): Tables {
+    const around = async <T>(write: () => Promise<T>): Promise<T> => {
+      await this.step();
+      const done = await write();
+      await this.step();
+      return done;
+    };
+    return {
+      ...tables,
+      put: (...args) => around(() => tables.put(...args)),
+      update: (...args) => around(() => tables.update(...args)),
+      delete: (...args) => around(() => tables.delete(...args)),
+    };
+  }
+
+  end(): void {
+    this.left = -1;
+    this.gate.resolve();
+  }
+
+  private async step(): Promise<void> {
+    if (this.left-- !== 0) return;
+    this.isReached = true;
+    await this.gate.promise;
+    if (this.fails) throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+  }
+}
+
+class Race {
+  private readonly store = new MemoryStore();
+  private readonly clock = new VirtualClock();
+  private readonly kind: Kind;
+  private gateways = 0;
+  private isUsed = false;
+
+  constructor(kind: Kind) {
+    this.kind = kind;
+  }
+
+  async run(stalls: readonly Stall[]): Promise<void> {
+    await this.at((volumes) => this.makeSource(volumes));
+    const makers = [];
+    for (const stall of stalls) {
+      const volumes = await this.gateway(stall.over(this.store.tables));
+      const maker = { stall, volumes, outcome: undefined as boolean | undefined };
+      makers.push(maker);
+      void this.create(volumes).then((isDone) => {
+        maker.outcome = isDone;
+      });
+      await this.until(() => stall.isReached || maker.outcome !== undefined);
+      if (maker.outcome === true) await this.use();
+    }
+    for (const maker of makers) {
+      maker.stall.end();
+      await this.until(() => maker.outcome !== undefined);
+      if (maker.outcome === true) await this.use();
+    }
+    expect(await this.at((volumes) => this.create(volumes))).toBe(true);
+    await this.use();
+    await this.at((volumes) => volumes.delete(source, { cascade: true }));
+    expect(await this.at(firstBytes)).toEqual([0x11, 0x99]);
+    await this.at((volumes) => volumes.delete(id));
+    expect(await listPins(this.store.tables, source)).toEqual([]);
+    for (const { volumes } of makers) await volumes.close();
+  }
+
+  private async gateway(tables = this.store.tables): Promise<VolumesOfGateway> {
+    const number = ++this.gateways;
+    return await createVolumes({
+      ...{ tables, blobs: this.store.blobs, disk: new MemoryDisk(), folder: '/log' },
+      ...{ clock: this.clock, random: seededRandom(number), gateway: `g${number}` },
+      ...{ settings: smallSettings, log: silentLogger, metrics: createMetrics() },
+      compress: compressInTurn,
+    });
+  }
+
+  /** At a gateway that lives for just that. */
+  private async at<T>(work: (volumes: VolumesOfGateway) => Promise<T>): Promise<T> {
+    // The makers close what they had opened for themselves.
+    await this.clock.advance(3 * smallSettings.idleCloseMs);
+    const volumes = await this.gateway();
+    let isOver = false;
+    const outcome = work(volumes).finally(() => volumes.close());
+    void Promise.allSettled([outcome]).then(() => {
+      isOver = true;
+    });
+    await this.until(() => isOver);
+    return await outcome;
+  }
+
+  private async until(holds: () => boolean): Promise<void> {
+    while (!holds()) await this.clock.advance(100);
+  }
+
+  private async makeSource(volumes: VolumesOfGateway): Promise<void> {
+    const wanted = { id: source, name: 'source', project: 'p', sizeBytes };
+    const sealed = this.kind === 'sealed volume';
+    await volumes.create({ ...wanted, sealed, from: sources.stream() });
+    if (this.kind === 'snapshot') await volumes.snapshot(source, { id: 's' });
+  }
+
+  private async create(volumes: VolumesOfGateway): Promise<boolean> {
+    try {
+      await volumes.create({ id, name: 'v', project: 'p', sizeBytes, from: sources[this.kind]() });
+      return true;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      return false;
+    }
+  }
+
+  private async use(): Promise<void> {
+    if (this.isUsed) return;
+    this.isUsed = true;
+    await this.at(async (volumes) => {
+      const { volume, release } = await volumes.open(id);
+      await volume.write(blockBytes, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);
+      await volume.settle();
+      release();
+    });
+  }
+}
+
+async function firstBytes(volumes: VolumesOfGateway): Promise<unknown[]> {
+  const { volume, release } = await volumes.open(id);
+  const blocks = Buffer.alloc(2 * blockBytes);
+  await volume.read(0, blocks.length, blocks, 0);
+  release();
+  return [blocks[0], blocks[blockBytes]];
+}
+
+it.each(
+  (Object.keys(sources) as Kind[]).flatMap((kind) => [
+    { kind, fails: false },
+    { kind, fails: true },
+  ]),
+)('a volume of a $kind stays once it is made (a write fails: $fails)', async ({ kind, fails }) => {
+  let races = 0;
+  for (let one = 0, two = 0; ; races++) {
+    const stalls = [new Stall(one, fails), new Stall(two)] as const;
+    await new Race(kind).run(stalls).catch((cause: unknown) => {
+      throw new Error(`stalled at steps ${one} and ${two}`, { cause });
+    });
+    if (!stalls[0].isReached) break;
+    [one, two] = stalls[1].isReached ? [one, two + 1] : [one + 1, 0];
+  }
+  expect(races).toBeGreaterThan(20);
+});
