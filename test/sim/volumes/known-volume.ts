@@ -44,6 +44,8 @@ export class KnownVolume {
   private origin: Bounds | undefined;
   /** What was there before is forgotten. */
   private settled: Moment = 0;
+  /** Before it the volume may have been half filled. */
+  madeAt: Moment = 0;
   /** What requests are under way for, or were when their guest vanished. */
   private readonly locks = new Set<Range>();
   /** Begun operations that will ask how it was meanwhile. */
@@ -143,7 +145,7 @@ export class KnownVolume {
   pointAt(at: Moment, withinMs: number): { content: Content; bounds: Bounds } | undefined {
     const bounds = { from: at - withinMs, until: at + withinMs };
     // What is written from now on may still belong to it.
-    if (bounds.until > this.moments.next()) return undefined;
+    if (bounds.until > this.moments.next() || bounds.from <= this.madeAt) return undefined;
     if (bounds.from <= this.settled || this.isDoubtful || this.origin !== undefined)
       return undefined;
     return { content: this.content.copy(), bounds };

@@ -118,6 +118,7 @@ export class Operations {
       }),
     );
     if ('refused' in outcome) return this.unexpected('create', outcome.refused);
+    known.madeAt = this.parts.moments.next();
     if (isFilled) known.content.write(0, sectors, { stamp, asked: 0, answered: 0 });
     this.parts.volumes.push(known);
   }
