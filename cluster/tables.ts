@@ -69,9 +69,13 @@ export interface WriteOutcome {
 
 /**
  * Decides, from the present row, what is to be there: a value, `delete`, or `keep` (no change). May be called again with a newer row;
- * throwing ends the update with nothing changed.
+ * throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
+ * `delete` leaves it as it is, and `delete-anew` writes another.
  */
-export type RowChange = (present: StoredRow | undefined) => RowValue | 'delete' | 'keep';
+export type RowChange = (
+  present: StoredRow | undefined,
+  deletedAs?: Version,
+) => RowValue | 'delete' | 'delete-anew' | 'keep';
 
 export interface UpdateOutcome {
   /** The version in force after the update; undefined when there was and is no row. */

@@ -29,7 +29,7 @@ function start(seed: number): ObjectService {
   const update: Tables['update'] = async (ref, change, want) => {
     if (ref.table === 'object' && instead !== undefined) throw instead;
     const outcome = await cluster.tables.update(ref, change, want);
-    if (ref.table !== 'object' || afterwards === undefined) return outcome;
+    if (ref.table !== 'object' || !outcome.changed || afterwards === undefined) return outcome;
     const run = afterwards;
     afterwards = undefined;
     await run();

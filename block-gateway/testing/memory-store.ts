@@ -52,7 +52,7 @@ export class MemoryStore {
         const previous = this.rows.get(keyOf(ref))?.row;
         const next = change(previous);
         if (next === 'keep') return { version: previous?.version, changed: false, previous };
-        const { version } = next === 'delete' ? this.remove(ref) : this.set(ref, next);
+        const { version } = typeof next === 'string' ? this.remove(ref) : this.set(ref, next);
         return { version, changed: true, previous };
       }),
     list: (request) => this.around('list', () => this.page(request)),

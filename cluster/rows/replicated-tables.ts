@@ -110,7 +110,7 @@ export class ReplicatedTables implements Tables {
     const present = await this.read(key, body);
     if (isMoved(present)) throw rowMoved(key);
     const previous = liveRow(present);
-    const decided = decide(change, previous);
+    const decided = decide(change, present);
     if (decided.error !== undefined) throw decided.error.thrown;
     if (decided.value === 'keep') return { version: previous?.version, changed: false, previous };
     return this.core.epochs.within(() => this.register.update(key, change));

@@ -145,7 +145,7 @@ export class RowRegister {
     const present = liveRow(promised.present);
     const decided = isMoved(promised.present)
       ? { error: { thrown: rowMoved(key) } }
-      : decide(change, present);
+      : decide(change, promised.present);
     if (decided.error === undefined && decided.value !== 'keep')
       return this.write(key, promised, decided.value);
     const buried = open.length > 0;
@@ -243,9 +243,11 @@ export type Decision =
   | { readonly error: { readonly thrown: unknown }; readonly value?: never };
 
 /** Runs a change; what it throws is kept, since it ends the update only once the row it saw is settled. */
-export function decide(change: RowChange, present: StoredRow | undefined): Decision {
+export function decide(change: RowChange, row: Row | undefined): Decision {
+  const present = liveRow(row);
   try {
-    const decided = change(present);
+    const decided = change(present, present === undefined ? row?.version : undefined);
+    if (decided === 'delete-anew') return { value: undefined };
     if (decided !== 'delete') return { value: decided };
     return { value: present === undefined ? 'keep' : undefined };
   } catch (thrown) {

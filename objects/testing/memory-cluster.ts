@@ -68,6 +68,14 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
     partitionOf(ref.table, ref.partition).set(ref.sort, row);
     return row;
   };
+  const tombstones = new Map<string, StoredRow['version']>();
+  const remove = (ref: RowRef) => {
+    partitionOf(ref.table, ref.partition).delete(ref.sort);
+    clockUs += 1;
+    const version = { timeUs: clockUs, coordinator: 1 };
+    tombstones.set(describe(ref), version);
+    return version;
+  };
   const describe = (ref: RowRef) => `${ref.table}/${ref.partition}/${ref.sort}`;
   const move = (table: string, sort: string, from: string, to: string): boolean => {
     const before = partitionOf(table, from);
@@ -102,20 +110,19 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
       const ref = arrived(asked);
       const partition = partitionOf(ref.table, ref.partition);
       const previous = withoutBody(partition.get(ref.sort));
-      partition.delete(ref.sort);
-      clockUs += 1;
-      return { version: { timeUs: clockUs, coordinator: 1 }, previous };
+      return { version: remove(ref), previous };
     },
     update: async (asked, change, want) => {
       fault('update', describe(asked));
       const ref = arrived(asked);
       const partition = partitionOf(ref.table, ref.partition);
       const present = partition.get(ref.sort);
-      const next = change(want?.body === true ? present : withoutBody(present));
+      const deletedAs = present === undefined ? tombstones.get(describe(ref)) : undefined;
+      const next = change(want?.body === true ? present : withoutBody(present), deletedAs);
       const previous = withoutBody(present);
       if (next === 'keep') return { version: present?.version, changed: false, previous };
-      if (next === 'delete') {
-        partition.delete(ref.sort);
+      if (next === 'delete' || next === 'delete-anew') {
+        if (present !== undefined || next === 'delete-anew') remove(ref);
         return { version: undefined, changed: true, previous };
       }
       return { version: write(ref, next).version, changed: true, previous };

@@ -2,6 +2,7 @@
  * Deletes one version for good:
  *
  * - an older one (or a marker) becomes a gravestone;
+ * - the marker that hides an object goes after that object has become current, so that no crash leaves the name with neither;
  * - the current one gets its gravestone first, so that nobody copies it any more, and then the newest of the others takes its place;
  * - whatever was deleted, a name without a current row whose newest version is no marker gets that one back;
  * - where nothing shall take a place (`leaves: 'nothing'`), an absence does.
@@ -11,9 +12,10 @@ import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { isOrder } from '../rows/version-block.ts';
+import { readTop, swapCurrent, type Top, touchTop } from './current-row.ts';
 import { dropAbsence, vacate, writeAbsence } from './hide-current.ts';
-import { promoted, swapCurrent } from './put-version.ts';
-import { inTurn } from './turns.ts';
+import { promoted } from './put-version.ts';
+import { inTurn, repeated } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
   below,
@@ -66,22 +68,82 @@ async function tryDelete(
   request: DeleteVersion,
 ): Promise<DeleteOutcome | undefined> {
   const { versionId } = request;
-  const current = await getCurrent(context, request, { body: false });
+  const top = await readTop(context, request, { body: false });
+  const { current } = top;
   if (current !== undefined && isCurrent(current, versionId)) {
     if (!(await deleteCurrent(context, request, current))) return undefined;
     await dropAbsence(context, request);
     return { existed: true, versionId };
   }
   const allow = (present: VersionRow) => check(context, request, present);
-  const [found, ...older] = await buryOlder(context, request, allow);
+  const hidden = current === undefined ? await findHidden(context, request) : undefined;
+  if (hidden !== undefined) allow(hidden.marker);
+  if (hidden !== undefined && !(await uncover(context, request, top, hidden))) return undefined;
+  const [found = hidden?.marker, ...older] = await buryOlder(context, request, allow);
+  if (hidden !== undefined && request.leaves !== 'nothing')
+    await confirm(context, request, hidden.object.version.order, hidden.object.stored.version);
   // It may have become the current one meanwhile.
-  const now = await getCurrent(context, request, { body: false });
+  const now = await currentAfter(context, request, found);
   if (isCurrent(now, versionId)) return undefined;
   if (now === undefined) await settle(context, request, found);
   if (found === undefined) return { existed: false, versionId };
   for (const one of [found, ...older]) discard(context, request, one);
   const isMarker = found.version.kind === 'marker';
   return { existed: true, versionId, ...(isMarker ? { deleteMarker: true } : {}) };
+}
+
+interface Hidden {
+  readonly marker: VersionRow;
+  /** With its body. */
+  readonly object: VersionRow;
+}
+
+/** Of a name without a current row, when the marker to be deleted is all that hides an object. */
+async function findHidden(
+  context: ObjectContext,
+  request: DeleteVersion,
+): Promise<Hidden | undefined> {
+  const marker = await newestArchived(context, request);
+  if (marker?.version.kind !== 'marker' || marker.info.versionId !== request.versionId)
+    return undefined;
+  const { order, isNull, nullAt } = marker.version;
+  // The `null` version that this marker replaced may not be buried yet.
+  if (isNull && nullAt !== undefined) await bury(context, request, nullAt, { always: false });
+  const next = await newestArchived(context, request, { except: order });
+  if (next?.version.kind !== 'object' || (isNull && next.version.isNull)) return undefined;
+  const object = await getArchived(context, request, next.version.order);
+  return object?.version.kind === 'object' ? { marker, object } : undefined;
+}
+
+/** From here on the marker does not count, as that of a deletion that was broken off. False when the name changed meanwhile. */
+async function uncover(
+  context: ObjectContext,
+  request: DeleteVersion,
+  top: Top,
+  { marker: { version }, object }: Hidden,
+): Promise<boolean> {
+  if (request.leaves !== 'nothing')
+    return await swapCurrent(context, request, top, promoted(object));
+  await writeAbsence(context, request, {
+    ...{ top: version, nullAt: version.nullAt },
+    from: object.version.order,
+  });
+  return true;
+}
+
+/** Somebody may have chosen what comes after the current row by the version that was just buried, and is made to choose again. */
+async function currentAfter(
+  context: ObjectContext,
+  ref: ObjectRef,
+  buried: VersionRow | undefined,
+): Promise<VersionRow | undefined> {
+  const current = await getCurrent(context, ref, { body: false });
+  if (buried === undefined) return current;
+  const mayGo =
+    current === undefined ||
+    buried.version.kind === 'marker' ||
+    (await getArchived(context, ref, current.version.order))?.version.kind === 'gravestone';
+  return mayGo ? await touchTop(context, ref) : current;
 }
 
 /** What lay among the older versions under this id. */
@@ -127,7 +189,7 @@ async function deleteCurrent(
   const replaced =
     request.leaves === 'nothing'
       ? await vacate(context, request, current)
-      : await promote(context, request, current, order);
+      : await promote(context, request, { current }, order);
   if (!replaced) return false;
   discard(context, request, current);
   return true;
@@ -137,9 +199,10 @@ async function deleteCurrent(
 async function promote(
   context: ObjectContext,
   ref: ObjectRef,
-  current: VersionRow | undefined,
+  top: Top,
   except?: string,
 ): Promise<boolean> {
+  const { current } = top;
   const broken = current === undefined ? [] : await brokenDeletions(context, ref, current);
   const newest = await newestArchived(context, ref, {
     ...(except === undefined ? {} : { except }),
@@ -147,14 +210,14 @@ async function promote(
   });
   if (newest === undefined || newest.version.kind !== 'object') {
     if (current === undefined) return true;
-    if (!(await swapCurrent(context, ref, current, 'delete'))) return false;
+    if (!(await swapCurrent(context, ref, top, 'delete'))) return false;
     await removeAll(context, broken);
     return true;
   }
   const { order } = newest.version;
   const next = await getArchived(context, ref, order);
   if (next === undefined || next.version.kind !== 'object') return false;
-  if (!(await swapCurrent(context, ref, current, promoted(next)))) return false;
+  if (!(await swapCurrent(context, ref, top, promoted(next)))) return false;
   await removeAll(context, broken);
   return await confirm(context, ref, order, next.stored.version);
 }
@@ -174,8 +237,8 @@ export async function confirm(
   }
   const current = await getCurrent(context, ref, { body: false });
   if (current?.version.order !== order) return true;
-  if (archived?.version.kind === 'gravestone') await promote(context, ref, current, order);
-  else await promote(context, ref, current);
+  if (archived?.version.kind === 'gravestone') await promote(context, ref, { current }, order);
+  else await promote(context, ref, { current });
   return true;
 }
 
@@ -186,7 +249,7 @@ async function settle(
   deleted: VersionRow | undefined,
 ): Promise<void> {
   try {
-    if (request.leaves !== 'nothing') await promote(context, request, undefined);
+    if (request.leaves !== 'nothing') await promoteIfNone(context, request);
     else if (deleted !== undefined) {
       const { version } = deleted;
       await writeAbsence(context, request, { top: version, nullAt: version.nullAt });
@@ -195,4 +258,11 @@ async function settle(
   } catch (error) {
     if (!isFailure(error, 'missing')) throw error;
   }
+}
+
+async function promoteIfNone(context: ObjectContext, ref: ObjectRef): Promise<void> {
+  await repeated(ref, async () => {
+    const top = await readTop(context, ref, { body: false });
+    return top.current !== undefined || (await promote(context, ref, top)) ? true : undefined;
+  });
 }

@@ -10,7 +10,8 @@ import type { ObjectContext } from '../context.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { versionRef } from '../rows/tables.ts';
 import { orderTimeUs, type RowVersion } from '../rows/version-block.ts';
-import { liveInfo, orderAfter, type Replaced, type Replacing, swapCurrent } from './put-version.ts';
+import { swapCurrent } from './current-row.ts';
+import { liveInfo, orderAfter, type Replaced, type Replacing } from './put-version.ts';
 import { inTurn } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
@@ -58,7 +59,7 @@ export async function vacate(
     nullAt: isNull ? undefined : nullAt,
     ...below(current),
   });
-  if (await swapCurrent(context, ref, current, 'delete')) {
+  if (await swapCurrent(context, ref, { current }, 'delete')) {
     await removeAll(context, broken);
     return true;
   }

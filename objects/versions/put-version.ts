@@ -15,8 +15,9 @@ import { containerChanged } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { ObjectInfo, ObjectRef, WriteConditions } from '../object-service.ts';
 import { encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
-import { objectRef, versionRef } from '../rows/tables.ts';
+import { versionRef } from '../rows/tables.ts';
 import { orderOf, orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
+import { readTop, swapCurrent } from './current-row.ts';
 import { inTurn } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
@@ -25,10 +26,8 @@ import {
   bury,
   bytelessRow,
   getArchived,
-  getCurrent,
   newestArchived,
   removeAll,
-  sameVersion,
   type VersionRow,
 } from './version-rows.ts';
 import { versioningOf } from './versioning.ts';
@@ -96,7 +95,8 @@ async function tryReplace(
   request: Replacing,
   { kind, makeValue }: Replacement,
 ): Promise<Replaced | 'nothing' | undefined> {
-  const current = await getCurrent(context, request, { body: true });
+  const top = await readTop(context, request, { body: true });
+  const { current } = top;
   const isNewest = current !== undefined && current.version.restored !== true;
   const newest = isNewest ? undefined : await newestArchived(context, request);
   const live = liveInfo(context, current);
@@ -121,7 +121,9 @@ async function tryReplace(
       : [];
   if (kind === 'marker') await writeMarker(context, request, version);
   const next = makeValue?.(version) ?? 'delete';
-  const changed = await swapCurrent(context, request, current, next, mayReplace);
+  // A marker above other markers is right whatever became of those.
+  const seen = kind === 'marker' ? ({ current, deletedAs: 'any' } as const) : top;
+  const changed = await swapCurrent(context, request, seen, next, mayReplace);
   if (!changed) {
     if (kind === 'marker')
       await context.tables.delete(versionRef(request.container, request.name, version.order));
@@ -227,21 +229,4 @@ export function promoted(
   const version = { ...place, ...(change ?? (nullAt === undefined ? {} : { nullAt })) };
   const { bytes, body = noBytes } = row.stored;
   return { meta: encodeObjectRow({ ...row, version }), bytes, body };
-}
-
-/** Replaces the current row if it is still the one that was read. */
-export async function swapCurrent(
-  context: ObjectContext,
-  ref: ObjectRef,
-  current: VersionRow | undefined,
-  next: RowValue | 'delete',
-  isAllowed: () => boolean = () => true,
-): Promise<boolean> {
-  let isSame = false;
-  await context.tables.update(objectRef(ref.container, ref.name), (present) => {
-    isSame = sameVersion(present?.version, current?.stored.version) && isAllowed();
-    if (!isSame) return 'keep';
-    return present === undefined && next === 'delete' ? 'keep' : next;
-  });
-  return isSame;
 }

@@ -5,19 +5,24 @@ import type { ObjectRef } from '../object-service.ts';
 
 const attemptsMax = 100;
 
-/** `attempt` returns undefined to be tried again. */
 export async function inTurn<T>(
   context: ObjectContext,
-  { container, name }: ObjectRef,
+  ref: ObjectRef,
   attempt: () => Promise<T | undefined>,
 ): Promise<T> {
-  return await context.locks.run(`${container.id}/${name}`, async () => {
-    for (let count = 0; count < attemptsMax; count++) {
-      const outcome = await attempt();
-      if (outcome !== undefined) return outcome;
-    }
-    throw objectFailure('version-contended', 'Too many write to this object at once', {
-      facts: { object: name },
-    });
+  return await context.locks.run(`${ref.container.id}/${ref.name}`, () => repeated(ref, attempt));
+}
+
+/** `attempt` returns undefined to be tried again. */
+export async function repeated<T>(
+  { name }: ObjectRef,
+  attempt: () => Promise<T | undefined>,
+): Promise<T> {
+  for (let count = 0; count < attemptsMax; count++) {
+    const outcome = await attempt();
+    if (outcome !== undefined) return outcome;
+  }
+  throw objectFailure('version-contended', 'Too many write to this object at once', {
+    facts: { object: name },
   });
 }

@@ -1,0 +1,87 @@
+/**
+ * Changes of a name's current row, by compare-and-set. Whoever decides by older versions what becomes current reads this row first, and whoever changes what
+ * the other decides by writes it afterwards: so one of the two begins again. Where there is no row, its tombstone does the same.
+ */
+import { Buffer } from 'node:buffer';
+import type { RowValue, StoredRow } from '#cluster';
+import { compareVersions, type Version } from '#wire';
+import type { ObjectContext } from '../context.ts';
+import type { ObjectRef } from '../object-service.ts';
+import { objectRef } from '../rows/tables.ts';
+import { sameVersion, toVersionRow, type VersionRow } from './version-rows.ts';
+
+/** An older tombstone may be seen by one read and not by the next, while devices forget it. */
+const recentUs = 86_400_000_000;
+
+/** What was seen of the current row. */
+export interface Top {
+  readonly current: VersionRow | undefined;
+  /** The version of its tombstone; `any` when it is enough that there is still no row. */
+  readonly deletedAs?: Version | 'any' | undefined;
+}
+
+const topOf = (row: StoredRow | undefined, deletedAs: Version | undefined): Top => ({
+  current: row === undefined ? undefined : toVersionRow(row),
+  deletedAs,
+});
+
+export async function readTop(
+  context: ObjectContext,
+  ref: ObjectRef,
+  want: { readonly body: boolean },
+): Promise<Top> {
+  let top: Top = { current: undefined };
+  await context.tables.update(
+    objectRef(ref.container, ref.name),
+    (present, deletedAs) => {
+      top = topOf(present, deletedAs);
+      return 'keep';
+    },
+    want,
+  );
+  return top;
+}
+
+/** Writes it again as it is: what others have decided by it so far does not count. Returns the row. */
+export async function touchTop(
+  context: ObjectContext,
+  ref: ObjectRef,
+): Promise<VersionRow | undefined> {
+  let current: VersionRow | undefined;
+  await context.tables.update(
+    objectRef(ref.container, ref.name),
+    (present) => {
+      ({ current } = topOf(present, undefined));
+      if (present === undefined) return 'delete-anew';
+      return { meta: present.meta, bytes: present.bytes, body: present.body ?? Buffer.alloc(0) };
+    },
+    { body: true },
+  );
+  return current;
+}
+
+/** Replaces the current row if it is still the one that was read. */
+export async function swapCurrent(
+  context: ObjectContext,
+  ref: ObjectRef,
+  seen: Top,
+  next: RowValue | 'delete',
+  isAllowed: () => boolean = () => true,
+): Promise<boolean> {
+  let isSame = false;
+  await context.tables.update(objectRef(ref.container, ref.name), (present, deletedAs) => {
+    isSame =
+      sameVersion(present?.version, seen.current?.stored.version) &&
+      !wasDeletedSince(seen, deletedAs, context.clock.nowUs()) &&
+      isAllowed();
+    if (!isSame) return 'keep';
+    return next === 'delete' ? 'delete-anew' : next;
+  });
+  return isSame;
+}
+
+function wasDeletedSince(seen: Top, deletedAs: Version | undefined, nowUs: number): boolean {
+  if (deletedAs === undefined || seen.deletedAs === 'any') return false;
+  if (seen.deletedAs === undefined) return deletedAs.timeUs > nowUs - recentUs;
+  return compareVersions(deletedAs, seen.deletedAs) > 0;
+}

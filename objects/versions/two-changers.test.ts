@@ -1,0 +1,180 @@
+/**
+ * One process stands still or fails at any of its calls for rows, and another changes the same name meanwhile. What is there afterwards is what the two give
+ * one after the other, in either order; of a first that failed perhaps nothing, or nothing so far.
+ */
+import { Buffer } from 'node:buffer';
+import { expect, test } from 'vitest';
+import type { Tables } from '#cluster';
+import { defaultsOf, Failure, isFailure, seededRandom, silentLogger, VirtualClock } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import { createObjectService } from '../create-service.ts';
+import { readAll } from '../object-service.contract.ts';
+import type { ObjectService } from '../object-service.ts';
+import { objectSettings } from '../settings.ts';
+import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { withVersioning } from './versioning.ts';
+
+/** A number deletes the version that this step of the history made. */
+type Change = 'put' | 'delete' | 'enabled' | 'suspended' | number;
+const name = 'k';
+const broken = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+
+class World {
+  private readonly cluster = createMemoryCluster(seededRandom(3));
+  private readonly clock = new VirtualClock();
+  private readonly service = this.open(this.cluster.tables, 4);
+  private readonly ids: string[] = [];
+
+  private open(tables: Tables, seed: number): ObjectService {
+    return createObjectService({
+      ...{ tables, blobs: this.cluster.blobs, clock: this.clock, random: seededRandom(seed) },
+      ...{ log: silentLogger, changeSettleMs: 0, settings: defaultsOf(objectSettings) },
+    });
+  }
+
+  static async after(history: readonly Change[]): Promise<World> {
+    const world = new World();
+    await world.service.containers.create({ account: 'AUTH_v', name: 'box' });
+    for (const [at, change] of history.entries())
+      world.ids.push((await world.change(change, `h${at}`)) ?? 'null');
+    return world;
+  }
+
+  private container(): Promise<Container> {
+    return this.service.containers.open('AUTH_v', 'box');
+  }
+
+  async change(change: Change, text: string, { objects } = this.service) {
+    await this.clock.advance(1);
+    const ref = { container: await this.container(), name };
+    if (change === 'put')
+      return (await objects.put({ ...ref, body: Buffer.from(text) })).info.versionId;
+    if (change === 'delete') return (await objects.delete(ref)).versionId;
+    if (typeof change === 'number')
+      await objects.delete(ref, { versionId: this.ids[change] ?? '' });
+    else await this.keepVersions(change);
+    return undefined;
+  }
+
+  private async keepVersions(mode: 'enabled' | 'suspended'): Promise<void> {
+    const changed = this.service.containers.update('AUTH_v', 'box', ({ system }) => ({
+      system: withVersioning(system, mode),
+    }));
+    // It waits until every process knows.
+    await Promise.all([changed, this.clock.advance(10_000)]);
+  }
+
+  /** By another process; `between` runs before one of its calls. False when it makes fewer. */
+  async interrupt(change: Change, call: number, between: () => Promise<void>): Promise<boolean> {
+    const { tables } = this.cluster;
+    let left = call;
+    const step = async <T>(table: string, run: () => Promise<T>) => {
+      if (table.startsWith('object') && left-- === 0) await between();
+      return await run();
+    };
+    const other = this.open(
+      {
+        ...tables,
+        get: (ref, want) => step(ref.table, () => tables.get(ref, want)),
+        put: (ref, value) => step(ref.table, () => tables.put(ref, value)),
+        delete: (ref) => step(ref.table, () => tables.delete(ref)),
+        update: (ref, decide, want) => step(ref.table, () => tables.update(ref, decide, want)),
+        list: (request) => step(request.table, () => tables.list(request)),
+      },
+      5,
+    );
+    await this.change(change, 'first', other).catch((error: unknown) => {
+      if (error !== broken) throw error;
+    });
+    return left < 0;
+  }
+
+  /** What a reader gets, and the listing; then the listing once more, with another version on top. */
+  async seen(): Promise<readonly [now: string, then: string]> {
+    const now = `${await this.read()}: ${await this.listed()}`;
+    await this.change('put', 'last');
+    return [now, await this.listed()];
+  }
+
+  private async read(choice: { readonly versionId?: string } = {}): Promise<string> {
+    try {
+      const ref = { container: await this.container(), name };
+      return String(await readAll(await this.service.objects.get(ref, choice)));
+    } catch (error) {
+      if (!isFailure(error, 'missing')) throw error;
+      return 'missing';
+    }
+  }
+
+  private async listed(): Promise<string> {
+    const page = await this.service.containers.listVersions(await this.container(), { limit: 99 });
+    const lines: string[] = [];
+    for (const entry of page.entries) {
+      if (entry.prefix !== undefined) continue;
+      const { versionId, isDeleteMarker } = entry;
+      const marker = `marker${versionId === 'null' ? ' null' : this.ids.indexOf(versionId)}`;
+      lines.push(isDeleteMarker ? marker : await this.read({ versionId }));
+    }
+    return lines.join();
+  }
+}
+
+async function inOrder(history: readonly Change[], ...changes: (readonly [Change, string])[]) {
+  const world = await World.after(history);
+  for (const [change, text] of changes) await world.change(change, text);
+  return await world.seen();
+}
+
+async function wrongOutcomes(history: readonly Change[], first: Change, second: Change) {
+  const both = [
+    await inOrder(history, [first, 'first'], [second, 'second']),
+    await inOrder(history, [second, 'second'], [first, 'first']),
+  ];
+  const alone = await inOrder(history, [second, 'second']);
+  const wrong: string[] = [];
+  for (const fails of [false, true])
+    for (let call = 0; ; call++) {
+      const world = await World.after(history);
+      const isMet = await world.interrupt(first, call, async () => {
+        await world.change(second, 'second');
+        if (fails) throw broken;
+      });
+      if (!isMet) break;
+      const [now, then] = await world.seen();
+      const isRight = (fails ? [...both, alone] : both).some((one) => {
+        // The deletion of a current version that failed may take effect when that is replaced.
+        const isLate = fails && typeof first === 'number' && now === alone[0];
+        return then === one[1] && (now === one[0] || isLate);
+      });
+      const how = `${first} ${fails ? 'fails' : 'waits'} at ${call}, ${second} between`;
+      if (!isRight) wrong.push(`${how}: ${now}; then ${then}`);
+    }
+  return wrong;
+}
+
+const histories: readonly (readonly Change[])[] = [
+  ['enabled'],
+  ['enabled', 'put'],
+  ['enabled', 'put', 'put', 'put'],
+  ['enabled', 'put', 'delete'],
+  ['enabled', 'put', 'delete', 'delete'],
+  ['enabled', 'put', 'delete', 'put'],
+  ['put', 'enabled', 'put'],
+  ['put', 'enabled', 'delete'],
+  ['enabled', 'put', 'suspended'],
+  ['enabled', 'put', 'suspended', 'put'],
+  ['enabled', 'put', 'suspended', 'delete'],
+  ['put', 'enabled', 'put', 'suspended'],
+];
+
+test.each(histories.map((history) => ({ history })))('after $history', async ({ history }) => {
+  const made = history.flatMap((change, at) => (['put', 'delete'].includes(`${change}`) ? at : []));
+  const changes: readonly Change[] = ['put', 'delete', ...made];
+  // Setting the mode that it has changes nothing.
+  const nothing = history.findLast((change) => change === 'enabled' || change === 'suspended');
+  const wrong: string[] = [];
+  for (const first of changes)
+    for (const second of [...changes, nothing ?? 'enabled'])
+      wrong.push(...(await wrongOutcomes(history, first, second)));
+  expect(wrong).toEqual([]);
+});
