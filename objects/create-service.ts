@@ -42,7 +42,7 @@ export interface ObjectServiceOptions {
   readonly withoutShards?: () => readonly string[] | undefined;
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
-  /** For tests that turn versions on while nobody else writes: see `change-container.ts`. */
+  /** For tests that turn versions on, or delete containers, while nobody else writes: see `change-container.ts`. */
   readonly changeSettleMs?: number;
 }
 

@@ -1,28 +1,18 @@
-/**
- * Containers: a row under the account, a name in the shared registry, and the partition keys of its object rows.
- *
- * Deleting one: keep this process's writers out → mark the row as being deleted, which others see → count its rows →
- * not empty: take the mark back; empty: delete the row, then the registered name.
- */
-import type { PartitionTotals, StoredRow } from '#cluster';
+/** Containers: a row under the account, a name in the shared registry, and the partition keys of its object rows. */
+import type { StoredRow } from '#cluster';
 import { randomUuid } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
 import { listObjects } from '../object-listing.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
-import { containerRef, objectTable, versionTable } from '../rows/tables.ts';
-import { shardMapRef } from '../shards/shard-map.ts';
+import { containerRef } from '../rows/tables.ts';
 import { listVersions } from '../versions/list-versions.ts';
-import { versioningOf } from '../versions/versioning.ts';
 import { createNames, type NameRegistry } from './bucket-names.ts';
 import { changeContainer, containerMissing } from './change-container.ts';
-import type {
-  Container,
-  ContainerService,
-  ContainerUsage,
-  CreateContainer,
-} from './container-service.ts';
+import type { Container, ContainerService, CreateContainer } from './container-service.ts';
+import { countContainer } from './count-container.ts';
+import { deleteContainer } from './delete-container.ts';
 
 export const defaultPolicy = 'default';
 const nameBytesMax = 256;
@@ -78,7 +68,7 @@ async function findContainer(
   const { container, deleting } = decodeRow(account, row);
   context.shardMaps.learn(container, asked.atMs);
   // A mark that stayed behind (its process died) must not hide a container with objects in it: readers see it,
-  // only the cache does not hold it. Whoever creates or deletes it again settles the mark.
+  // only the cache does not hold it. Whoever writes into it or deletes it settles the mark.
   if (!deleting) context.cache.remember(container, asked);
   return container;
 }
@@ -96,18 +86,6 @@ async function resolveContainer(
   const owner = await names.find(name);
   if (owner === undefined) throw containerMissing(account ?? '', name);
   return await openContainer(context, owner, name);
-}
-
-export async function countContainer(
-  context: ObjectContext,
-  container: Container,
-): Promise<ContainerUsage> {
-  const count = (table: string): Promise<PartitionTotals> =>
-    context.tables.totals(table, container.id);
-  const { rows: objects, bytes } = await count(objectTable);
-  if (versioningOf(container) === 'off') return { objects, bytes };
-  const { rows: versions, bytes: versionBytes } = await count(versionTable);
-  return { objects, bytes, versions, versionBytes };
 }
 
 function checkName(name: string): void {
@@ -156,52 +134,4 @@ async function createContainer(
   });
   context.cache.forget(request.account, request.name);
   return { container, created: container === fresh };
-}
-
-async function deleteContainer(
-  context: ObjectContext,
-  names: NameRegistry,
-  account: string,
-  name: string,
-): Promise<void> {
-  const ref = containerRef(account, name);
-  const row = await context.tables.get(ref);
-  if (row === undefined) throw containerMissing(account, name);
-  const container = decodeContainer(account, row);
-  context.cache.forget(account, name);
-  await context.cache.deleting(container, async () => {
-    await setMark(context, container, true);
-    const { objects, versions = 0 } = await countContainer(context, container);
-    // Gravestones count as rows and are none of its objects.
-    const older =
-      versions > 0 ? (await listVersions(context, container, { limit: 1 })).entries.length : 0;
-    if (objects > 0 || older > 0) {
-      await setMark(context, container, false);
-      throw objectFailure('container-not-empty', 'There are objects in the container', {
-        facts: { container: name, objects },
-      });
-    }
-    await context.tables.update(ref, (present) => {
-      if (present === undefined) return 'keep';
-      return decodeContainer(account, present).id === container.id ? 'delete' : 'keep';
-    });
-    if (container.shards !== 1) await context.tables.delete(shardMapRef(container.id));
-    context.cache.bury(container);
-    context.cache.forget(account, name);
-    await names.release(name, account);
-  });
-}
-
-async function setMark(
-  context: ObjectContext,
-  container: Container,
-  deleting: boolean,
-): Promise<void> {
-  const { account, name } = container;
-  await context.tables.update(containerRef(account, name), (present) => {
-    if (present === undefined) throw containerMissing(account, name);
-    const now = decodeRow(account, present);
-    if (now.container.id !== container.id) throw containerMissing(account, name);
-    return now.deleting === deleting ? 'keep' : encodeContainer(now.container, deleting);
-  });
 }

@@ -1,7 +1,7 @@
-/** Versions that are turned on while others write. */
+/** Versions that are turned on, and containers that are deleted, while others write. */
 import { Buffer } from 'node:buffer';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
+import { defaultsOf, type Failure, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
@@ -18,9 +18,9 @@ beforeEach(() => {
   cluster = createMemoryCluster(seededRandom(3));
 });
 
-function start(seed: number, soleCoordinator = false): ObjectService {
+function start(seed: number, soleCoordinator = false, tables = cluster.tables): ObjectService {
   return createObjectService({
-    ...{ tables: cluster.tables, blobs: cluster.blobs, clock, log: silentLogger, soleCoordinator },
+    ...{ tables, blobs: cluster.blobs, clock, log: silentLogger, soleCoordinator },
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), inlineBytesMax: 10 },
   });
@@ -157,4 +157,51 @@ test('a process that ends while it turns versions on leaves a container that can
   await other.objects.put({ container, name: 'k', body: long('third') });
   await enable(other);
   expect(await textsOf(other)).toEqual(['thirdt']);
+});
+
+describe('a container that another process deletes', () => {
+  const codeOf = (work: Promise<unknown>) =>
+    work.then(
+      () => 'done',
+      (error: Failure) => error.code,
+    );
+
+  /** The put begins so long after the deletion, and its row takes so long to arrive. */
+  async function race(afterMs: number, rowMs: number): Promise<string[]> {
+    const { tables } = cluster;
+    const put: typeof tables.put = async (...args) => {
+      await clock.sleep(rowMs);
+      return await tables.put(...args);
+    };
+    const writer = start(4, false, { ...tables, put });
+    const deleter = start(5);
+    await deleter.containers.create({ account: 'a', name: 'box' });
+    const container = await writer.containers.open('a', 'box');
+    const outcomes = Promise.all([
+      codeOf(
+        clock
+          .sleep(afterMs)
+          .then(() => writer.objects.put({ container, name: 'k', body: long('') })),
+      ),
+      codeOf(deleter.containers.delete('a', 'box')),
+    ]);
+    await clock.advance(20_000);
+    return await outcomes;
+  }
+
+  test.each([
+    [0, 1],
+    [1_400, 1],
+    // Who finds the mark takes it back, and the deletion begins again.
+    [1_550, 1_000],
+  ])('stays with an object that is put after %i ms and takes %i', async (afterMs, rowMs) => {
+    expect(await race(afterMs, rowMs)).toEqual(['done', 'container-not-empty']);
+  });
+
+  test.each([
+    [1_700, 1],
+    [0, 5_000],
+  ])('acknowledges no object that is put after %i ms and takes %i', async (afterMs, rowMs) => {
+    expect(await race(afterMs, rowMs)).toEqual(['container-missing', 'done']);
+  });
 });

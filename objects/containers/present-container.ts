@@ -2,12 +2,14 @@
  * Who writes goes by the container as it is then, not as it was when the request began: a long body, or an upload, may have begun before versions were kept.
  *
  * A process believes a container's row for `believedMs` from the moment at which it asked for it, and takes no version for a row after that. Whoever changes
- * how rows are to be written (`change-container.ts`) waits longer before the change is acknowledged.
+ * how rows are to be written (`change-container.ts`) waits longer before the change is acknowledged. So does who deletes the container (`delete-container.ts`); a write that
+ * ends later than that asks for the container once more before it is acknowledged.
  */
 
+import type { Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
-import { decodeContainer } from '../rows/container-row.ts';
+import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { isStarting } from '../versions/versioning.ts';
 import type { Asked } from './container-cache.ts';
@@ -38,7 +40,11 @@ export async function byPresentContainer<T>(
 ): Promise<T> {
   for (let tries = 1; tries <= triesMax; tries++)
     try {
-      return await write(await find(context, container, tries === 1));
+      const found = await find(context, container, tries === 1);
+      const written = await write(found);
+      if (context.soleCoordinator !== true && !found.isPresent())
+        await find(context, container, false);
+      return written;
     } catch (error) {
       if (!(error instanceof ContainerChanged)) throw error;
     }
@@ -59,11 +65,32 @@ async function find(
   const asked = cache.ask();
   const row = await context.tables.get(containerRef(wanted.account, wanted.name));
   const container = row && decodeContainer(wanted.account, row);
-  if (container?.id !== wanted.id)
-    throw objectFailure('container-missing', 'The container was deleted meanwhile', {
-      facts: { container: wanted.name },
-    });
+  if (row === undefined || container?.id !== wanted.id) throw deletedMeanwhile(wanted);
+  if (isDeleting(row)) await setMark(context, container, false);
   return present(context, container, asked);
+}
+
+/** Says in its row whether the container is being deleted. */
+export async function setMark(
+  context: ObjectContext,
+  wanted: Container,
+  deleting: boolean,
+): Promise<{ readonly container: Container; readonly version: Version | undefined }> {
+  const { account, name } = wanted;
+  let container = wanted;
+  const { version } = await context.tables.update(containerRef(account, name), (row) => {
+    if (row === undefined) throw deletedMeanwhile(wanted);
+    container = decodeContainer(account, row);
+    if (container.id !== wanted.id) throw deletedMeanwhile(wanted);
+    return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
+  });
+  return { container, version };
+}
+
+function deletedMeanwhile({ name }: Container): Error {
+  return objectFailure('container-missing', 'The container was deleted meanwhile', {
+    facts: { container: name },
+  });
 }
 
 function present(

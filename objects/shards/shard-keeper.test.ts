@@ -9,6 +9,7 @@ function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
   const clock = new VirtualClock();
   const cluster = createMemoryCluster(seededRandom(1));
   const service = createObjectService({
+    changeSettleMs: 0,
     ...cluster,
     ...{ clock, log: silentLogger },
     // Every write has its container counted.

@@ -1,0 +1,101 @@
+/**
+ * Deletes a container that is empty, while others may write into it:
+ *
+ * 1. the row is marked; no process remembers a marked container, and a writer that finds the mark takes it back (`present-container.ts`);
+ * 2. once nobody goes by the row from before the mark, the rows are counted: each write that was acknowledged by it is among them;
+ * 3. the row is deleted if it is still the one that was marked; else begin again.
+ *
+ * A process that does everything keeps its own writers out instead, and waits for nobody.
+ */
+import type { Version } from '#wire';
+import type { ObjectContext } from '../context.ts';
+import { objectFailure } from '../failures.ts';
+import { decodeContainer } from '../rows/container-row.ts';
+import { containerRef } from '../rows/tables.ts';
+import { shardMapRef } from '../shards/shard-map.ts';
+import { listVersions } from '../versions/list-versions.ts';
+import { sameVersion } from '../versions/version-rows.ts';
+import type { NameRegistry } from './bucket-names.ts';
+import { containerMissing } from './change-container.ts';
+import type { Container } from './container-service.ts';
+import { countContainer } from './count-container.ts';
+import { believedMs, setMark } from './present-container.ts';
+
+/** Each process measures by its own clock, and these go at nearly the same rate. */
+const markSettleMs = believedMs + 100;
+const triesMax = 3;
+
+export async function deleteContainer(
+  context: ObjectContext,
+  names: NameRegistry,
+  account: string,
+  name: string,
+): Promise<void> {
+  const { cache, tables } = context;
+  const row = await tables.get(containerRef(account, name));
+  if (row === undefined) throw containerMissing(account, name);
+  const container = decodeContainer(account, row);
+  const remove = async () => {
+    if (context.soleCoordinator === true) await removeAlone(context, container);
+    else await removeBesideOthers(context, container);
+    if (container.shards !== 1) await tables.delete(shardMapRef(container.id));
+    cache.bury(container);
+    cache.forget(account, name);
+    await names.release(name, account);
+  };
+  cache.forget(account, name);
+  await (context.soleCoordinator === true ? cache.deleting(container, remove) : remove());
+}
+
+async function removeAlone(context: ObjectContext, container: Container): Promise<void> {
+  await checkEmpty(context, container);
+  await removeRow(context, container, () => true);
+}
+
+async function removeBesideOthers(context: ObjectContext, container: Container): Promise<void> {
+  // Most refusals need no waiting.
+  await checkEmpty(context, container);
+  for (let tries = 0; tries < triesMax; tries++) {
+    const marked = await setMark(context, container, true);
+    context.cache.forget(container.account, container.name);
+    const settleMs = Math.min(markSettleMs, context.changeSettleMs);
+    if (settleMs > 0) await context.clock.sleep(settleMs);
+    try {
+      await checkEmpty(context, marked.container);
+    } catch (error) {
+      await setMark(context, container, false);
+      throw error;
+    }
+    if (await removeRow(context, container, (now) => sameVersion(now, marked.version))) return;
+  }
+  throw objectFailure('container-deleting', 'Others use the container while it is being deleted', {
+    facts: { container: container.name },
+  });
+}
+
+async function checkEmpty(context: ObjectContext, container: Container): Promise<void> {
+  const { objects, versions = 0 } = await countContainer(context, container);
+  // Gravestones count as rows and are none of its objects.
+  const older =
+    versions > 0 ? (await listVersions(context, container, { limit: 1 })).entries.length : 0;
+  if (objects > 0 || older > 0)
+    throw objectFailure('container-not-empty', 'There are objects in the container', {
+      facts: { container: container.name, objects },
+    });
+}
+
+/** False when it is there and may not go. */
+async function removeRow(
+  context: ObjectContext,
+  { account, name, id }: Container,
+  mayGo: (version: Version) => boolean,
+): Promise<boolean> {
+  let isGone = true;
+  await context.tables.update(containerRef(account, name), (present) => {
+    isGone = true;
+    if (present === undefined || decodeContainer(account, present).id !== id) return 'keep';
+    isGone = mayGo(present.version);
+    return isGone ? 'delete' : 'keep';
+  });
+  return isGone;
+}
