@@ -183,6 +183,20 @@ export const bugs: readonly Bug[] = [
     ],
   },
   {
+    name: 'a container is deleted while another process still writes into it',
+    only: 'objects',
+    file: 'objects/containers/delete-container.ts',
+    from: 'const markSettleMs = believedMs + 100;',
+    to: 'const markSettleMs = 0;',
+  },
+  {
+    name: 'bytes that were lent go with their owner',
+    only: 'objects',
+    file: 'objects/blobs/blob-shares.ts',
+    from: 'isLast = ownerGone && borrowers.size === 0;',
+    to: 'isLast = ownerGone;',
+  },
+  {
     name: 'what was not flushed dies with the process',
     only: 'volumes',
     file: 'block-gateway/volume/engine.ts',

@@ -31,12 +31,16 @@ export class ObjectChecks {
   }
 
   async look(box: Box, names: readonly ObjectName[]): Promise<void> {
+    await this.by(box.name, (service) => this.lookBy(service, box, names));
+  }
+
+  async by(what: string, look: (service: ObjectService) => Promise<void>): Promise<void> {
     try {
-      const done = await this.parts.front.ask((service) => this.lookBy(service, box, names));
+      const done = await this.parts.front.ask(look);
       if (done === 'died') throw new Error('nobody kills a front while all is looked at');
     } catch (error) {
       if (!isFailure(error)) throw error;
-      this.parts.report(`${box.name}: ${error.code} although nothing is wrong: ${error.message}`);
+      this.parts.report(`${what}: ${error.code} although nothing is wrong: ${error.message}`);
     }
   }
 

@@ -17,7 +17,9 @@ import {
   type SimulationReport,
   smallRing,
 } from '../simulation/simulation.ts';
+import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
+import { BriefBoxes } from './brief-boxes.ts';
 import { Contents } from './contents.ts';
 import { changeMode, type ModeChangesParts } from './mode-changes.ts';
 import { ObjectChecks } from './object-checks.ts';
@@ -57,6 +59,8 @@ class ObjectSimulation {
   private readonly clients: readonly ObjectClient[];
   /** Do nothing by themselves: one at each front, ready for a moment that counts. */
   private readonly ready: readonly ObjectClient[];
+  /** They keep their own account of what must be there. */
+  private readonly others: readonly (Borrowers | BriefBoxes)[];
   private readonly faults: Faults;
   private readonly checks: ObjectChecks;
   private readonly moments: Random;
@@ -111,6 +115,8 @@ class ObjectSimulation {
       ...{ time, random: random(), network, machines: [...machines.values()], note },
       ...{ fronts: fronts.map(({ front }) => front), frontSkewMs: 1_000 },
     });
+    const other = () => new ObjectClient({ ...parts, fronts, random: random() });
+    this.others = [new Borrowers(other()), new BriefBoxes(other())];
     const [front] = fronts;
     if (front === undefined) throw new Error('there is no front');
     this.checks = new ObjectChecks({ time, front, contents, report });
@@ -134,6 +140,7 @@ class ObjectSimulation {
     const { time, network, clients } = this;
     for (const machine of this.machines.values()) await drive(time, network, machine.start());
     for (const plan of boxPlans) await drive(time, network, this.open(plan));
+    await drive(time, network, this.open({ name: borrowersBox, mode: 'off', names: [] }));
     for (const client of clients) this.aside(client.run());
     const endMs = this.options.days * dayMs;
     while (time.monotonicMs() < endMs && this.violations.length === 0)
@@ -195,6 +202,7 @@ class ObjectSimulation {
     this.event('chaos');
     for (const client of clients) client.thinkMs = 6_000;
     const changes = [...boxes.map((box) => this.changeNowAndThen(box)), this.turnOn()];
+    changes.push(...this.others.map((other) => other.run(chaosMs)));
     this.aside(this.stalls(chaosMs));
     await faults.rage(chaosMs);
     await this.settled(changes);
@@ -258,6 +266,8 @@ class ObjectSimulation {
     if (!(await this.converges())) return this.report('the copies do not converge');
     for (const box of new Set(this.names.map((name) => name.box)))
       await checks.look(box, this.namesOf(box));
+    for (const other of this.others)
+      await checks.by('others', (service) => other.checkAll(service));
     for (const client of clients) client.isPaused = false;
   }
 

@@ -1,0 +1,80 @@
+/** Objects made of others by reference, as images and volumes make them: each keeps its bytes, whatever becomes of the one that it was made of. */
+import type { ObjectRef, ObjectService } from '#objects';
+import { account, type ObjectClient } from './object-clients.ts';
+import { readObject } from './read-object.ts';
+import { quietly } from './refused-by.ts';
+
+export const borrowersBox = 'borrowers';
+const keptMax = 12;
+const restMsMax = 20_000;
+
+export class Borrowers {
+  private readonly client: ObjectClient;
+  /** Those that were acknowledged and that nobody tried to delete, with the write that they were first read as. */
+  private readonly kept = new Map<string, number | undefined>();
+  private made = 0;
+
+  constructor(client: ObjectClient) {
+    this.client = client;
+  }
+
+  async run(forMs: number): Promise<void> {
+    const { time, random } = this.client.parts;
+    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
+      await time.sleep(random.unit() * restMsMax);
+      await this.lend();
+      if (this.kept.size > keptMax) await this.remove();
+    }
+  }
+
+  private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
+    return quietly(() => this.client.some(this.client.parts.fronts).ask(run));
+  }
+
+  /** One in three is made of another borrower, which goes at the same time. */
+  private async lend(): Promise<void> {
+    const { client, kept } = this;
+    const name = `borrower-${this.made++}`;
+    const isChain = kept.size > 0 && client.parts.random.below(3) === 0;
+    const owner = client.some(client.parts.names());
+    const [box, from] = isChain
+      ? [borrowersBox, client.some([...kept.keys()])]
+      : [owner.box.name, owner.name];
+    const write = isChain ? kept.get(from) : undefined;
+    const lent = this.ask(async (service) =>
+      service.objects.lend({
+        sources: [await refOf(service, from, box)],
+        target: await refOf(service, name),
+      }),
+    );
+    if (isChain) await this.remove(from);
+    if ((await lent) === undefined) return;
+    kept.set(name, write);
+    await this.ask((service) => this.check(service, name));
+  }
+
+  private async remove(name = this.client.some([...this.kept.keys()])): Promise<void> {
+    const { time, random } = this.client.parts;
+    this.kept.delete(name);
+    await time.sleep(random.unit() * 30);
+    await this.ask(async (service) => service.objects.delete(await refOf(service, name)));
+  }
+
+  async checkAll(service: ObjectService): Promise<void> {
+    for (const name of this.kept.keys()) await this.check(service, name);
+  }
+
+  private async check(service: ObjectService, name: string): Promise<void> {
+    const { contents, report } = this.client.parts;
+    const found = await readObject(service, contents, await refOf(service, name));
+    const before = this.kept.get(name);
+    if ('wrong' in found) report(`${name}: ${found.wrong}`);
+    else if (found.write === undefined || found.write !== (before ?? found.write))
+      report(`${name} reads as ${found.write}, not ${before}`);
+    else this.kept.set(name, found.write);
+  }
+}
+
+async function refOf(service: ObjectService, name: string, box = borrowersBox): Promise<ObjectRef> {
+  return { container: await service.containers.open(account, box), name };
+}

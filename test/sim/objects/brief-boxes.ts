@@ -1,0 +1,71 @@
+/** Containers that one client deletes while another writes the first object into them: an object that was acknowledged is there, with its container. */
+import { isFailure } from '#common';
+import type { ObjectService } from '#objects';
+import { account, type ObjectClient } from './object-clients.ts';
+import { readObject } from './read-object.ts';
+import { quietly } from './refused-by.ts';
+
+const restMsMax = 30_000;
+/** Longer than a deletion takes, and than a process remembers a container. */
+const apartMsMax = 3_000;
+const name = 'only';
+
+export class BriefBoxes {
+  private readonly client: ObjectClient;
+  /** Container → the write that was acknowledged into it. */
+  private readonly written = new Map<string, number>();
+  private made = 0;
+
+  constructor(client: ObjectClient) {
+    this.client = client;
+  }
+
+  async run(forMs: number): Promise<void> {
+    const { time, random } = this.client.parts;
+    for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
+      await time.sleep(random.unit() * restMsMax);
+      const box = `brief-${this.made++}`;
+      await this.ask(({ containers }) => containers.create({ account, name: box }));
+      await Promise.all([this.write(box), this.remove(box)]);
+    }
+  }
+
+  private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
+    return quietly(() => this.client.some(this.client.parts.fronts).ask(run));
+  }
+
+  private pause(): Promise<void> {
+    const { time, random } = this.client.parts;
+    return time.sleep(random.unit() * random.unit() * apartMsMax);
+  }
+
+  private async write(box: string): Promise<void> {
+    const { write, bytes } = this.client.parts.contents.make(this.client.length());
+    const outcome = await this.ask(async ({ containers, objects }) => {
+      const container = await containers.open(account, box);
+      await this.pause();
+      return await objects.put({ container, name, body: bytes });
+    });
+    if (outcome !== undefined) this.written.set(box, write);
+  }
+
+  private async remove(box: string): Promise<void> {
+    await this.pause();
+    await this.ask(({ containers }) => containers.delete(account, box));
+  }
+
+  async checkAll(service: ObjectService): Promise<void> {
+    const { contents, report } = this.client.parts;
+    for (const [box, write] of this.written)
+      try {
+        const container = await service.containers.open(account, box);
+        const found = await readObject(service, contents, { container, name });
+        if (!('write' in found) || found.write !== write)
+          report(`${box}/${name} is ${JSON.stringify(found)}, not ${write}`);
+      } catch (error) {
+        if (!isFailure(error, 'missing')) throw error;
+        report(`${box} was deleted with write ${write} in it`);
+      }
+    this.written.clear();
+  }
+}
