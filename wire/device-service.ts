@@ -144,7 +144,7 @@ export interface BlobWriter {
    */
   append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void>;
   commit(): Promise<void>;
-  /** Forgets what was written; never throws. */
+  /** Forgets what was written; never throws. A commit that has begun goes on, and is waited for. */
   abort(): Promise<void>;
 }
 

@@ -35,7 +35,8 @@ export class StreamedBlob implements BlobWriter {
   private written = 0;
   private slot: FreeSlot | undefined;
   private inFlight: Promise<void> = Promise.resolve();
-  private state: 'open' | 'failed' | 'done' = 'open';
+  private committing: Promise<void> | undefined;
+  private state: 'open' | 'ended' = 'open';
   /** Why a write behind the caller's back failed; whatever is asked next is told. */
   private failure: unknown;
 
@@ -64,7 +65,7 @@ export class StreamedBlob implements BlobWriter {
     this.checkOpen();
     this.inFlight = this.writeGathered();
     this.inFlight.catch((error: unknown) => {
-      this.state = 'failed';
+      this.state = 'ended';
       this.failure = error;
     });
   }
@@ -92,7 +93,12 @@ export class StreamedBlob implements BlobWriter {
 
   async commit(): Promise<void> {
     this.checkOpen();
-    this.state = 'failed';
+    this.committing = this.finish();
+    await this.committing;
+  }
+
+  private async finish(): Promise<void> {
+    this.state = 'ended';
     const table = this.sums.finish();
     const length = this.sums.length;
     try {
@@ -108,7 +114,6 @@ export class StreamedBlob implements BlobWriter {
     this.slot = undefined;
     const content = { length, table, chunks: this.gathered, slot };
     await this.sink.name(this.key, content, this.how.options);
-    this.state = 'done';
     this.gathered = [];
     for (const release of this.releases) release();
   }
@@ -130,8 +135,9 @@ export class StreamedBlob implements BlobWriter {
   }
 
   async abort(): Promise<void> {
-    if (this.state === 'done') return;
-    this.state = 'failed';
+    // A commit that has begun needs the chunks and the slot to its end. Its failure is told to who asked for it.
+    if (this.committing !== undefined) return await this.committing.catch(() => {});
+    this.state = 'ended';
     this.gathered = [];
     // Only its end matters here, that nothing writes to the slot any more: `checkOpen` tells of its failure.
     await this.inFlight.catch(() => {});
