@@ -38,6 +38,8 @@ export function pieceBytesOf({ segmentBytes }: EngineContext['settings']): numbe
 
 export class Volume {
   readonly id: string;
+  /** Ids of the pins that were ending when it was opened. */
+  readonly endingPins: readonly string[];
   readonly epoch: number;
   private readonly keeper: HeadKeeper;
   private readonly pinning: Pinning;
@@ -70,6 +72,7 @@ export class Volume {
   private constructor(context: EngineContext, opened: Opened) {
     const { head, epoch, state, next, pins, ciphers } = opened;
     this.id = head.id;
+    this.endingPins = pins.ending;
     this.keeper = new HeadKeeper(context.tables, pins, head);
     this.limits = this.limitsNow(context);
     this.epoch = epoch;

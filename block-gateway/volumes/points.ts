@@ -205,6 +205,20 @@ export class Points {
       await this.hide(volume, pin);
   }
 
+  /** Of a volume that was just opened: pins that could not be let go without that. */
+  async endLeft(volume: string, pins: readonly string[]): Promise<void> {
+    try {
+      for (const id of pins) await this.endIfUnused(volume, id);
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      const facts = { err: error, volumeId: volume };
+      this.options.context.log.warn(
+        facts,
+        'a deleted snapshot keeps its room until the next opening',
+      );
+    }
+  }
+
   /** One after the other: who ends a pin must not do so by a mark that somebody else is about to take back. */
   private async endIfUnused(volume: string, id: string): Promise<void> {
     const key = `${volume}/${id}`;
@@ -245,6 +259,8 @@ export class Points {
       try {
         await open.within(pin.volume, (volume) => volume.releasePin(pin.id));
       } catch (error) {
+        // Opening stores again what the last closing left. It is tried until there is room, and then ends the pin (`endLeft`).
+        if (isFailure(error) && error.code === 'device-full' && !open.has(pin.volume)) return;
         // Whoever deletes the volume meanwhile finds the ending pin and goes on with it.
         const now = await findHead(context.tables, pin.volume);
         if (now !== undefined && now.state === 'ready') throw error;

@@ -385,7 +385,12 @@ export class VolumesOfGateway implements Volumes {
 
   private async openNow(id: string): Promise<Volume> {
     checkReady(await this.head(id));
-    return await this.engine.open(id, (head) => this.left.check(head, this.options.gateway));
+    const volume = await this.engine.open(id, (head) =>
+      this.left.check(head, this.options.gateway),
+    );
+    // Not waited for: it needs the volume, which is had only when this has returned.
+    void this.points.endLeft(id, volume.endingPins);
+    return volume;
   }
 
   async openReadOnly(id: string, at?: PointName): Promise<OpenPoint> {

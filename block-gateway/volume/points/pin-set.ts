@@ -28,6 +28,11 @@ export class PinSet {
     return this.pins.size;
   }
 
+  /** Ids of those that were ending when they were read. */
+  get ending(): readonly string[] {
+    return [...this.pins.values()].flatMap(({ id, state }) => (state === 'ending' ? id : []));
+  }
+
   add(pin: Pin): void {
     this.pins.set(pin.id, pin);
     this.sort();
