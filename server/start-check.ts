@@ -22,8 +22,10 @@ export interface Place {
   readonly host: string;
 }
 
-/** Below this the logs of the devices could not even be begun. */
-const freeBytesMin = 512 * 1024 * 1024;
+/** Below this the devices of a new cloud would take nothing. */
+const newFreeBytesMin = 512 * 1024 * 1024;
+/** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
+const againFreeBytesMin = 32 * 1024 * 1024;
 
 const listening: readonly Service[] = [
   ...(['swift', 's3', 'identity', 'dashboard', 'nbd', 'hosts', 'admin'] as const),
@@ -41,6 +43,7 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
   const cluster = findCluster(folder);
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
+  const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
   if (space.freeBytes < freeBytesMin) {
     const facts = { path: folder.root };
     const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed`;

@@ -36,6 +36,24 @@ function secretsOf(data: string): string[] {
 }
 
 describe('a cloud on a folder of its own', () => {
+  test('starts again when its devices are full, so that somebody can delete', async () => {
+    const cloud = await TestCloud.start('filled');
+    await cloud.down();
+    const before = `${cloud.data}-before`;
+    fs.renameSync(cloud.data, before);
+    fs.mkdirSync(cloud.data);
+    await runOk('mount', ['-t', 'tmpfs', '-o', 'size=300m', 'tmpfs', cloud.data]);
+    try {
+      await runOk('cp', ['-a', `${before}/.`, cloud.data]);
+      await cloud.restart();
+      expect((await pileus(['status', '--data', cloud.data])).stdout).toContain('d1 is full');
+    } finally {
+      await cloud.down();
+      await runOk('umount', [cloud.data]);
+      await cloud.remove();
+    }
+  });
+
   test('starts from nothing, again, stops, and comes back with its data', async () => {
     const cloud = await TestCloud.start('lifecycle');
     const { info } = cloud;
