@@ -634,6 +634,12 @@ describe('reclaim', () => {
     expect(await held()).toBe(3);
     world.away.clear();
     await new Promise((resolve) => setTimeout(resolve, 2));
+    const stranger = world.memories.find((_, device) => !owners.includes(device));
+    stranger?.setState('read-only');
+    for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
+    expect(await held()).toBe(3);
+    expect(world.warnings).toContain('old tombstones stay: a device did not take the fence');
+    stranger?.setState('ok');
     for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
     expect(await held()).toBe(0);
     expect(replicator.status().forgottenRows).toBe(1);

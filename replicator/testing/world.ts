@@ -1,4 +1,5 @@
 /** Memory devices that can be away or replaced, a cluster over them, and a replicator: everything follows from a seed. */
+import { pino } from 'pino';
 import {
   type Cluster,
   clusterSettings,
@@ -42,6 +43,8 @@ export class World {
   readonly random: Random;
   readonly memories: MemoryDevice[];
   readonly away = new Set<number>();
+  /** What replicators have warned of. */
+  readonly warnings: string[] = [];
   /** Chance that a call to a device is lost. */
   loss = 0;
   /** Of replicators made from now on. */
@@ -139,7 +142,7 @@ export class World {
       hasFragments: true,
       clock: this.clock,
       settings: { ...defaultsOf(replicatorSettings), ...quick, ...settings },
-      log: silentLogger,
+      log: pino({ level: 'warn' }, { write: (line) => this.warnings.push(JSON.parse(line).msg) }),
       metrics: createMetrics(),
       stillNeeded,
       ...(renew === undefined ? {} : { renew }),
