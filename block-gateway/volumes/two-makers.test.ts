@@ -1,6 +1,6 @@
 /**
  * Two controllers make one volume, and each stands still at any of its writes of rows; the first may hear that this write failed, although it took effect.
- * From the moment that either says "done", the volume is in use and stays.
+ * From the moment that either says "done", the volume is in use and stays. The same when one makes a clone while the other deletes what it is made of.
  */
 import { expect, it } from 'vitest';
 import type { Tables } from '#cluster';
@@ -87,15 +87,19 @@ class Race {
     this.kind = kind;
   }
 
-  async run(stalls: readonly Stall[]): Promise<void> {
+  /** Each goes as far as its stall, and then each to its end. Work says whether the volume is there now. */
+  private async interleave(
+    stalls: readonly Stall[],
+    works: readonly ((volumes: VolumesOfGateway) => Promise<boolean>)[],
+  ) {
     await this.at((volumes) => this.makeSource(volumes));
     const makers = [];
-    for (const stall of stalls) {
+    for (const [at, stall] of stalls.entries()) {
       const volumes = await this.gateway(stall.over(this.store.tables));
       const maker = { stall, volumes, outcome: undefined as boolean | undefined };
       makers.push(maker);
-      void this.create(volumes).then((isDone) => {
-        maker.outcome = isDone;
+      void works[at]?.(volumes).then((isThere) => {
+        maker.outcome = isThere;
       });
       await this.until(() => stall.isReached || maker.outcome !== undefined);
       if (maker.outcome === true) await this.use();
@@ -105,6 +109,29 @@ class Race {
       await this.until(() => maker.outcome !== undefined);
       if (maker.outcome === true) await this.use();
     }
+    return makers;
+  }
+
+  async besideDeletion(stalls: readonly Stall[], isFirst: boolean): Promise<void> {
+    const remove = (volumes: VolumesOfGateway) =>
+      this.kind === 'snapshot'
+        ? volumes.deleteSnapshot(source, 's')
+        : volumes.delete(source, { cascade: true });
+    const works = [
+      (volumes: VolumesOfGateway) => this.create(volumes),
+      (volumes: VolumesOfGateway) => isDone(remove(volumes)).then(() => false),
+    ];
+    const makers = await this.interleave(stalls, isFirst ? works : works.toReversed());
+    await this.at((volumes) => isDone(volumes.delete(source, { cascade: true })));
+    if (this.isUsed) expect(await this.at(firstBytes)).toEqual([0x11, 0x99]);
+    await this.at((volumes) => isDone(volumes.delete(id)));
+    expect(await listPins(this.store.tables, source)).toEqual([]);
+    for (const { volumes } of makers) await volumes.close();
+  }
+
+  async twice(stalls: readonly Stall[]): Promise<void> {
+    const create = (volumes: VolumesOfGateway) => this.create(volumes);
+    const makers = await this.interleave(stalls, [create, create]);
     expect(await this.at((volumes) => this.create(volumes))).toBe(true);
     await this.use();
     await this.at((volumes) => volumes.delete(source, { cascade: true }));
@@ -149,14 +176,9 @@ class Race {
     if (this.kind === 'snapshot') await volumes.snapshot(source, { id: 's' });
   }
 
-  private async create(volumes: VolumesOfGateway): Promise<boolean> {
-    try {
-      await volumes.create({ id, name: 'v', project: 'p', sizeBytes, from: sources[this.kind]() });
-      return true;
-    } catch (error) {
-      if (!isFailure(error) || error.kind === 'bug') throw error;
-      return false;
-    }
+  private create(volumes: VolumesOfGateway): Promise<boolean> {
+    const from = sources[this.kind]();
+    return isDone(volumes.create({ id, name: 'v', project: 'p', sizeBytes, from }));
   }
 
   private async use(): Promise<void> {
@@ -179,20 +201,38 @@ async function firstBytes(volumes: VolumesOfGateway): Promise<unknown[]> {
   return [blocks[0], blocks[blockBytes]];
 }
 
-it.each(
-  (Object.keys(sources) as Kind[]).flatMap((kind) => [
-    { kind, fails: false },
-    { kind, fails: true },
-  ]),
-)('a volume of a $kind stays once it is made (a write fails: $fails)', async ({ kind, fails }) => {
+async function isDone(work: Promise<unknown>): Promise<boolean> {
+  try {
+    await work;
+    return true;
+  } catch (error) {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    return false;
+  }
+}
+
+async function atAllSteps(fails: boolean, race: (stalls: readonly Stall[]) => Promise<void>) {
   let races = 0;
   for (let one = 0, two = 0; ; races++) {
     const stalls = [new Stall(one, fails), new Stall(two)] as const;
-    await new Race(kind).run(stalls).catch((cause: unknown) => {
+    await race(stalls).catch((cause: unknown) => {
       throw new Error(`stalled at steps ${one} and ${two}`, { cause });
     });
     if (!stalls[0].isReached) break;
     [one, two] = stalls[1].isReached ? [one, two + 1] : [one + 1, 0];
   }
   expect(races).toBeGreaterThan(20);
-});
+}
+
+const kinds = Object.keys(sources) as Kind[];
+
+it.each(kinds.flatMap((kind) => [false, true].map((fails) => ({ kind, fails }))))(
+  'a volume of a $kind stays once it is made (a write fails: $fails)',
+  ({ kind, fails }) => atAllSteps(fails, (stalls) => new Race(kind).twice(stalls)),
+);
+
+it.each(kinds.slice(1).flatMap((kind) => [false, true].map((isFirst) => ({ kind, isFirst }))))(
+  'a clone of a $kind that is deleted meanwhile is whole or refused (it begins first: $isFirst)',
+  ({ kind, isFirst }) =>
+    atAllSteps(false, (stalls) => new Race(kind).besideDeletion(stalls, isFirst)),
+);
