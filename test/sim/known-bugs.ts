@@ -151,8 +151,8 @@ export const bugs: readonly Bug[] = [
     name: 'an object is written by what its container was when the request began',
     only: 'objects',
     file: 'objects/containers/present-container.ts',
-    from: 'return await write(await find(context, container, tries === 1));',
-    to: 'return await write({ container, isPresent: () => true });',
+    from: 'const found = await find(context, container, tries === 1);',
+    to: 'const found = { container, isPresent: () => true };',
   },
   {
     name: 'turning versions on is acknowledged before other processes know',

@@ -176,6 +176,7 @@ export class ObjectClient {
 
   async record<T>(name: ObjectName, what: string, steps: RecordedSteps<T>): Promise<T | undefined> {
     const { time, onDoubt } = this.parts;
+    if (steps.maybe !== undefined) name.begunUnder.set(steps.maybe, name.box.mode);
     return await record(time, name, what, steps, () => onDoubt(name));
   }
 

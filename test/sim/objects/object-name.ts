@@ -2,7 +2,16 @@
 import { findViolation, type Operation, type Value } from '../../support/linearizability.ts';
 import type { Verdicts } from '../simulation/verdicts.ts';
 import type { Box } from './box.ts';
-import { deletes, type Entry, leadsTo, setsMode, shows, stateText } from './versions-model.ts';
+import {
+  deletes,
+  type Entry,
+  leadsTo,
+  type Mode,
+  setsMode,
+  shows,
+  stateText,
+  writtenUnder,
+} from './versions-model.ts';
 
 const operationsMax = 30;
 /** Of so many at once each order may make another list of versions. */
@@ -27,6 +36,8 @@ export class ObjectName {
   /** Versions by the ids that clients were told. */
   readonly writes = new Map<string, number>();
   history: Operation[] = [];
+  /** How versions were kept when a change began. */
+  readonly begunUnder = new WeakMap<Operation['apply'], Mode>();
   changes = 0;
   inFlight = 0;
   /** Somebody does not hear what becomes of a change, and is not joined by others. */
@@ -65,9 +76,16 @@ export class ObjectName {
     this.settled = stateText(seen);
     // Nearly always there is an order, and what is there in the end leads to it. Only when none was found that way all others are tried.
     const isOnTheWay = leadsTo(entries);
-    const order =
-      findViolation(all, before, { isOnTheWay, stepsMax }) &&
-      findViolation(all, before, { stepsMax });
+    const search = (history: readonly Operation[]) =>
+      findViolation(history, before, { isOnTheWay, stepsMax }) &&
+      findViolation(history, before, { stepsMax });
+    let order = search(all);
+    for (const late of all) {
+      const mode = late.mayVanish ? this.begunUnder.get(late.apply) : undefined;
+      if (!Array.isArray(order) || mode === undefined) continue;
+      const apply = writtenUnder(mode, late.apply);
+      order = search(all.map((one) => (one === late ? { ...late, apply } : one)));
+    }
     if (verdicts.isFine(order)) return undefined;
     const told = all
       .toSorted((a, b) => a.startMs - b.startMs)

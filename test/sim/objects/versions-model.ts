@@ -101,6 +101,16 @@ export function readsVersion(write: number, isThere: boolean): Apply {
   };
 }
 
+/** A change that one device alone took comes to light as it was written, though versions are kept otherwise by then. It never empties a name of its versions. */
+export function writtenUnder(mode: Mode, apply: Apply): Apply {
+  return (text) => {
+    const state = parseState(text);
+    const outcome = apply(stateText({ ...state, mode: mode === 'off' ? 'suspended' : mode }));
+    if (outcome === 'impossible') return outcome;
+    return { next: stateText({ ...parseState(outcome.next), mode: state.mode }) };
+  };
+}
+
 export function setsMode(mode: Mode): Apply {
   return (text) => ({ next: stateText({ ...parseState(text), mode }) });
 }
