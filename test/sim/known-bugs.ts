@@ -158,8 +158,8 @@ export const bugs: readonly Bug[] = [
     name: 'turning versions on is acknowledged before other processes know',
     only: 'objects',
     file: 'objects/containers/change-container.ts',
-    from: 'export const changeSettleMs = 3_000;',
-    to: 'export const changeSettleMs = 0;',
+    from: 'await context.clock.sleep(context.changeSettleMs);',
+    to: 'await context.clock.sleep(0);',
   },
   {
     name: 'bytes of a moved object go when nobody knows whether it moved',
