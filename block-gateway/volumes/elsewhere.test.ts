@@ -62,6 +62,14 @@ describe('a volume that another gateway has open', () => {
     return seen;
   }
 
+  it('has what was not flushed there too, though its durability is `replicated`', async () => {
+    await first.change(id, { durability: 'replicated' });
+    const { volume, release } = await first.open(id);
+    await volume.write(0, Buffer.alloc(bytes, 7), 0, bytes);
+    release();
+    expect((await content(second)).equals(Buffer.alloc(bytes, 7))).toBe(true);
+  });
+
   it('is opened when that one has closed it, with all that was flushed there', async () => {
     const { volume, release } = await first.open(id);
     await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);

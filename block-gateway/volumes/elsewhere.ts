@@ -1,6 +1,7 @@
 /**
  * Volumes that another gateway has open. What was flushed there and is not in the store lies on that gateway's disk only, unless the volume's
- * durability is `replicated`, and what a guest was told is written may lie in its memory: so it is not taken from there but by force.
+ * durability is `replicated`, and what a guest was told is written may lie in its memory: so it is not taken from there but by force, or, when
+ * it is `replicated`, after that gateway has had the time to close it.
  */
 import { type Clock, Failure } from '#common';
 import { nobody, type VolumeHead } from '../volume/head/head.ts';
@@ -35,8 +36,8 @@ export async function closedElsewhere({ clock, gateway, head, waitMs }: Awaited)
   const untilMs = clock.monotonicMs() + waitMs;
   for (;;) {
     const now = await head();
-    if (now.durability !== 'local' || !isElsewhere(now, gateway)) return;
-    if (clock.monotonicMs() >= untilMs) checkOurs(now, gateway);
+    if (!isElsewhere(now, gateway)) return;
+    if (clock.monotonicMs() >= untilMs) return checkFlushed(now, gateway);
     await clock.sleep(lookMs);
   }
 }

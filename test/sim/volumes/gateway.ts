@@ -57,6 +57,12 @@ export class Gateway {
     this.name = parts.front.name;
   }
 
+  /** After so long it takes a `replicated` volume from a gateway that has not closed it, without what was not flushed there. */
+  get takeOverMs(): number {
+    const { idleCloseMs, leaseMs } = this.parts.settings;
+    return idleCloseMs + leaseMs;
+  }
+
   /** Undefined while it is down or starting. */
   get volumes(): VolumesOfGateway | undefined {
     return this.life?.volumes;

@@ -53,8 +53,12 @@ export class Guest {
 
   /** Resolves when it works, or has left. */
   async start(): Promise<void> {
-    const { volume, moments } = this.parts;
+    const { volume, moments, time, gateway } = this.parts;
+    const takeOver = time.after(gateway.takeOverMs, () => {
+      if (volume.durability === 'replicated') volume.doubt();
+    });
     await this.disk.ready;
+    takeOver.cancel();
     const asked = moments.next();
     const seen = await this.readAll();
     if (!this.isHere) return;
