@@ -257,6 +257,11 @@ export class Checks {
     return wrong;
   }
 
+  /** A row that comes late may refer to an orphan between two checks: then its time begins anew at the next. */
+  noteRow(meta: Buffer): void {
+    for (const id of Bodies.idsIn(meta.toString())) this.orphans.delete(id);
+  }
+
   private async checkOrphans(): Promise<void> {
     const { registers, machines, time, report } = this.parts;
     const referred = new Set(registers.flatMap((one) => Bodies.idsIn(one.settled)));

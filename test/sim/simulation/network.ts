@@ -73,6 +73,8 @@ export class Network {
   onDone: (at: string, what: string) => void = () => undefined;
   /** Told of a blob that is about to be deleted there. */
   onDeleting: (at: string, key: BlobKey) => void = () => undefined;
+  /** Told of the value of a row that arrives at some device. */
+  onRow: (meta: Buffer) => void = () => undefined;
   /** Every kind of message that was ever sent. */
   readonly kinds = new Set<string>();
   messages = 0;
@@ -110,8 +112,13 @@ export class Network {
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
     return {
       readRow: (key, want) => call('read-row', (device) => device.readRow(key, want), 'late', key),
-      acceptRow: (write) =>
-        call('accept-row', (device) => device.acceptRow(write), againOf(write), write.key),
+      acceptRow: (write) => {
+        const accept = (device: DeviceService) => {
+          this.onRow(write.meta);
+          return device.acceptRow(write);
+        };
+        return call('accept-row', accept, againOf(write), write.key);
+      },
       prepareRow: (key, ballot) =>
         call('prepare', (device) => device.prepareRow(key, ballot), 'late', key),
       scanRows: (request) => call('scan', (device) => device.scanRows(request)),

@@ -149,6 +149,7 @@ class Simulation {
       deletions.look(at, key).catch((error: unknown) => network.fail(error));
     };
     this.checks = new Checks(Object.assign(now, { time, bodies, front: one, paces }));
+    network.onRow = (meta) => this.checks.noteRow(meta);
   }
 
   private lookAt(register: Register): void {
