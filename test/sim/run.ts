@@ -1,11 +1,15 @@
 /** `pileus sim`: simulates clusters and what stands on them, seed after seed, and prints what was found and how to see it again. */
 import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
 import { decodeRingFile } from '#ring';
 import { simulateObjects } from './objects/simulation.ts';
 import { simulate } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
 import { simulateVolumes } from './volumes/simulation.ts';
+
+// Otherwise each 64 MiB of new buffers bring on a full collection, which is two fifths of the processor time here.
+setFlagsFromString('--external-memory-accounted-in-global-limit');
 
 const worlds = { cluster: simulate, objects: simulateObjects, volumes: simulateVolumes };
 type World = keyof typeof worlds;
