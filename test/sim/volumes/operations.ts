@@ -285,6 +285,8 @@ export class Operations {
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
     wanted.become(point ?? { id, ...now });
     volumes.push(wanted);
+    // What a clone has lost in a failed attempt shows only when its source has gone.
+    if (outcome.tries > 1) await this.delete(volume);
   }
 
   private async revert(volume: KnownVolume): Promise<void> {

@@ -38,7 +38,8 @@ const tempos: readonly [Tempo, Tempo] = [
 const accidentMessagesMax = 30;
 /** Of one in so many operations a row is in doubt, one of the first so many. */
 const doubtEvery = 8;
-const doubtRowsMax = 4;
+const doubtWritesMax = 5;
+const sendsPerWrite = 3;
 
 export class Troubles {
   count = 0;
@@ -132,15 +133,9 @@ export class Troubles {
   private doubt({ name }: Gateway, volumeId: string): void {
     const { random, time } = this.parts;
     if (random.below(doubtEvery) > 0) return;
-    const before = random.below(doubtRowsMax);
-    const seen = new Set<string>();
+    let before = sendsPerWrite * random.below(doubtWritesMax);
     const isAbout = isOf(volumeId);
-    const callOff = this.doubts.await(name, (row) => {
-      const { table, partition, sort } = row;
-      if (!isAbout(row)) return false;
-      seen.add(`${table} ${partition} ${sort}`);
-      return seen.size > before;
-    });
+    const callOff = this.doubts.await(name, (row) => isAbout(row) && before-- <= 0);
     time.after(this.tempo.troubleMs, callOff);
   }
 
