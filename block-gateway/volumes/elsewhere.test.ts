@@ -87,6 +87,24 @@ describe('a volume that another gateway has open', () => {
     expect((await content(second)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
   });
 
+  it('is opened at the next try when a segment that was found goes out of reach', async () => {
+    const { volume } = await first.open(id);
+    await volume.write(0, Buffer.alloc(bytes, 0x11), 0, bytes);
+    await during(volume.flush());
+    const logged = disk.survivors();
+    await during(volume.settle());
+    const again = await begin('one', logged);
+    // As if one device alone had taken the segments, and went off once their headers are read.
+    const { read } = store.blobs;
+    store.blobs.read = (blob, offset, length) => {
+      if (offset > 0) store.contents.clear();
+      return read(blob, offset, length);
+    };
+    await expect(during(again.open(id))).rejects.toMatchObject({ kind: 'unreachable' });
+    store.blobs.read = read;
+    expect((await content(again)).equals(Buffer.alloc(bytes, 0x11))).toBe(true);
+  });
+
   it('is opened when the machine of that one lost its power, though nothing was written', async () => {
     await first.open(id);
     const again = await begin('one', disk.crash(seededRandom(1)));

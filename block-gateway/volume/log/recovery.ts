@@ -10,6 +10,7 @@
  *   5. Delete what the prefix doesn't reach, and what an opening that died in step 4 left behind.
  */
 
+import { Failure, isFailure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
@@ -282,9 +283,20 @@ class Recovery {
     return longer ? remote : local;
   }
 
-  private dataOf(header: SegmentHeader): Promise<Buffer> {
+  /** A segment that one device alone has is found or not as that one answers; the next opening goes on without it. */
+  private async dataOf(header: SegmentHeader): Promise<Buffer> {
     const { context, ciphers } = this.options;
-    return readSegmentData(context.blobs, header, ciphers.of(header.volumeId));
+    const { volumeId, number } = header;
+    try {
+      return await readSegmentData(context.blobs, header, ciphers.of(volumeId));
+    } catch (cause) {
+      if (!isFailure(cause, 'missing')) throw cause;
+      const sentence = 'A segment went out of reach while the volume was opened';
+      throw new Failure('unreachable', 'segment-away', sentence, {
+        facts: { volumeId, number },
+        cause,
+      });
+    }
   }
 
   /** Stores a recovered segment under our epoch. */
