@@ -137,7 +137,9 @@ export class Faults {
     disk.syncMs = 1;
   }
 
-  private async full({ disk, name }: Machine, forMs: number): Promise<void> {
+  private async full({ disk, name, store }: Machine, forMs: number): Promise<void> {
+    // An empty disk without room for its first file never becomes a device.
+    if (store === undefined) return;
     const { totalBytes, freeBytes } = await disk.space();
     this.parts.note(`full disk ${name}`);
     disk.inner.faults.capacityBytes = totalBytes - freeBytes + this.parts.random.below(20_000);
