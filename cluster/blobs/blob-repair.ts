@@ -108,7 +108,8 @@ export class BlobRepair {
       await bad.call('blob', 0, () => writer.commit());
       return true;
     } catch (error) {
-      await writer.abort();
+      // Not waited for: a device that hangs would hold up all other copies.
+      void writer.abort();
       if (isFailure(error, 'corrupt') || isFailure(error, 'missing')) return false;
       throw error;
     }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { Failure, systemClock } from '#common';
 import { createMemoryDevice } from '#storage-node';
-import type { DeviceService } from '#wire';
+import { blobReadBytesMax, type DeviceService } from '#wire';
 import { Peer } from '../peer.ts';
-import { holdingOf } from './blob-copy.ts';
+import { copyBlob, holdingOf } from './blob-copy.ts';
 
 const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };
 const peerOf = (service: DeviceService) =>
@@ -21,4 +21,17 @@ test('a device holds a blob only when it can read some of it', async () => {
     return Buffer.alloc(0);
   };
   expect(await holdingOf(peerOf({ ...device, readBlob }), blob)).toBe('missing');
+});
+
+test('a copy to a device that hangs in its commit fails at the deadline', async () => {
+  const large = { ...blob, length: blobReadBytesMax + 1 };
+  const source = createMemoryDevice();
+  await source.putBlob(large, [Buffer.alloc(large.length)], {});
+  const never = () => new Promise<void>(() => {});
+  const openBlob = async () => ({ append: async () => {}, commit: never, abort: never });
+  const target = peerOf({ ...createMemoryDevice(), openBlob });
+  expect(await copyBlob(large, [peerOf(source)], target, async () => {})).toMatchObject({
+    outcome: 'failed',
+    error: { code: 'deadline-passed' },
+  });
 });

@@ -51,7 +51,8 @@ async function stream(
     }
     await target.call(() => writer.commit());
   } catch (error) {
-    await writer.abort();
+    // Not waited for: a device that hangs would hold up all other copies.
+    void writer.abort();
     throw error;
   }
 }

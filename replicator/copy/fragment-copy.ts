@@ -59,7 +59,8 @@ export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
       await target.call(() => writer.append([encodeTrailer({ ...trailer, index })]));
       await target.call(() => writer.commit());
     } catch (error) {
-      await writer.abort();
+      // Not waited for: a device that hangs would hold up all other copies.
+      void writer.abort();
       throw error;
     }
     return { outcome: 'copied', bytes: work.length, written: 1 };
