@@ -245,7 +245,7 @@ export const bugs: readonly Bug[] = [
     also: [
       {
         file: 'block-gateway/volumes/elsewhere.ts',
-        from: "    if (!isElsewhere(now, gateway)) return;",
+        from: '    if (!isElsewhere(now, gateway)) return;',
         to: '    return;',
       },
     ],
