@@ -61,6 +61,8 @@ export class Person {
     const browser = await chromium.launch({
       executablePath: '/usr/bin/chromium',
       args: ['--no-sandbox', '--disable-gpu'],
+      // Without it the browser reads no folder that has a name beyond ASCII in it.
+      env: { ...process.env, LC_ALL: 'C.UTF-8' },
     });
     // Each frame of an animation is drawn by the processor here.
     const context = await browser.newContext({ reducedMotion: 'reduce' });
