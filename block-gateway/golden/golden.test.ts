@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { decodeHead } from '../volume/head/head.ts';
+import { decodeHead, encodeHead } from '../volume/head/head.ts';
 import { decodeKept, peekKept } from '../volume/head/kept-record.ts';
 import type { LineCipher } from '../volume/line-cipher.ts';
 import { decodeLog } from '../volume/log/log-format.ts';
@@ -144,6 +144,12 @@ describe('stored formats', () => {
       expect(() =>
         decodeBootSet(Buffer.from(String(bytes).replace(/"lines":"[^"]*"/, wrong)), 9),
       ).toThrow('cannot be understood');
+  });
+
+  it('a head that names its use of a pin', () => {
+    const bytes = golden('volume-head-2-user.bin');
+    expect(decodeHead(bytes)).toEqual(samples.cloneHead);
+    expect(encodeHead(samples.cloneHead).equals(bytes)).toBe(true);
   });
 
   it('a pin', () => {

@@ -70,6 +70,11 @@ export const head: VolumeHead = {
   abandoned: [{ tail: [{ epoch: 4, first: 1, end: 11 }] }],
 };
 
+export const cloneHead: VolumeHead = {
+  ...head,
+  parent: { volume: otherId, pin: 'p1', user: `${volumeId}-0123456789abcdef` },
+};
+
 export const pin: Pin = {
   id: 'snap',
   volume: volumeId,
