@@ -15,7 +15,7 @@ import {
   type VolumeHead,
 } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
-import { deleteIndex, putIndex } from './index-rows.ts';
+import { deleteIndex, keepListed, putIndex } from './index-rows.ts';
 import type { Points } from './points.ts';
 import type { VolumesOptions } from './volumes.ts';
 
@@ -58,7 +58,7 @@ export class Attempts {
     const laterUs = (left?.createdUs ?? 0) + 1 + (wanted.createdUs % 1000);
     const mine = { ...wanted, createdUs: Math.max(wanted.createdUs, laterUs) };
     let head = mine;
-    await this.list(mine);
+    await putIndex(tables, mine);
     await tables.update(headRef(mine.id), (row) => {
       const before = row === undefined ? undefined : decodeHead(row.meta);
       mayReplace(before);
@@ -66,11 +66,8 @@ export class Attempts {
       head = before === undefined ? mine : { ...mine, former: lentTo(before) };
       return rowOf(head);
     });
+    await keepListed(tables, head);
     return head;
-  }
-
-  async list({ project, id, name, sizeBytes, createdUs }: VolumeHead): Promise<void> {
-    await putIndex(this.options.tables, project, { id, name, sizeBytes, createdUs });
   }
 
   /** `busy` when somebody has given this attempt up. */
@@ -92,7 +89,7 @@ export class Attempts {
     try {
       if ((await this.giveUp(made)) !== undefined) return false;
       const left = await findHead(tables, made.id);
-      if (left === undefined) await deleteIndex(tables, made.project, made.id);
+      if (left === undefined) await deleteIndex(tables, made);
       // It was ready, and was deleted: its clones still need what it borrowed.
       return left?.createdUs !== made.createdUs && left?.former === undefined;
     } catch (error) {

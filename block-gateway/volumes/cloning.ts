@@ -6,6 +6,7 @@ import { isFailure, randomHex, randomUuid } from '#common';
 import { isVolumeId, type Manifest, type VolumeHead } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
+import { putIndex } from './index-rows.ts';
 import { badVolume, newHead, wholeSize } from './new-volume.ts';
 import { attempt, checkReady, requireHead } from './points.ts';
 import type { CreateVolume } from './service.ts';
@@ -92,10 +93,10 @@ export class Cloning {
   }
 
   private async finish(wanted: CreateVolume, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
-    const { attempts } = this.parts;
+    const { options, attempts } = this.parts;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? pin.sizeBytes);
     if (sizeBytes < pin.sizeBytes) throw badVolume('The volume is smaller than its source');
-    if (sizeBytes !== head.sizeBytes) await attempts.list({ ...head, sizeBytes });
+    if (sizeBytes !== head.sizeBytes) await putIndex(options.tables, { ...head, sizeBytes });
     return await attempts.finish(head, { sizeBytes, ...sharedManifest(pin) });
   }
 }

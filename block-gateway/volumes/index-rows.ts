@@ -1,6 +1,8 @@
 /** Which volumes a project has: a row for each under the project's partition key, written before the volume and deleted after it. */
 import type { RowRef, Tables } from '#cluster';
 import { Fields, parseObject } from '../volume/fields.ts';
+import type { VolumeHead } from '../volume/head/head.ts';
+import { findHead } from '../volume/head/head-row.ts';
 
 const indexTable = 'volume-index';
 const pageRows = 1000;
@@ -16,17 +18,30 @@ function indexRef(project: string, id: string): RowRef {
   return { table: indexTable, partition: project, sort: id };
 }
 
-export async function putIndex(tables: Tables, project: string, entry: IndexEntry): Promise<void> {
+export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> {
+  const { project, id, name, sizeBytes, createdUs } = head;
+  const entry: IndexEntry = { id, name, sizeBytes, createdUs };
   const meta = Buffer.from(JSON.stringify({ format: 'pileus-volume-index', version: 1, ...entry }));
-  await tables.put(indexRef(project, entry.id), {
-    meta,
-    bytes: entry.sizeBytes,
-    body: Buffer.alloc(0),
-  });
+  await tables.put(indexRef(project, id), { meta, bytes: sizeBytes, body: Buffer.alloc(0) });
 }
 
-export async function deleteIndex(tables: Tables, project: string, id: string): Promise<void> {
+/**
+ * The row may by now be that of another volume with this id. This looks at the head after deleting the row, and a maker looks at the row after writing
+ * the head (`keepListed`): so one of the two puts it back.
+ */
+export async function deleteIndex(
+  tables: Tables,
+  { project, id }: Pick<VolumeHead, 'project' | 'id'>,
+): Promise<void> {
   await tables.delete(indexRef(project, id));
+  const present = await findHead(tables, id);
+  if (present?.project !== project) return;
+  if (present.state === 'creating' || present.state === 'ready') await putIndex(tables, present);
+}
+
+export async function keepListed(tables: Tables, head: VolumeHead): Promise<void> {
+  if ((await tables.get(indexRef(head.project, head.id))) === undefined)
+    await putIndex(tables, head);
 }
 
 export interface IndexPage {

@@ -348,7 +348,7 @@ export class Points {
     }
     await deleteBootSet(tables, id);
     // While there is a head the deletion can be asked for again; without one nothing would take the volume off the list.
-    if (head.state !== 'creating') await deleteIndex(tables, head.project, id);
+    if (head.state !== 'creating') await deleteIndex(tables, head);
     await tables.update(headRef(id), (present) =>
       present !== undefined && decodeHead(present.meta).createdUs === made.createdUs
         ? 'delete'

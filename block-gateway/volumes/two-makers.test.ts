@@ -23,6 +23,7 @@ const blockBytes = 4096;
 const sizeBytes = 2 ** 18;
 const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 const source = '0b7e1c1e-52f4-4d0a-8c55-3f0f6c9d2a11';
+const clone = 'c3d9a0f4-6b1e-4f7a-8d25-9e0b4a7c1d36';
 
 async function* stream() {
   yield Buffer.alloc(blockBytes, 0x11);
@@ -135,10 +136,40 @@ class Race {
     expect(await this.at((volumes) => this.create(volumes))).toBe(true);
     await this.use();
     await this.at((volumes) => volumes.delete(source, { cascade: true }));
+    expect(await this.at(listed)).toEqual([id]);
     expect(await this.at(firstBytes)).toEqual([0x11, 0x99]);
     await this.at((volumes) => volumes.delete(id));
     expect(await listPins(this.store.tables, source)).toEqual([]);
     for (const { volumes } of makers) await volumes.close();
+  }
+
+  /** The volume has a clone, so its deletion leaves a head. One deletion stands still, while another controller deletes the volume too and makes it anew. */
+  async afterStalledDeletion(stall: Stall): Promise<void> {
+    const wanted = { name: 'v', project: 'p', sizeBytes };
+    await this.at(async (volumes) => {
+      await this.makeSource(volumes);
+      await this.create(volumes);
+      await volumes.create({ ...wanted, id: clone, from: { volume: id } });
+    });
+    const volumes = await this.gateway(stall.over(this.store.tables));
+    let isOver = false;
+    void isDone(volumes.delete(id, { cascade: true })).then(() => {
+      isOver = true;
+    });
+    await this.until(() => stall.isReached || isOver);
+    await this.at(async (other) => {
+      await isDone(other.delete(id, { cascade: true }));
+      await other.delete(clone);
+      expect(await this.create(other)).toBe(true);
+      await other.snapshot(id, { id: 'new' });
+    });
+    await this.use();
+    stall.end();
+    await this.until(() => isOver);
+    await volumes.close();
+    expect(await this.at(firstBytes)).toEqual([0x11, 0x99]);
+    expect(await listPins(this.store.tables, id)).toMatchObject([{ id: 'new', state: 'live' }]);
+    expect(await this.at(listed)).toEqual([source, id]);
   }
 
   private async gateway(tables = this.store.tables): Promise<VolumesOfGateway> {
@@ -201,6 +232,10 @@ async function firstBytes(volumes: VolumesOfGateway): Promise<unknown[]> {
   return [blocks[0], blocks[blockBytes]];
 }
 
+async function listed(volumes: VolumesOfGateway): Promise<string[]> {
+  return (await volumes.list('p')).entries.map((entry) => entry.id);
+}
+
 async function isDone(work: Promise<unknown>): Promise<boolean> {
   try {
     await work;
@@ -236,3 +271,15 @@ it.each(kinds.slice(1).flatMap((kind) => [false, true].map((isFirst) => ({ kind,
   ({ kind, isFirst }) =>
     atAllSteps(false, (stalls) => new Race(kind).besideDeletion(stalls, isFirst)),
 );
+
+it('a deletion that stood still leaves alone the next volume of its id', async () => {
+  let step = 0;
+  for (let isReached = true; isReached; step++) {
+    const stall = new Stall(step);
+    await new Race('volume').afterStalledDeletion(stall).catch((cause: unknown) => {
+      throw new Error(`stalled at step ${step}`, { cause });
+    });
+    isReached = stall.isReached;
+  }
+  expect(step).toBeGreaterThan(4);
+});

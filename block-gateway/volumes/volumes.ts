@@ -191,7 +191,7 @@ export class VolumesOfGateway implements Volumes {
     await this.cut(id);
     await this.held.end(id, 'unwanted');
     await this.points.purge(head);
-    await deleteIndex(tables, head.project, id);
+    await deleteIndex(tables, head);
   }
 
   /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
@@ -226,7 +226,7 @@ export class VolumesOfGateway implements Volumes {
       }
       return { ...present, sizeBytes };
     });
-    await this.relist(head);
+    await putIndex(this.options.tables, head);
     return infoOf(head);
   }
 
@@ -245,19 +245,14 @@ export class VolumesOfGateway implements Volumes {
       const { sealed: _sealed, ...rest } = { ...present, ...change };
       return (change.sealed ?? present.sealed) === true ? { ...rest, sealed: true } : rest;
     });
-    await this.relist(head);
-    if (head.project !== before.project) await deleteIndex(this.options.tables, before.project, id);
+    await putIndex(this.options.tables, head);
+    if (head.project !== before.project) await deleteIndex(this.options.tables, before);
     return infoOf(head);
   }
 
   async rekey(id: string, keyId: string): Promise<VolumeInfo> {
     const change = await newKey(this.engine.context.keys, await this.head(id), keyId);
     return infoOf(await this.alter(id, change));
-  }
-
-  private async relist(head: VolumeHead): Promise<void> {
-    const { id, name, sizeBytes, createdUs, project } = head;
-    await putIndex(this.options.tables, project, { id, name, sizeBytes, createdUs });
   }
 
   /** Changes the head: through the open volume, so that it takes effect at once, or else the row. */
