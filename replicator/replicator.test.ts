@@ -422,33 +422,28 @@ describe('what a stand-in keeps', () => {
   });
 });
 
-test('an owner that promised to wait gets what most others hold, although it never had the row', async () => {
+test.each([
+  { holders: 'two owners', places: [0, 1] },
+  { holders: 'one owner', places: [0] },
+  { holders: 'a stand-in', places: [3] },
+])('owners that promised to wait and never had a row get it from $holders', async ({ places }) => {
   const world = new World();
   const cluster = world.cluster();
   const key = keyIn(world, 'p', 's');
-  const [first = 0, second = 0, third = 0] = world.primariesOf(key.hash);
-  await world.memory(third).prepareRow(key, { timeUs: 1000, coordinator: 77 });
-  for (const device of [first, second])
-    await world.memory(device).acceptRow(rowWrite(key, 6, 'new'));
+  const owners = world.primariesOf(key.hash);
+  const devices = [...owners, ...[0, 1, 2, 3].filter((one) => !owners.includes(one))];
+  for (const [place, device] of devices.entries()) {
+    if (places.includes(place)) await world.memory(device).acceptRow(rowWrite(key, 6, 'new'));
+    else if (owners.includes(device))
+      await world.memory(device).prepareRow(key, { timeUs: 1000, coordinator: 77 });
+  }
   const replicator = world.replicator({}, undefined, undefined, cluster.renew.bind(cluster));
   for (let pass = 0; pass < 3; pass++) await replicator.repairOnce();
-  const row = await world.memory(third).readRow(key, { body: false });
-  expect(row?.meta.toString()).toBe('new');
+  for (const device of owners) {
+    const row = await world.memory(device).readRow(key, { body: false });
+    expect(row?.meta.toString(), `on ${device}`).toBe('new');
+  }
   expect(await world.differing()).toEqual([]);
-});
-
-test('owners that promised to wait get nothing that only one other holds: it may have been deleted and forgotten', async () => {
-  const world = new World();
-  const cluster = world.cluster();
-  const key = keyIn(world, 'p', 's');
-  const [first = 0, ...others] = world.primariesOf(key.hash);
-  for (const device of others)
-    await world.memory(device).prepareRow(key, { timeUs: 1000, coordinator: 77 });
-  await world.memory(first).acceptRow(rowWrite(key, 6, 'old'));
-  const replicator = world.replicator({}, undefined, undefined, cluster.renew.bind(cluster));
-  for (let pass = 0; pass < 3; pass++) await replicator.repairOnce();
-  for (const device of others)
-    expect(await world.memory(device).readRow(key, { body: false })).toBeUndefined();
 });
 
 describe('reclaim', () => {

@@ -90,7 +90,6 @@ export class Mender {
           const outcome = await copyRow(key, holders, targets, {
             ...{ wait, held: stillFresh(sent, targets), renew: this.parts.renew },
             isNewcomer: ({ device }) => this.isNewcomer(device, key.hash),
-            isHeldByMajority: this.isMajority(holders, key.hash),
           });
           this.settle('row', rowName(key), key.hash, { targets, outcome, behind });
           if (outcome.outcome !== 'copied') return;
@@ -151,11 +150,6 @@ export class Mender {
       await stranger.call((service) => service.deleteBlob({ id: blob.id, hash: blob.hash }));
       tally.handedBack += 1;
     }
-  }
-
-  private isMajority(holders: readonly Peer[], hash: number): boolean {
-    const owners = this.parts.layout.primariesOfHash(hash);
-    return 2 * holders.filter(({ device }) => owners.includes(device)).length > owners.length;
   }
 
   private isNewcomer(device: number, hash: number): boolean {

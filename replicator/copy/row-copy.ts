@@ -19,17 +19,15 @@ export interface RowCopying {
   /** What one of the holders said it is, just now. */
   readonly held?: Row | undefined;
   readonly renew?: RenewRow | undefined;
-  /** Has never been an owner: what it lacks it has not forgotten. */
+  /** Is being given the partition: the move waits until it has the row. */
   readonly isNewcomer?: (peer: Peer) => boolean;
-  /** It is what readers are told, whoever else has forgotten what. */
-  readonly isHeldByMajority?: boolean;
 }
 
 export async function copyRow(
   key: RowKey,
   holders: readonly Peer[],
   behind: readonly Peer[],
-  { wait, held, renew, isNewcomer = () => false, isHeldByMajority = false }: RowCopying,
+  { wait, held, renew, isNewcomer = () => false }: RowCopying,
 ): Promise<CopyOutcome> {
   const found = held === undefined ? await readFirst(key, holders) : { row: held };
   if ('outcome' in found) return found;
@@ -51,7 +49,7 @@ export async function copyRow(
   const refusing = behind.filter((_, at) => !isTaken(at));
   try {
     // Held up by a promise, it would stay behind until somebody writes the row again.
-    if (await isAnyOlder(key, row, refusing, (peer) => isHeldByMajority || isNewcomer(peer))) {
+    if (await isAnyOlder(key, row, refusing)) {
       await renew?.(key, row);
       // A majority has it anew, which may be without this one: the next look tells.
       if (refusing.some(isNewcomer)) return { outcome: 'failed', error: heldUp(key) };
@@ -64,18 +62,11 @@ export async function copyRow(
   return { outcome: 'copied', bytes: size * written, written };
 }
 
-/** Whether one of those who refused a copy has an older one. */
-async function isAnyOlder(
-  key: RowKey,
-  { version }: Row,
-  peers: readonly Peer[],
-  mayLack: (peer: Peer) => boolean,
-): Promise<boolean> {
+/** Whether one of those who refused a copy has an older one, or none. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
+async function isAnyOlder(key: RowKey, { version }: Row, peers: readonly Peer[]): Promise<boolean> {
   for (const peer of peers) {
     const found = await peer.call((service) => service.readRow(key, { body: false }));
-    if (found === undefined && mayLack(peer)) return true;
-    // Another that has nothing of the row may have forgotten that it was deleted: a new version would bring that back.
-    if (found !== undefined && compareVersions(found.version, version) < 0) return true;
+    if (found === undefined || compareVersions(found.version, version) < 0) return true;
   }
   return false;
 }
