@@ -18,6 +18,7 @@ import { encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { versionRef } from '../rows/tables.ts';
 import { orderOf, orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 import { readTop, swapCurrent } from './current-row.ts';
+import { gravestoneLifeMs } from './gravestones.ts';
 import { inTurn } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
@@ -153,7 +154,10 @@ async function wasBegun(
 ): Promise<boolean> {
   const wasThere = !replacesNull && (await archive(context, request.container, current));
   // While versions are suspended a deletion leaves no copy of it.
-  return wasThere || current.version.isNull;
+  if (wasThere || current.version.isNull) return true;
+  // Nor over a gravestone, which may have gone since. Half its life allows for clocks that differ.
+  const ageMs = (context.clock.nowUs() - orderTimeUs(current.version.order)) / 1000;
+  return ageMs > gravestoneLifeMs / 2;
 }
 
 /** The `null` version that goes when another takes its name: the current one, or an older one by its order. */

@@ -12,6 +12,7 @@ import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
+import { gravestoneLifeMs } from './gravestones.ts';
 import { withVersioning } from './versioning.ts';
 
 /** A number deletes the version that this step of the history made. */
@@ -87,6 +88,10 @@ class World {
       if (error !== broken) throw error;
     });
     return left < 0;
+  }
+
+  async outliveGravestones(): Promise<void> {
+    await this.clock.advance(2 * gravestoneLifeMs);
   }
 
   /** What a reader gets, and the listing; then the listing once more, with another version on top. */
@@ -176,5 +181,21 @@ test.each(histories.map((history) => ({ history })))('after $history', async ({ 
   for (const first of changes)
     for (const second of [...changes, nothing ?? 'enabled'])
       wrong.push(...(await wrongOutcomes(history, first, second)));
+  expect(wrong).toEqual([]);
+});
+
+test('the marker of a deletion that failed stays unseen when the gravestone below it has gone', async () => {
+  const fail = () => Promise.reject(broken);
+  const wrong: string[] = [];
+  for (let one = 0, two = 0; ; ) {
+    const world = await World.after(['enabled', 'put', 'put']);
+    if (!(await world.interrupt(2, one, fail))) break;
+    const isMet = await world.interrupt('delete', two, fail);
+    await world.outliveGravestones();
+    const [now, then] = await world.seen();
+    if (then.includes('marker') !== now.includes('marker'))
+      wrong.push(`at ${one} and ${two}: ${now}; then ${then}`);
+    [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
+  }
   expect(wrong).toEqual([]);
 });
