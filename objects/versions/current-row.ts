@@ -8,7 +8,7 @@ import { compareVersions, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
-import { sameVersion, toVersionRow, type VersionRow } from './version-rows.ts';
+import { brokenDeletions, sameVersion, toVersionRow, type VersionRow } from './version-rows.ts';
 
 /** An older tombstone may be seen by one read and not by the next, while devices forget it. */
 const recentUs = 86_400_000_000;
@@ -52,12 +52,39 @@ export async function touchTop(
     objectRef(ref.container, ref.name),
     (present) => {
       ({ current } = topOf(present, undefined));
-      if (present === undefined) return 'delete-anew';
-      return { meta: present.meta, bytes: present.bytes, body: present.body ?? Buffer.alloc(0) };
+      return present === undefined ? 'delete-anew' : sameAgain(present);
     },
     { body: true },
   );
   return current;
+}
+
+function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
+  return { meta, bytes, body };
+}
+
+/**
+ * Removes what broken deletions left above a version that is about to be replaced: afterwards it would count. The row is written again first, so that a
+ * deletion that is still at work begins anew. Returns the row as it is then; undefined when it changed meanwhile.
+ */
+export async function clearBroken(
+  context: ObjectContext,
+  ref: ObjectRef,
+  current: VersionRow,
+): Promise<VersionRow | undefined> {
+  const broken = await brokenDeletions(context, ref, current);
+  if (broken.length === 0) return current;
+  const { changed, version } = await context.tables.update(
+    objectRef(ref.container, ref.name),
+    (present) =>
+      present !== undefined && sameVersion(present.version, current.stored.version)
+        ? sameAgain(present)
+        : 'keep',
+    { body: true },
+  );
+  if (!changed || version === undefined) return undefined;
+  for (const row of broken) await context.tables.delete(row);
+  return { ...current, stored: { ...current.stored, version } };
 }
 
 /** Replaces the current row if it is still the one that was read. */

@@ -12,20 +12,18 @@ import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { isOrder } from '../rows/version-block.ts';
-import { readTop, swapCurrent, type Top, touchTop } from './current-row.ts';
+import { clearBroken, readTop, swapCurrent, type Top, touchTop } from './current-row.ts';
 import { dropAbsence, vacate, writeAbsence } from './hide-current.ts';
 import { promoted } from './put-version.ts';
 import { inTurn, repeated } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
   below,
-  brokenDeletions,
   bury,
   buryNulls,
   getArchived,
   getCurrent,
   newestArchived,
-  removeAll,
   sameVersion,
   type VersionRow,
 } from './version-rows.ts';
@@ -199,26 +197,22 @@ async function deleteCurrent(
 async function promote(
   context: ObjectContext,
   ref: ObjectRef,
-  top: Top,
+  seen: Top,
   except?: string,
 ): Promise<boolean> {
-  const { current } = top;
-  const broken = current === undefined ? [] : await brokenDeletions(context, ref, current);
+  const current = seen.current && (await clearBroken(context, ref, seen.current));
+  if (current === undefined && seen.current !== undefined) return false;
+  const top = { ...seen, current };
   const newest = await newestArchived(context, ref, {
     ...(except === undefined ? {} : { except }),
     ...(current === undefined ? {} : below(current)),
   });
-  if (newest === undefined || newest.version.kind !== 'object') {
-    if (current === undefined) return true;
-    if (!(await swapCurrent(context, ref, top, 'delete'))) return false;
-    await removeAll(context, broken);
-    return true;
-  }
+  if (newest === undefined || newest.version.kind !== 'object')
+    return current === undefined || (await swapCurrent(context, ref, top, 'delete'));
   const { order } = newest.version;
   const next = await getArchived(context, ref, order);
   if (next === undefined || next.version.kind !== 'object') return false;
   if (!(await swapCurrent(context, ref, top, promoted(next)))) return false;
-  await removeAll(context, broken);
   return await confirm(context, ref, order, next.stored.version);
 }
 

@@ -10,20 +10,18 @@ import type { ObjectContext } from '../context.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { versionRef } from '../rows/tables.ts';
 import { orderTimeUs, type RowVersion } from '../rows/version-block.ts';
-import { swapCurrent } from './current-row.ts';
+import { clearBroken, swapCurrent } from './current-row.ts';
 import { liveInfo, orderAfter, type Replaced, type Replacing } from './put-version.ts';
 import { inTurn } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
   archive,
   below,
-  brokenDeletions,
   bury,
   buryNulls,
   bytelessRow,
   getCurrent,
   newestArchived,
-  removeAll,
   type VersionRow,
 } from './version-rows.ts';
 
@@ -53,16 +51,14 @@ export async function vacate(
   current: VersionRow,
 ): Promise<boolean> {
   const { isNull, nullAt } = current.version;
-  const broken = await brokenDeletions(context, ref, current);
+  const cleared = await clearBroken(context, ref, current);
+  if (cleared === undefined) return false;
   const absence = await writeAbsence(context, ref, {
     top: current.version,
     nullAt: isNull ? undefined : nullAt,
     ...below(current),
   });
-  if (await swapCurrent(context, ref, { current }, 'delete')) {
-    await removeAll(context, broken);
-    return true;
-  }
+  if (await swapCurrent(context, ref, { current: cleared }, 'delete')) return true;
   if (absence !== undefined)
     await context.tables.delete(versionRef(ref.container, ref.name, absence.order));
   return false;

@@ -3,9 +3,9 @@
  *
  * 1. read the current row C, and judge the conditions by it;
  * 2. copy C into the table of versions, unless it is the `null` version that this write replaces;
- * 3. a deletion writes its marker there;
+ * 3. the markers of deletions of C that were broken off go, and a deletion writes its own;
  * 4. replace the current row, if it is still C; else begin again;
- * 5. what the new `null` version replaced is buried, and the markers of deletions of C that were broken off go.
+ * 5. what the new `null` version replaced is buried.
  */
 import { strict as assert } from 'node:assert';
 import type { RowValue } from '#cluster';
@@ -17,18 +17,16 @@ import type { ObjectInfo, ObjectRef, WriteConditions } from '../object-service.t
 import { encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { versionRef } from '../rows/tables.ts';
 import { orderOf, orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
-import { readTop, swapCurrent } from './current-row.ts';
+import { clearBroken, readTop, swapCurrent, type Top } from './current-row.ts';
 import { gravestoneLifeMs } from './gravestones.ts';
 import { inTurn } from './turns.ts';
 import { checkUnlocked } from './version-lock.ts';
 import {
   archive,
-  brokenDeletions,
   bury,
   bytelessRow,
   getArchived,
   newestArchived,
-  removeAll,
   type VersionRow,
 } from './version-rows.ts';
 import { versioningOf } from './versioning.ts';
@@ -116,21 +114,21 @@ async function tryReplace(
   const replacesNull = isNull && current?.version.isNull === true;
   if (isNull) await checkReplaced(context, request, replacesNull ? current : before.kept);
   for (const order of before.superseded) await bury(context, request, order, { always: false });
-  const broken =
-    current !== undefined && (await wasBegun(context, request, current, replacesNull))
-      ? await brokenDeletions(context, request, current)
-      : [];
+  let cleared = current;
+  if (current !== undefined && (await wasBegun(context, request, current, replacesNull))) {
+    cleared = await clearBroken(context, request, current);
+    if (cleared === undefined) return undefined;
+  }
   if (kind === 'marker') await writeMarker(context, request, version);
   const next = makeValue?.(version) ?? 'delete';
   // A marker above other markers is right whatever became of those.
-  const seen = kind === 'marker' ? ({ current, deletedAs: 'any' } as const) : top;
+  const seen: Top = { current: cleared, deletedAs: kind === 'marker' ? 'any' : top.deletedAs };
   const changed = await swapCurrent(context, request, seen, next, mayReplace);
   if (!changed) {
     if (kind === 'marker')
       await context.tables.delete(versionRef(request.container, request.name, version.order));
     return undefined;
   }
-  await removeAll(context, broken);
   if (newest?.version.kind === 'absence')
     await bury(context, request, newest.version.order, { always: false });
   const gone = replacesNull ? [current] : [];

@@ -111,7 +111,7 @@ class World {
     }
   }
 
-  private async listed(): Promise<string> {
+  async listed(): Promise<string> {
     const page = await this.service.containers.listVersions(await this.container(), { limit: 99 });
     const lines: string[] = [];
     for (const entry of page.entries) {
@@ -195,6 +195,25 @@ test('the marker of a deletion that failed stays unseen when the gravestone belo
     const [now, then] = await world.seen();
     if (then.includes('marker') !== now.includes('marker'))
       wrong.push(`at ${one} and ${two}: ${now}; then ${then}`);
+    [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
+  }
+  expect(wrong).toEqual([]);
+});
+
+test.each<{ history: readonly Change[]; next: Change }>([
+  { history: ['enabled', 'put', 'put'], next: 'put' },
+  { history: ['enabled', 'put', 'put'], next: 2 },
+  { history: ['enabled', 'put', 'suspended', 'put'], next: 'put' },
+])('a deletion that failed stays undone when $next fails too, after $history', async (given) => {
+  const fail = () => Promise.reject(broken);
+  const wrong: string[] = [];
+  for (let one = 0, two = 0; ; ) {
+    const world = await World.after(given.history);
+    if (!(await world.interrupt('delete', one, fail))) break;
+    const isUndone = !(await world.listed()).includes('marker');
+    const isMet = await world.interrupt(given.next, two, fail);
+    const seen = (await world.seen()).join('; then ');
+    if (isUndone && seen.includes('marker')) wrong.push(`at ${one} and ${two}: ${seen}`);
     [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
   }
   expect(wrong).toEqual([]);

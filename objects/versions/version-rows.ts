@@ -95,7 +95,7 @@ export function below({ version }: VersionRow): { readonly from?: string } {
 
 /**
  * Markers and absences above the current version. They are of deletions that have not taken it away: broken off, or about to find that somebody else was
- * first. Whoever replaces the version removes them afterwards, or they would count as newer than the others.
+ * first.
  */
 export async function brokenDeletions(
   context: ObjectContext,
@@ -112,10 +112,6 @@ export async function brokenDeletions(
       found.push(versionRef(ref.container, ref.name, order));
   }
   return found;
-}
-
-export async function removeAll(context: ObjectContext, rows: readonly RowRef[]): Promise<void> {
-  for (const row of rows) await context.tables.delete(row);
 }
 
 /** The archived versions that a completion of this upload made: several, when it was repeated. */
