@@ -7,12 +7,19 @@ import { type Clock, type Logger, messageOf } from '#common';
 import type { Version } from '#wire';
 import { DelayQueue } from '../blobs/delay-queue.ts';
 import type { Container } from '../containers/container-service.ts';
-import { decodeRowVersion } from '../rows/object-row.ts';
+import { decodeRowVersion, decodeSummary } from '../rows/object-row.ts';
 import { versionRef } from '../rows/tables.ts';
 
 /** Longer than any write takes from reading the current row to having copied it. */
 export const gravestoneLifeMs = 600_000;
 const waitingMax = 100_000;
+
+export function isOutlived(
+  { modifiedUs }: { readonly modifiedUs: number },
+  nowUs: number,
+): boolean {
+  return modifiedUs + gravestoneLifeMs * 1000 <= nowUs;
+}
 
 export interface Leftover {
   readonly container: Container;
@@ -46,7 +53,8 @@ export class Gravestones {
   async remove({ container, name, order, copy }: Leftover): Promise<void> {
     const isMeant = (row: StoredRow): boolean =>
       copy === undefined
-        ? decodeRowVersion(row)?.kind === 'gravestone'
+        ? decodeRowVersion(row)?.kind === 'gravestone' &&
+          isOutlived(decodeSummary(row), this.options.clock.nowUs())
         : row.version.timeUs === copy.timeUs && row.version.coordinator === copy.coordinator;
     try {
       await this.options.tables.update(versionRef(container, name, order), (present) =>

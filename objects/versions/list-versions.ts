@@ -18,7 +18,7 @@ import { decodeSummary } from '../rows/object-row.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { isOrder, orderTimeUs, publicVersionId } from '../rows/version-block.ts';
 import { orderOfId } from './delete-version.ts';
-import { gravestoneLifeMs } from './gravestones.ts';
+import { isOutlived } from './gravestones.ts';
 import { getCurrent, toVersionRow, type VersionRow } from './version-rows.ts';
 
 const windowMax = 1_000;
@@ -298,7 +298,7 @@ class Collector {
   }
 
   private passGravestone({ info, version }: VersionRow): void {
-    if (info.modifiedUs + gravestoneLifeMs * 1000 > this.context.clock.nowUs()) return;
+    if (!isOutlived(info, this.context.clock.nowUs())) return;
     const leftover = { container: this.container, name: info.name, order: version.order };
     void this.context.gravestones.remove(leftover);
   }

@@ -129,6 +129,8 @@ async function tryReplace(
       await context.tables.delete(versionRef(request.container, request.name, version.order));
     return undefined;
   }
+  // Meanwhile a version may have come and gone, whose deletion took this marker for a broken one.
+  if (kind === 'marker' && current === undefined) await keepMarker(context, request, version);
   if (newest?.version.kind === 'absence')
     await bury(context, request, newest.version.order, { always: false });
   const gone = replacesNull ? [current] : [];
@@ -213,6 +215,16 @@ async function writeMarker(
 ): Promise<void> {
   const value = bytelessRow(ref.name, version, orderTimeUs(version.order));
   await context.tables.put(versionRef(ref.container, ref.name, version.order), value);
+}
+
+async function keepMarker(
+  context: ObjectContext,
+  ref: ObjectRef,
+  version: RowVersion,
+): Promise<void> {
+  await context.tables.update(versionRef(ref.container, ref.name, version.order), (present) =>
+    present === undefined ? bytelessRow(ref.name, version, orderTimeUs(version.order)) : 'keep',
+  );
 }
 
 /** The order of a version that is made now, newer than those. */

@@ -90,6 +90,11 @@ class World {
     return left < 0;
   }
 
+  async comeAndGo(): Promise<void> {
+    this.ids.push((await this.change('put', 'brief')) ?? 'null');
+    await this.change(this.ids.length - 1, '');
+  }
+
   async outliveGravestones(): Promise<void> {
     await this.clock.advance(2 * gravestoneLifeMs);
   }
@@ -217,4 +222,12 @@ test.each<{ history: readonly Change[]; next: Change }>([
     [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
   }
   expect(wrong).toEqual([]);
+});
+
+test('a marker stays when a version comes and goes while it is written', async () => {
+  for (let call = 0; ; call++) {
+    const world = await World.after(['enabled', 'put', 'delete']);
+    if (!(await world.interrupt('delete', call, () => world.comeAndGo()))) break;
+    expect(await world.listed(), `at ${call}`).toBe('marker-1,marker2,h1');
+  }
 });

@@ -16,6 +16,7 @@ import { listAll } from '../rows/list-all.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { objectRef, versionRef, versionTable } from '../rows/tables.ts';
 import { orderOf, publicVersionId, type RowVersion } from '../rows/version-block.ts';
+import { isOutlived } from './gravestones.ts';
 import { isLocked } from './version-lock.ts';
 
 /** A row of a name whose versions are kept. */
@@ -152,15 +153,17 @@ export async function archive(
   const copied = { ...place, copiedFrom: stored.version };
   const meta = encodeObjectRow({ ...current, info, version: copied });
   const value = { meta, bytes: stored.bytes, body: stored.body ?? noBytes };
-  const isHeld = isLocked(current.info, context.clock.nowUs());
+  const nowUs = context.clock.nowUs();
+  const isHeld = isLocked(current.info, nowUs);
   await context.tables.update(
     versionRef(container, current.info.name, version.order),
     (present) => {
       wasThere = present !== undefined;
       if (present === undefined) return value;
       const there = toVersionRow(present);
-      // Its deletion is under way, and may end as if it had been first; but not that of a locked version.
-      if (there.version.kind === 'gravestone') return isHeld ? value : 'keep';
+      // Its deletion is under way, and may end as if it had been first; but not that of a locked version, nor one that was broken off long ago.
+      if (there.version.kind === 'gravestone')
+        return isHeld || isOutlived(there.info, nowUs) ? value : 'keep';
       const from = there.version.copiedFrom;
       return from === undefined || isNewer(stored.version, from) ? value : 'keep';
     },
@@ -194,7 +197,7 @@ export async function bury(
   ref: ObjectRef,
   order: string,
   options: {
-    /** Also where nothing is yet. */
+    /** Also where nothing is yet, and over an earlier gravestone, which may be about to go. */
     readonly always: boolean;
     readonly allow?: (present: VersionRow) => void;
   },
@@ -207,9 +210,10 @@ export async function bury(
     if (present === undefined && !options.always) return 'keep';
     if (present !== undefined) {
       const there = toVersionRow(present);
-      if (there.version.kind === 'gravestone') return 'keep';
-      options.allow?.(there);
-      found = there;
+      if (there.version.kind !== 'gravestone') {
+        options.allow?.(there);
+        found = there;
+      } else if (!options.always) return 'keep';
     }
     return bytelessRow(ref.name, { order, isNull: false, kind: 'gravestone' }, nowUs);
   });

@@ -12,7 +12,7 @@ import { currentOf, type Entry, type Mode } from './versions-model.ts';
 
 export interface ObjectChecksParts {
   readonly time: VirtualClock;
-  readonly front: ServiceFront;
+  readonly front: Pick<ServiceFront, 'ask'>;
   readonly contents: Contents;
   readonly report: (violation: string) => void;
 }

@@ -1,0 +1,196 @@
+/**
+ * Two processes change the versions of one name, and every other change fails before or after one of its calls for rows. Without devices and networks
+ * this gets through far more such histories than the whole simulation. `PILEUS_SEEDS` says how many seeds.
+ */
+import { expect, test } from 'vitest';
+import type { Tables } from '#cluster';
+import {
+  defaultsOf,
+  Failure,
+  type Random,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import type { ObjectRef, ObjectService } from '#objects';
+import { createObjectService } from '../../../objects/create-service.ts';
+import { objectSettings } from '../../../objects/settings.ts';
+import {
+  createMemoryCluster,
+  type MemoryCluster,
+} from '../../../objects/testing/memory-cluster.ts';
+import { gravestoneLifeMs } from '../../../objects/versions/gravestones.ts';
+import { withVersioning } from '../../../objects/versions/versioning.ts';
+import { drive } from '../simulation/drive.ts';
+import { record } from '../simulation/record.ts';
+import { Box } from './box.ts';
+import { Contents } from './contents.ts';
+import { ObjectChecks } from './object-checks.ts';
+import { account } from './object-clients.ts';
+import { ObjectName } from './object-name.ts';
+import { deletes, deletesVersion, puts } from './versions-model.ts';
+
+const rounds = 8;
+const noAnswer = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+
+interface Process {
+  readonly service: ObjectService;
+  /** Steps are the moments before and after each call; it fails when this is 0. */
+  readonly steps: { left: number };
+}
+
+class World {
+  readonly time = new VirtualClock();
+  readonly violations: string[] = [];
+  private readonly random: Random;
+  private readonly cluster: MemoryCluster;
+  private readonly processes: readonly [Process, Process];
+  private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
+  private readonly name = new ObjectName(this.box, 'k');
+  private readonly contents = new Contents();
+  /** Of this round: who deleted a version, and deletions of either kind that failed. */
+  private readonly removers = new Set<Process>();
+  private readonly failed: { readonly by: Process; readonly again: () => Promise<void> }[] = [];
+
+  constructor(seed: number) {
+    this.random = seededRandom(seed);
+    this.cluster = createMemoryCluster(this.random);
+    this.processes = [this.start(), this.start()];
+  }
+
+  async run(): Promise<void> {
+    const { time, random, contents, box, name, processes } = this;
+    const [{ service }] = processes;
+    const checks = new ObjectChecks({
+      ...{ time, contents, front: { ask: (look) => look(service) } },
+      report: (violation) => this.violations.push(violation),
+    });
+    await service.containers.create({ account, name: box.name });
+    if (random.below(2) === 0) await this.put(processes[0]);
+    for (let round = 0; round < rounds && this.violations.length === 0; round++) {
+      if (round === 0 || random.below(3) === 0) await this.changeMode();
+      await Promise.all(processes.map((one) => this.changes(one)));
+      await this.repeatCrossed();
+      await time.sleep(2 * gravestoneLifeMs);
+      await checks.look(box, [name]);
+    }
+    await Promise.all(processes.map((one) => one.service.close()));
+  }
+
+  private start(): Process {
+    const { time, random, cluster } = this;
+    const steps = { left: -1 };
+    const step = async () => {
+      // Now and then it stands still for as long as the other takes for a whole change.
+      await time.sleep(random.below(8) === 0 ? random.below(100) : random.below(4));
+      if (steps.left-- === 0) throw noAnswer;
+    };
+    const around = async <T>(table: string, call: () => Promise<T>): Promise<T> => {
+      if (!table.startsWith('object')) return await call();
+      await step();
+      const answer = await call();
+      await step();
+      return answer;
+    };
+    const plain = cluster.tables;
+    const tables: Tables = {
+      ...plain,
+      get: (...args) => around(args[0].table, () => plain.get(...args)),
+      put: (...args) => around(args[0].table, () => plain.put(...args)),
+      update: (...args) => around(args[0].table, () => plain.update(...args)),
+      delete: (...args) => around(args[0].table, () => plain.delete(...args)),
+      list: (...args) => around(args[0].table, () => plain.list(...args)),
+    };
+    const service = createObjectService({
+      ...{ tables, blobs: cluster.blobs, clock: time, random, log: silentLogger },
+      settings: { ...defaultsOf(objectSettings), inlineBytesMax: 100 },
+    });
+    return { service, steps };
+  }
+
+  private async changeMode(): Promise<void> {
+    const { time, box, name, processes } = this;
+    const startMs = time.monotonicMs();
+    box.mode = box.mode === 'on' ? 'suspended' : 'on';
+    await processes[0].service.containers.update(account, box.name, ({ system }) => ({
+      system: withVersioning(system, box.mode === 'on' ? 'enabled' : 'suspended'),
+    }));
+    name.noteMode({ startMs, endMs: time.monotonicMs(), mayVanish: false });
+    await time.sleep(1);
+  }
+
+  private async changes(process: Process): Promise<void> {
+    const { random } = this;
+    for (let left = random.below(3); left > 0; left--) {
+      process.steps.left = random.below(2) === 0 ? random.below(16) : -1;
+      const kind = random.below(5);
+      if (kind < 2) await this.put(process);
+      else if (kind === 2) await this.remove(process);
+      else await this.removeVersion(process);
+      process.steps.left = -1;
+    }
+  }
+
+  private async change<T>(
+    { service }: Process,
+    what: string,
+    apply: ReturnType<typeof puts>,
+    run: (ref: ObjectRef) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { time, box, name } = this;
+    const container = await service.containers.open(account, box.name);
+    const steps = { run: () => run({ container, name: name.name }), apply: () => apply };
+    return await record(time, name, what, { ...steps, maybe: apply }, () => undefined);
+  }
+
+  private async put(process: Process): Promise<void> {
+    const { write, bytes } = this.contents.make(this.random.below(200));
+    const outcome = await this.change(process, `put ${write}`, puts(write), (ref) =>
+      process.service.objects.put({ ...ref, body: bytes }),
+    );
+    this.name.noteId(outcome?.info.versionId, write);
+  }
+
+  private async remove(process: Process): Promise<void> {
+    const { write } = this.contents.make(0);
+    const outcome = await this.change(process, `delete ${write}`, deletes(write), (ref) =>
+      process.service.objects.delete(ref),
+    );
+    this.name.noteId(outcome?.versionId, write);
+    if (outcome === undefined) this.failed.push({ by: process, again: () => this.remove(process) });
+  }
+
+  /** One of the last three: they decide what is current. */
+  private async removeVersion(
+    process: Process,
+    chosen = [...this.name.writes].at(-1 - this.random.below(3)),
+  ): Promise<void> {
+    if (chosen === undefined) return;
+    const [versionId, write] = chosen;
+    this.removers.add(process);
+    const what = `delete version ${write}`;
+    const outcome = await this.change(process, what, deletesVersion(write), (ref) =>
+      process.service.objects.delete(ref, { versionId }),
+    );
+    if (outcome === undefined)
+      this.failed.push({ by: process, again: () => this.removeVersion(process, chosen) });
+  }
+
+  /** A deletion that fails while the other process deletes a version may leave the name without a current row, until it is repeated (`objects/DESIGN.md`). */
+  private async repeatCrossed(): Promise<void> {
+    const { failed, removers } = this;
+    const crossed = failed.splice(0).filter(({ by }) => [...removers].some((one) => one !== by));
+    for (const { again } of crossed) await again();
+    removers.clear();
+  }
+}
+
+test('changes that fail leave versions that some order of them explains', async () => {
+  const wrong: string[] = [];
+  for (let seed = 1; seed <= Number(process.env.PILEUS_SEEDS ?? 300); seed++) {
+    const world = new World(seed);
+    await drive(world.time, { failure: undefined }, world.run());
+    wrong.push(...world.violations.map((violation) => `seed ${seed}: ${violation}`));
+  }
+  expect(wrong).toEqual([]);
+});
