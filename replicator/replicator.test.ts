@@ -446,6 +446,26 @@ test.each([
   expect(await world.differing()).toEqual([]);
 });
 
+test.each(['is being refilled', 'has a bad copy'])(
+  'an owner that promised to wait gets the row although it %s',
+  async (trouble) => {
+    const world = new World();
+    const cluster = world.cluster();
+    const key = keyIn(world, 'p', 's');
+    const [first = 0, ...others] = world.primariesOf(key.hash);
+    const device = world.memory(first);
+    await device.acceptRow(rowWrite(key, 5, 'old'));
+    await device.prepareRow(key, { timeUs: 1000, coordinator: 77 });
+    for (const other of others) await world.memory(other).acceptRow(rowWrite(key, 6, 'new'));
+    if (trouble === 'has a bad copy') device.damageRow(key);
+    else device.beginRefill();
+    const replicator = world.replicator({}, undefined, undefined, cluster.renew.bind(cluster));
+    for (let pass = 0; pass < 3; pass++) await replicator.runOnce();
+    expect((await device.readRow(key, { body: false }))?.meta.toString()).toBe('new');
+    expect(await world.differing()).toEqual([]);
+  },
+);
+
 describe('reclaim', () => {
   const quick = { orphanGraceMs: 0, tombstoneAgeMs: 0, tombstoneSettleMs: 0 };
   const referrers: Referrers = {

@@ -49,10 +49,12 @@ export async function copyRow(
   const refusing = behind.filter((_, at) => !isTaken(at));
   try {
     // Held up by a promise, it would stay behind until somebody writes the row again.
-    if (await isAnyOlder(key, row, refusing)) {
+    const states = await Promise.all(refusing.map((peer) => heldBy(peer, key, row)));
+    if (states.some((one) => one !== 'newer')) {
       await renew?.(key, row);
       // A majority has it anew, which may be without this one: the next look tells.
-      if (refusing.some(isNewcomer)) return { outcome: 'failed', error: heldUp(key) };
+      if (states.includes('unknown') || refusing.some(isNewcomer))
+        return { outcome: 'failed', error: heldUp(key) };
     }
   } catch (error) {
     if (!isFailure(error)) throw error;
@@ -62,13 +64,21 @@ export async function copyRow(
   return { outcome: 'copied', bytes: size * written, written };
 }
 
-/** Whether one of those who refused a copy has an older one, or none. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
-async function isAnyOlder(key: RowKey, { version }: Row, peers: readonly Peer[]): Promise<boolean> {
-  for (const peer of peers) {
+/** What one has who refused a copy; nothing counts as older. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
+async function heldBy(
+  peer: Peer,
+  key: RowKey,
+  { version }: Row,
+): Promise<'older' | 'newer' | 'unknown'> {
+  try {
     const found = await peer.call((service) => service.readRow(key, { body: false }));
-    if (found === undefined || compareVersions(found.version, version) < 0) return true;
+    return found === undefined || compareVersions(found.version, version) < 0 ? 'older' : 'newer';
+  } catch (error) {
+    // Neither ends before it has the row.
+    if (isFailure(error) && (error.kind === 'corrupt' || error.code === 'device-refilling'))
+      return 'unknown';
+    throw error;
   }
-  return false;
 }
 
 function heldUp(key: RowKey): Failure {

@@ -50,6 +50,8 @@ export interface MemoryDevice extends DeviceService {
   /** Spoils the copy, as a flipped bit on disk would; false when there is none. */
   damageRow(key: RowKey): boolean;
   damageBlob(key: BlobKey): void;
+  /** As a device that finds out that it has forgotten something, and keeps the rest. */
+  beginRefill(): void;
 }
 
 /** `refilling`: it stands in the place of one that was lost. */
@@ -80,6 +82,10 @@ class Device implements MemoryDevice {
 
   damageBlob(key: BlobKey): void {
     this.blobs.damage(key);
+  }
+
+  beginRefill(): void {
+    this.refilling = true;
   }
 
   private checkReadable(): void {
