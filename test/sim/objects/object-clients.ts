@@ -30,13 +30,13 @@ export const account = 'AUTH_sim';
 export interface ObjectClientParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  readonly fronts: readonly ServiceFront[];
+  readonly fronts: readonly Pick<ServiceFront, 'ask' | 'name'>[];
   /** What they have to do with at the moment. */
   readonly names: () => readonly ObjectName[];
   readonly contents: Contents;
   readonly report: (violation: string) => void;
   readonly onDoubt: (name: ObjectName) => void;
-  readonly doubts: Doubts;
+  readonly doubts: Pick<Doubts, 'await'>;
 }
 
 const togetherMs = 10_000;
@@ -155,7 +155,7 @@ export class ObjectClient {
     if (!mayBe || random.below(doubtEvery[kind]) > 0) return await this.ask(name, run, front);
     let container: string | undefined;
     const table = random.below(4) === 0 ? versionTable : objectTable;
-    const callOff = doubts.await(front.front.name, (row) => {
+    const callOff = doubts.await(front.name, (row) => {
       // The containers' own keys are followed by which of its parts it is, and names by which version.
       const isIt = row.partition.split('/')[0] === container && row.table === table;
       if (!isIt || row.sort.split('\0')[0] !== name.name) return false;
@@ -240,7 +240,7 @@ export class ObjectClient {
     if (outcome !== undefined && outcome !== 'refused') this.noteWritten(name, write, outcome);
   }
 
-  private async create(name: ObjectName): Promise<void> {
+  async create(name: ObjectName): Promise<void> {
     const { write, bytes } = this.parts.contents.make(this.length());
     const outcome = await this.record(name, `create ${write}`, {
       run: () =>
@@ -266,7 +266,7 @@ export class ObjectClient {
     name.noteId(outcome?.versionId, write);
   }
 
-  private async read(name: ObjectName): Promise<void> {
+  async read(name: ObjectName): Promise<void> {
     const found = await this.record<Found>(name, 'get', {
       run: () => this.ask(name, (service, ref) => readObject(service, this.parts.contents, ref)),
       apply: (seen) =>
@@ -277,7 +277,7 @@ export class ObjectClient {
   }
 
   /** To where another storage class keeps it: what it is stays the same, whatever becomes of it, so it is no part of the name's history. */
-  private async move(name: ObjectName): Promise<void> {
+  async move(name: ObjectName): Promise<void> {
     const { random } = this.parts;
     const versions = [...name.writes.keys()];
     const options =
@@ -304,7 +304,7 @@ export class ObjectClient {
       this.parts.report(`${name.box.name}/${name.name} (${which}): ${found.wrong}`);
   }
 
-  private async readVersion(name: ObjectName): Promise<void> {
+  async readVersion(name: ObjectName): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes]);
     const found = await this.record<Found>(name, `get version ${write}`, {

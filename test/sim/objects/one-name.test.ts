@@ -4,17 +4,10 @@
  */
 import { expect, test } from 'vitest';
 import type { Tables } from '#cluster';
-import {
-  defaultsOf,
-  Failure,
-  type Random,
-  seededRandom,
-  silentLogger,
-  VirtualClock,
-} from '#common';
+import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { ObjectRef, ObjectService } from '#objects';
 import { createObjectService } from '../../../objects/create-service.ts';
-import { objectSettings } from '../../../objects/settings.ts';
+import { containerTable } from '../../../objects/rows/tables.ts';
 import {
   createMemoryCluster,
   type MemoryCluster,
@@ -26,8 +19,10 @@ import { record } from '../simulation/record.ts';
 import { Box } from './box.ts';
 import { Contents } from './contents.ts';
 import { ObjectChecks } from './object-checks.ts';
-import { account } from './object-clients.ts';
+import { account, ObjectClient } from './object-clients.ts';
 import { ObjectName } from './object-name.ts';
+import { settings } from './service-front.ts';
+import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 
 const rounds = 8;
@@ -35,6 +30,7 @@ const noAnswer = new Failure('unreachable', 'no-quorum', 'Too few devices answer
 
 interface Process {
   readonly service: ObjectService;
+  readonly client: ObjectClient;
   /** Steps are the moments before and after each call; it fails when this is 0. */
   readonly steps: { left: number };
 }
@@ -68,7 +64,7 @@ class World {
     await service.containers.create({ account, name: box.name });
     if (random.below(2) === 0) await this.put(processes[0]);
     for (let round = 0; round < rounds && this.violations.length === 0; round++) {
-      if (round === 0 || random.below(3) === 0) await this.changeMode();
+      if (random.below(box.mode === 'off' ? 2 : 3) === 0) await this.changeMode();
       await Promise.all(processes.map((one) => this.changes(one)));
       await this.repeatCrossed();
       await time.sleep(2 * gravestoneLifeMs);
@@ -86,7 +82,7 @@ class World {
       if (steps.left-- === 0) throw noAnswer;
     };
     const around = async <T>(table: string, call: () => Promise<T>): Promise<T> => {
-      if (!table.startsWith('object')) return await call();
+      if (table === containerTable) return await call();
       await step();
       const answer = await call();
       await step();
@@ -103,9 +99,15 @@ class World {
     };
     const service = createObjectService({
       ...{ tables, blobs: cluster.blobs, clock: time, random, log: silentLogger },
-      settings: { ...defaultsOf(objectSettings), inlineBytesMax: 100 },
+      ...{ settings, deviceCount: () => 3 },
     });
-    return { service, steps };
+    const client = new ObjectClient({
+      ...{ time, random, contents: this.contents, names: () => [this.name] },
+      fronts: [{ name: 'front', ask: (run) => run(service) }],
+      report: (violation) => this.violations.push(violation),
+      ...{ onDoubt: () => undefined, doubts: { await: () => () => undefined } },
+    });
+    return { service, client, steps };
   }
 
   private async changeMode(): Promise<void> {
@@ -120,13 +122,22 @@ class World {
   }
 
   private async changes(process: Process): Promise<void> {
-    const { random } = this;
-    for (let left = random.below(3); left > 0; left--) {
-      process.steps.left = random.below(2) === 0 ? random.below(16) : -1;
-      const kind = random.below(5);
-      if (kind < 2) await this.put(process);
-      else if (kind === 2) await this.remove(process);
-      else await this.removeVersion(process);
+    const { random, name } = this;
+    const { client } = process;
+    for (let left = random.below(4); left > 0; left--) {
+      process.steps.left = random.below(2) === 0 ? random.below(24) : -1;
+      await client.some([
+        () => this.put(process),
+        () => this.put(process),
+        () => this.remove(process),
+        () => this.removeVersion(process),
+        () => this.removeVersion(process),
+        () => client.create(name),
+        () => client.move(name),
+        () => client.read(name),
+        () => client.readVersion(name),
+        () => completeUpload(client, name),
+      ])();
       process.steps.left = -1;
     }
   }
@@ -144,7 +155,7 @@ class World {
   }
 
   private async put(process: Process): Promise<void> {
-    const { write, bytes } = this.contents.make(this.random.below(200));
+    const { write, bytes } = this.contents.make(process.client.length());
     const outcome = await this.change(process, `put ${write}`, puts(write), (ref) =>
       process.service.objects.put({ ...ref, body: bytes }),
     );

@@ -14,7 +14,7 @@ const secret = Buffer.alloc(32, 9);
 const lifecycleDayMs = 2 * 60_000;
 
 const { storageClasses } = defaultsOf(s3Settings);
-const settings = {
+export const settings = {
   ...defaultsOf(proxySettings),
   // Smaller blobs are never kept in fragments, and so would never move to another class.
   ...{ inlineBytesMax: 200, blobBytesMax: 20_000, bodyBufferBytes: 9_000, partBytesMin: 1 },
@@ -36,6 +36,10 @@ export class ServiceFront {
     this.front.onBegin = () => {
       this.service = this.begin();
     };
+  }
+
+  get name(): string {
+    return this.front.name;
   }
 
   /** Undefined when the process died over it: then nobody knows. */
