@@ -330,6 +330,8 @@ export class ObjectClient {
     const [versionId, write] = this.some([...name.writes]);
     const lockedUntilMs = (name.box.locks.get(write) ?? 0) * 1000;
     const isLocked = lockedUntilMs > this.parts.time.nowUs() / 1000 + skewMs;
+    const maybe = deletesVersion(write);
+    name.lingering.add(maybe);
     const outcome = await this.record(name, `delete version ${write}`, {
       run: () =>
         this.change(name, (service, ref) =>
@@ -339,7 +341,7 @@ export class ObjectClient {
             .catch((error: unknown) => refusedBy(error, 'version-locked')),
         ),
       apply: (done) => (done === 'done' ? deletesVersion(write) : readsVersion(write, true)),
-      ...(isLocked ? {} : { maybe: deletesVersion(write) }),
+      ...(isLocked ? {} : { maybe }),
       say: String,
     });
     if (outcome === 'done' && isLocked)

@@ -1,4 +1,5 @@
 /** What clients did to one name of one container, and what they were told. */
+import { gravestoneLifeMs } from '../../../objects/versions/gravestones.ts';
 import { findViolation, type Operation, type Value } from '../../support/linearizability.ts';
 import type { Verdicts } from '../simulation/verdicts.ts';
 import type { Box } from './box.ts';
@@ -26,6 +27,8 @@ const expiries = [expiry, expiry, expiry];
 const openMax = 3;
 /** A second or two. */
 const stepsMax = 20_000;
+/** From the beginning of a deletion, whose process may stand still before it writes the gravestone. */
+const lingerMs = 1.5 * gravestoneLifeMs;
 
 export class ObjectName {
   readonly box: Box;
@@ -38,6 +41,8 @@ export class ObjectName {
   history: Operation[] = [];
   /** How versions were kept when a change began. */
   readonly begunUnder = new WeakMap<Operation['apply'], Mode>();
+  /** Deletions of a version: one that failed may take effect while its gravestone lasts, also after a look at everything. */
+  readonly lingering = new WeakSet<Operation['apply']>();
   changes = 0;
   inFlight = 0;
   /** Somebody does not hear what becomes of a change, and is not joined by others. */
@@ -72,7 +77,9 @@ export class ObjectName {
     };
     const all = [...this.history, ...(this.mayExpire ? expiries : []), last];
     const before = this.settled;
-    this.history = [];
+    this.history = this.history.filter(
+      (one) => one.mayVanish && this.lingering.has(one.apply) && one.startMs > atMs - lingerMs,
+    );
     this.settled = stateText(seen);
     // Nearly always there is an order, and what is there in the end leads to it. Only when none was found that way all others are tried.
     const isOnTheWay = leadsTo(entries);
