@@ -37,6 +37,9 @@ const startMsMax = 120_000;
  * own start of 1 MiB lets what is in flight grow old, and only a mark through the whole heap gets rid of that.
  */
 const memoryFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
+/** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). Node.js does not start with a flag that its V8 lacks. */
+if (process.versions.v8.startsWith('13.6.'))
+  memoryFlags.push('--external-memory-accounted-in-global-limit');
 
 interface UpOptions extends DataOptions {
   readonly portBase?: number;
