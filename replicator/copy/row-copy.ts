@@ -64,7 +64,7 @@ export async function copyRow(
   return { outcome: 'copied', bytes: size * written, written };
 }
 
-/** What one has who refused a copy; nothing counts as older. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
+/** What a device that refused a copy has of the row; to have none counts as `older`. Having forgotten a tombstone is no reason to refuse a copy; only a promise is. */
 async function heldBy(
   peer: Peer,
   key: RowKey,
@@ -74,7 +74,7 @@ async function heldBy(
     const found = await peer.call((service) => service.readRow(key, { body: false }));
     return found === undefined || compareVersions(found.version, version) < 0 ? 'older' : 'newer';
   } catch (error) {
-    // Neither ends before it has the row.
+    // It cannot say, and stays so until it is given the row.
     if (isFailure(error) && (error.kind === 'corrupt' || error.code === 'device-refilling'))
       return 'unknown';
     throw error;

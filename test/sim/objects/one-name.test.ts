@@ -1,5 +1,5 @@
 /**
- * Two processes change the versions of one name, and every other change fails before or after one of its calls for rows. Without devices and networks
+ * Two processes change the versions of one name, and many changes fail before or after one of their calls for rows. Without devices and networks
  * this gets through far more such histories than the whole simulation. `PILEUS_SEEDS` says how many seeds.
  */
 import { expect, test } from 'vitest';
