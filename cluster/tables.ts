@@ -49,6 +49,13 @@ export interface StoredRow {
   readonly body?: Buffer;
 }
 
+/** A row, or what its deletion left. */
+export interface FoundRow {
+  readonly row: StoredRow | undefined;
+  /** The version of its tombstone, for as long as that is kept. */
+  readonly deletedAs: Version | undefined;
+}
+
 /**
  * `strict`: a majority of the primaries, or the write fails `unreachable` (no-quorum) and may or may not take effect.
  * `available`: when primaries are out of reach, handoff devices stand in (Dynamo's sloppy quorum); the row may be seen late.
@@ -142,6 +149,8 @@ export interface PartitionTotals {
 export interface Tables {
   /** The newest row a majority knows of; undefined when there is none. Bodies only with `body`. */
   get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined>;
+  /** As `get`, and tells a deleted row from one that never was. */
+  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow>;
   /** Writes whatever is there. Acknowledged when a majority has it on disk. */
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome>;
   /** Leaves a tombstone; deleting what is not there is fine. */

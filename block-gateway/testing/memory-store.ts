@@ -45,6 +45,7 @@ export class MemoryStore {
 
   readonly tables: Tables = {
     get: (ref) => this.around('get', () => this.rows.get(keyOf(ref))?.row),
+    lookUp: async (ref) => ({ row: await this.tables.get(ref), deletedAs: undefined }),
     put: (ref, value) => this.around('put-row', () => this.set(ref, value)),
     delete: (ref) => this.around('delete-row', () => this.remove(ref)),
     update: (ref, change) =>

@@ -9,6 +9,7 @@ import { scanSpread } from '../spread/spread-scan.ts';
 import type {
   Carried,
   CarryRequest,
+  FoundRow,
   ListPage,
   ListRequest,
   PartitionTotals,
@@ -60,11 +61,19 @@ export class ReplicatedTables implements Tables {
   }
 
   async get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
-    const body = want?.body === true;
-    if (ref.passage === undefined)
-      return liveRow(await this.read(keyOf(this.core.hasher, ref), body));
+    return liveRow(await this.newest(ref, want?.body === true));
+  }
+
+  async lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
+    const newest = await this.newest(ref, want?.body === true);
+    const row = liveRow(newest);
+    return { row, deletedAs: row === undefined ? newest?.version : undefined };
+  }
+
+  private newest(ref: RowRef, body: boolean): Promise<Row | undefined> {
+    if (ref.passage === undefined) return this.read(keyOf(this.core.hasher, ref), body);
     const way = this.wayOf(ref, ref.passage);
-    return liveRow(await this.core.epochs.within(() => this.passages.read(way, body)));
+    return this.core.epochs.within(() => this.passages.read(way, body));
   }
 
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome> {

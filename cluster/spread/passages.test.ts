@@ -39,6 +39,7 @@ class Follower {
     const moving: Tables = {
       ...{ list: tables.list, totals: tables.totals, carry: tables.carry },
       get: (_, want) => at((here) => tables.get(here, want)),
+      lookUp: (_, want) => at((here) => tables.lookUp(here, want)),
       put: (_, value, options) => at((here) => tables.put(here, value, options)),
       delete: (_, options) => at((here) => tables.delete(here, options)),
       update: (_, change, want) => at((here) => tables.update(here, change, want)),
@@ -138,6 +139,31 @@ test('what stand-ins took before a row moved, and give back after, still counts'
         await service.acceptRow({ key, version, deleted: false, copied: true, ...rowOf('new') });
       await carryAll(cluster);
       expect(await textAt('q')).toBe('new');
+    })(),
+  );
+});
+
+test('a deletion is found by the same version wherever its row is', async () => {
+  const world = new World({ replicas: 3, devices: 3 });
+  const { tables } = world.cluster();
+  const value = { meta: Buffer.from('m'), bytes: 0, body: Buffer.from('body') };
+  await world.run(
+    (async () => {
+      expect(await tables.lookUp(ref)).toEqual({ row: undefined, deletedAs: undefined });
+      await tables.put(ref, value);
+      const found = await tables.lookUp(ref, { body: true });
+      expect(found).toMatchObject({ row: value, deletedAs: undefined });
+      const { version } = await tables.delete(ref);
+      const seen: unknown[] = [];
+      for (const step of steps) {
+        const here = { ...ref, ...step };
+        seen.push((await tables.lookUp(here)).deletedAs);
+        await tables.update(here, (_, deletedAs) => {
+          seen.push(deletedAs);
+          return 'keep';
+        });
+      }
+      expect(seen).toEqual(steps.flatMap(() => [version, version]));
     })(),
   );
 });

@@ -8,6 +8,7 @@
 import type {
   Carried,
   CarryRequest,
+  FoundRow,
   ListPage,
   ListRequest,
   PartitionTotals,
@@ -43,6 +44,11 @@ export class SpreadTables implements Tables {
   get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
     if (!isSpread(ref.table)) return this.tables.get(ref, want);
     return this.within(ref.partition, true, (map) => this.tables.get(placeRow(ref, map), want));
+  }
+
+  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
+    if (!isSpread(ref.table)) return this.tables.lookUp(ref, want);
+    return this.within(ref.partition, true, (map) => this.tables.lookUp(placeRow(ref, map), want));
   }
 
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome> {

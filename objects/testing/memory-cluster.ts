@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import type {
   BlobRef,
   Blobs,
+  FoundRow,
   ListEntry,
   ListPage,
   ListRequest,
@@ -92,12 +93,19 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
     move(table, sort, partition, passage.to);
     return { table, partition: passage.to, sort };
   };
+  const find = (ref: RowRef, want: { readonly body?: boolean } | undefined): FoundRow => {
+    const row = partitionOf(ref.table, ref.partition).get(ref.sort);
+    const deletedAs = row === undefined ? tombstones.get(describe(ref)) : undefined;
+    return { row: want?.body === true ? row : withoutBody(row), deletedAs };
+  };
   return {
     get: async (asked, want) => {
       fault('get', describe(asked));
-      const ref = arrived(asked);
-      const row = partitionOf(ref.table, ref.partition).get(ref.sort);
-      return want?.body === true ? row : withoutBody(row);
+      return find(arrived(asked), want).row;
+    },
+    lookUp: async (asked, want) => {
+      fault('get', describe(asked));
+      return find(arrived(asked), want);
     },
     put: async (asked, value) => {
       fault('put', describe(asked));
@@ -115,10 +123,8 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
     update: async (asked, change, want) => {
       fault('update', describe(asked));
       const ref = arrived(asked);
-      const partition = partitionOf(ref.table, ref.partition);
-      const present = partition.get(ref.sort);
-      const deletedAs = present === undefined ? tombstones.get(describe(ref)) : undefined;
-      const next = change(want?.body === true ? present : withoutBody(present), deletedAs);
+      const { row: present, deletedAs } = find(ref, want);
+      const next = change(present, deletedAs);
       const previous = withoutBody(present);
       if (next === 'keep') return { version: present?.version, changed: false, previous };
       if (next === 'delete' || next === 'delete-anew') {

@@ -20,26 +20,15 @@ export interface Top {
   readonly deletedAs?: Version | 'any' | undefined;
 }
 
-const topOf = (row: StoredRow | undefined, deletedAs: Version | undefined): Top => ({
-  current: row === undefined ? undefined : toVersionRow(row),
-  deletedAs,
-});
+const versionOf = (row: StoredRow | undefined) => row && toVersionRow(row);
 
 export async function readTop(
   context: ObjectContext,
   ref: ObjectRef,
   want: { readonly body: boolean },
 ): Promise<Top> {
-  let top: Top = { current: undefined };
-  await context.tables.update(
-    objectRef(ref.container, ref.name),
-    (present, deletedAs) => {
-      top = topOf(present, deletedAs);
-      return 'keep';
-    },
-    want,
-  );
-  return top;
+  const { row, deletedAs } = await context.tables.lookUp(objectRef(ref.container, ref.name), want);
+  return { current: versionOf(row), deletedAs };
 }
 
 /** Writes it again as it is: what others have decided by it so far does not count. Returns the row. */
@@ -51,7 +40,7 @@ export async function touchTop(
   await context.tables.update(
     objectRef(ref.container, ref.name),
     (present) => {
-      ({ current } = topOf(present, undefined));
+      current = versionOf(present);
       return present === undefined ? 'delete-anew' : sameAgain(present);
     },
     { body: true },

@@ -77,6 +77,7 @@ class World {
       {
         ...tables,
         get: (ref, want) => step(ref.table, () => tables.get(ref, want)),
+        lookUp: (ref, want) => step(ref.table, () => tables.lookUp(ref, want)),
         put: (ref, value) => step(ref.table, () => tables.put(ref, value)),
         delete: (ref) => step(ref.table, () => tables.delete(ref)),
         update: (ref, decide, want) => step(ref.table, () => tables.update(ref, decide, want)),

@@ -92,6 +92,7 @@ class World {
     const tables: Tables = {
       ...plain,
       get: (...args) => around(args[0].table, () => plain.get(...args)),
+      lookUp: (...args) => around(args[0].table, () => plain.lookUp(...args)),
       put: (...args) => around(args[0].table, () => plain.put(...args)),
       update: (...args) => around(args[0].table, () => plain.update(...args)),
       delete: (...args) => around(args[0].table, () => plain.delete(...args)),
