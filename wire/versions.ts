@@ -18,6 +18,10 @@ export function compareVersions(a: Version, b: Version): number {
   return a.timeUs - b.timeUs || a.coordinator - b.coordinator;
 }
 
+export function sameVersion(a: Version | undefined, b: Version | undefined): boolean {
+  return a?.timeUs === b?.timeUs && a?.coordinator === b?.coordinator;
+}
+
 export const versionBytes = 12;
 
 /** 8 bytes of time and 4 of coordinator, big-endian, so that bytes sort as versions do. */

@@ -41,11 +41,6 @@ export function newestOf(rows: Iterable<Row | undefined>): Row | undefined {
   return newest;
 }
 
-export function sameVersion(a: Version | undefined, b: Version | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  return a.timeUs === b.timeUs && a.coordinator === b.coordinator;
-}
-
 /** What is to be written: a value, or a tombstone for undefined. */
 export function writeOf(key: RowKey, version: Version, value: RowValue | undefined): RowWrite {
   if (value === undefined)

@@ -13,12 +13,12 @@
  * Replicas seen with an older or bad copy are mended in the background.
  */
 import { isFailure } from '#common';
-import type { Row, RowKey } from '#wire';
+import { type Row, type RowKey, sameVersion } from '#wire';
 import type { Core } from '../core.ts';
 import { askHedged, gather, type ReplicaSet, readOrder, shortestLimitMs } from '../gather.ts';
 import { type Answer, Quorum, quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { copyOf, newestOf, payloadBytes, sameVersion } from './row-key.ts';
+import { copyOf, newestOf, payloadBytes } from './row-key.ts';
 import type { RowRegister } from './row-register.ts';
 import type { RowRepair } from './row-repair.ts';
 

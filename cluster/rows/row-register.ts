@@ -23,6 +23,7 @@ import {
   type PrepareOutcome,
   type Row,
   type RowKey,
+  sameVersion,
   type Version,
 } from '#wire';
 import type { Core } from '../core.ts';
@@ -30,7 +31,7 @@ import { awakeFirst, gather } from '../gather.ts';
 import { Quorum, quorumFailure, type Verdict } from '../quorum.ts';
 import { againVersion, isMoved, movedBallot, rowMoved } from '../spread/moved-mark.ts';
 import type { RowChange, RowValue, StoredRow, UpdateOutcome } from '../tables.ts';
-import { copyOf, liveRow, newestOf, payloadBytes, sameVersion, writeOf } from './row-key.ts';
+import { copyOf, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
 
 /** An accept of ours that may or may not come to light. */
 export interface OpenAttempt {

@@ -9,12 +9,18 @@
  * 4. What is left (writes in flight, mostly) is read row by row, which settles it on a majority before it is shown.
  */
 import { compareUtf8 } from '#common';
-import { type Aggregate, compareVersions, type Row, type ScanPage, type ScanRequest } from '#wire';
+import {
+  type Aggregate,
+  compareVersions,
+  type Row,
+  type ScanPage,
+  type ScanRequest,
+  sameVersion,
+} from '#wire';
 import type { Core } from '../core.ts';
 import { askHedged, readOrder, shortestLimitMs } from '../gather.ts';
 import { type Answer, quorumFailure, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { sameVersion } from './row-key.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
 

@@ -7,14 +7,13 @@
  *
  * A process that does everything keeps its own writers out instead, and waits for nobody.
  */
-import type { Version } from '#wire';
+import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
 import { listVersions } from '../versions/list-versions.ts';
-import { sameVersion } from '../versions/version-rows.ts';
 import type { NameRegistry } from './bucket-names.ts';
 import { containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';

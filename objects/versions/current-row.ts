@@ -4,11 +4,11 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
-import { compareVersions, type Version } from '#wire';
+import { compareVersions, sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
-import { brokenDeletions, sameVersion, toVersionRow, type VersionRow } from './version-rows.ts';
+import { brokenDeletions, toVersionRow, type VersionRow } from './version-rows.ts';
 
 /** An older tombstone may be seen by one read and not by the next, while devices forget it. */
 const recentUs = 86_400_000_000;

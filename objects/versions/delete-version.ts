@@ -8,6 +8,7 @@
  * - where nothing shall take a place (`leaves: 'nothing'`), an absence does.
  */
 import { isFailure } from '#common';
+import { sameVersion } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
@@ -24,7 +25,6 @@ import {
   getArchived,
   getCurrent,
   newestArchived,
-  sameVersion,
   type VersionRow,
 } from './version-rows.ts';
 

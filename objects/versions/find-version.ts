@@ -1,17 +1,12 @@
 /** Finds a version of an object by its id, and changes its fields. */
 import type { RowValue, StoredRow } from '#cluster';
+import { sameVersion } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { isCurrent, orderOfId } from './delete-version.ts';
-import {
-  getArchived,
-  getCurrent,
-  newestArchived,
-  sameVersion,
-  type VersionRow,
-} from './version-rows.ts';
+import { getArchived, getCurrent, newestArchived, type VersionRow } from './version-rows.ts';
 
 export interface VersionedRef extends ObjectRef {
   readonly versionId: string;

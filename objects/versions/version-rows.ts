@@ -129,10 +129,6 @@ export async function versionsOfUpload(
   return found;
 }
 
-export function sameVersion(a: Version | undefined, b: Version | undefined): boolean {
-  return a?.timeUs === b?.timeUs && a?.coordinator === b?.coordinator;
-}
-
 function isNewer(a: Version, b: Version): boolean {
   return a.timeUs !== b.timeUs ? a.timeUs > b.timeUs : a.coordinator > b.coordinator;
 }
