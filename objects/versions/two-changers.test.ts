@@ -96,8 +96,8 @@ class World {
     await this.change(this.ids.length - 1, '');
   }
 
-  async outliveGravestones(): Promise<void> {
-    await this.clock.advance(2 * gravestoneLifeMs);
+  async wait(gravestoneLives: number): Promise<void> {
+    await this.clock.advance(gravestoneLives * gravestoneLifeMs);
   }
 
   /** What a reader gets, and the listing; then the listing once more, with another version on top. */
@@ -197,7 +197,7 @@ test('the marker of a deletion that failed stays unseen when the gravestone belo
     const world = await World.after(['enabled', 'put', 'put']);
     if (!(await world.interrupt(2, one, fail))) break;
     const isMet = await world.interrupt('delete', two, fail);
-    await world.outliveGravestones();
+    await world.wait(2);
     const [now, then] = await world.seen();
     if (then.includes('marker') !== now.includes('marker'))
       wrong.push(`at ${one} and ${two}: ${now}; then ${then}`);
@@ -231,4 +231,21 @@ test('a marker stays when a version comes and goes while it is written', async (
     if (!(await world.interrupt('delete', call, () => world.comeAndGo()))) break;
     expect(await world.listed(), `at ${call}`).toBe('marker-1,marker2,h1');
   }
+});
+
+test('a version whose deletion was repeated is not copied back by a slow writer', async () => {
+  const wrong: string[] = [];
+  for (let one = 0, two = 0; ; ) {
+    const world = await World.after(['enabled', 'put', 'put']);
+    if (!(await world.interrupt(2, one, () => Promise.reject(broken)))) break;
+    await world.wait(0.9);
+    const isMet = await world.interrupt('put', two, async () => {
+      await world.change(2, '');
+      await world.wait(0.2);
+    });
+    const listed = await world.listed();
+    if (isMet && listed !== 'first,h1') wrong.push(`at ${one} and ${two}: ${listed}`);
+    [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
+  }
+  expect(wrong).toEqual([]);
 });
