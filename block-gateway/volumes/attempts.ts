@@ -15,7 +15,7 @@ import {
   type VolumeHead,
 } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
-import { deleteIndex, keepListed, putIndex } from './index-rows.ts';
+import { putIndex, settleIndex } from './index-rows.ts';
 import type { Points } from './points.ts';
 import type { VolumesOptions } from './volumes.ts';
 
@@ -37,8 +37,11 @@ export class Attempts {
   async madeBefore(id: string | undefined): Promise<VolumeHead | undefined> {
     if (id === undefined || !isVolumeId(id)) return undefined;
     const present = await findHead(this.options.tables, id);
-    if (present === undefined || present.state === 'ready') return present;
-    return await this.giveUp(present);
+    if (present === undefined) return undefined;
+    const made = present.state === 'ready' ? present : await this.giveUp(present);
+    // Its maker may have died before it listed the volume for good.
+    if (made !== undefined) await settleIndex(this.options.tables, made);
+    return made;
   }
 
   /** The clock tells milliseconds, in which a process that stood still begins several attempts: so the microseconds are made up, and never the same in one process. */
@@ -66,7 +69,7 @@ export class Attempts {
       head = before === undefined ? mine : { ...mine, former: lentTo(before) };
       return rowOf(head);
     });
-    await keepListed(tables, head);
+    await settleIndex(tables, head);
     return head;
   }
 
@@ -89,7 +92,7 @@ export class Attempts {
     try {
       if ((await this.giveUp(made)) !== undefined) return false;
       const left = await findHead(tables, made.id);
-      if (left === undefined) await deleteIndex(tables, made);
+      if (left === undefined) await settleIndex(tables, made);
       // It was ready, and was deleted: its clones still need what it borrowed.
       return left?.createdUs !== made.createdUs && left?.former === undefined;
     } catch (error) {

@@ -60,22 +60,46 @@ function doubtful(tables: Tables, failures: number): Tables {
 
 it('deletes a volume at the next attempt when it could not be taken off the list', async () => {
   const store = new MemoryStore();
-  let isDown = true;
+  let isDown = false;
   const tables: Tables = {
     ...store.tables,
-    delete: async (ref) => {
+    update: async (ref, change) => {
       if (isDown && ref.table === 'volume-index')
         throw new Failure('unreachable', 'no-quorum', 'Too few devices answered in time');
-      return await store.tables.delete(ref);
+      return await store.tables.update(ref, change);
     },
   };
   const volumes = await gateway(store, new VirtualClock(), 'g', tables);
   await volumes.create({ id, name: 'ledger', project: 'p', sizeBytes });
+  isDown = true;
   await expect(volumes.delete(id)).rejects.toThrow('Too few devices');
   isDown = false;
   await volumes.delete(id);
   expect((await volumes.list('p')).entries).toEqual([]);
   await volumes.close();
+});
+
+it('keeps a new volume listed when a late deletion of the old one dies after its write', async () => {
+  const store = new MemoryStore();
+  const clock = new VirtualClock();
+  const other = await gateway(store, clock, 'other');
+  await other.create({ id, name: 'old', project: 'p', sizeBytes });
+  const dead = new Failure('unreachable', 'no-quorum', 'The process is dead');
+  const late = async <T>({ table }: RowRef, write: () => Promise<T>): Promise<T> => {
+    if (table !== 'volume-index') return await write();
+    await other.delete(id);
+    await other.create({ id, name: 'new', project: 'p', sizeBytes });
+    await write();
+    throw dead;
+  };
+  const volumes = await gateway(store, clock, 'g', {
+    ...store.tables,
+    delete: (ref) => late(ref, () => store.tables.delete(ref)),
+    update: (ref, change) => late(ref, () => store.tables.update(ref, change)),
+  });
+  await expect(volumes.delete(id)).rejects.toBe(dead);
+  expect((await other.list('p')).entries).toMatchObject([{ id, name: 'new' }]);
+  await Promise.all([volumes.close(), other.close()]);
 });
 
 it('deletes a volume that another attempt begins to delete meanwhile', async () => {

@@ -1,5 +1,6 @@
 /** Which volumes a project has: a row for each under the project's partition key, written before the volume and deleted after it. */
-import type { RowRef, Tables } from '#cluster';
+import type { RowRef, RowValue, Tables } from '#cluster';
+import { sameVersion } from '#wire';
 import { Fields, parseObject } from '../volume/fields.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
@@ -18,30 +19,36 @@ function indexRef(project: string, id: string): RowRef {
   return { table: indexTable, partition: project, sort: id };
 }
 
-export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> {
-  const { project, id, name, sizeBytes, createdUs } = head;
+function rowOf({ id, name, sizeBytes, createdUs }: VolumeHead): RowValue {
   const entry: IndexEntry = { id, name, sizeBytes, createdUs };
   const meta = Buffer.from(JSON.stringify({ format: 'pileus-volume-index', version: 1, ...entry }));
-  await tables.put(indexRef(project, id), { meta, bytes: sizeBytes, body: Buffer.alloc(0) });
+  return { meta, bytes: sizeBytes, body: Buffer.alloc(0) };
+}
+
+/** Ahead of the head. */
+export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> {
+  await tables.put(indexRef(head.project, head.id), rowOf(head));
 }
 
 /**
- * The row may by now be that of another volume with this id. This looks at the head after deleting the row, and a maker looks at the row after writing
- * the head (`keepListed`): so one of the two puts it back.
+ * After a change of the head: lists the volume as it is now, or takes it off the list. The row is read before the head and replaced only if it is still the
+ * same, so a process that stood still cannot undo what another has listed since.
  */
-export async function deleteIndex(
+export async function settleIndex(
   tables: Tables,
   { project, id }: Pick<VolumeHead, 'project' | 'id'>,
 ): Promise<void> {
-  await tables.delete(indexRef(project, id));
-  const present = await findHead(tables, id);
-  if (present?.project !== project) return;
-  if (present.state === 'creating' || present.state === 'ready') await putIndex(tables, present);
-}
-
-export async function keepListed(tables: Tables, head: VolumeHead): Promise<void> {
-  if ((await tables.get(indexRef(head.project, head.id))) === undefined)
-    await putIndex(tables, head);
+  const ref = indexRef(project, id);
+  for (let isSame = false; !isSame; ) {
+    const seen = await tables.get(ref);
+    const head = await findHead(tables, id);
+    const isListed = head?.project === project && ['creating', 'ready'].includes(head.state);
+    await tables.update(ref, (present) => {
+      isSame = sameVersion(present?.version, seen?.version);
+      if (!isSame) return 'keep';
+      return isListed ? rowOf(head) : 'delete-anew';
+    });
+  }
 }
 
 export interface IndexPage {

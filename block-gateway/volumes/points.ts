@@ -30,7 +30,7 @@ import { type PinRequest, releaseCheckpoint } from '../volume/points/pinning.ts'
 import { deleteBootSet } from '../volume/reading/boot-set.ts';
 import { deleteVolumeBlobs } from '../volume/segments/deletion.ts';
 import { checkOurs } from './elsewhere.ts';
-import { deleteIndex } from './index-rows.ts';
+import { settleIndex } from './index-rows.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 
 export interface PointsOptions {
@@ -348,7 +348,7 @@ export class Points {
     }
     await deleteBootSet(tables, id);
     // While there is a head the deletion can be asked for again; without one nothing would take the volume off the list.
-    if (head.state !== 'creating') await deleteIndex(tables, head);
+    if (head.state !== 'creating') await settleIndex(tables, head);
     await tables.update(headRef(id), (present) =>
       present !== undefined && decodeHead(present.meta).createdUs === made.createdUs
         ? 'delete'

@@ -28,7 +28,7 @@ import { backUp } from './backups/backup.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
 import { closedElsewhere } from './elsewhere.ts';
 import { exposeVolumes } from './gauges.ts';
-import { deleteIndex, idsByName, pageIndex, putIndex } from './index-rows.ts';
+import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import { LeftVolumes, leftHere } from './left-volumes.ts';
 import { newKey } from './new-key.ts';
 import { badVolume, checkSnapshot, checkWanted, wholeSize } from './new-volume.ts';
@@ -191,7 +191,7 @@ export class VolumesOfGateway implements Volumes {
     await this.cut(id);
     await this.held.end(id, 'unwanted');
     await this.points.purge(head);
-    await deleteIndex(tables, head);
+    await settleIndex(tables, head);
   }
 
   /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
@@ -226,7 +226,7 @@ export class VolumesOfGateway implements Volumes {
       }
       return { ...present, sizeBytes };
     });
-    await putIndex(this.options.tables, head);
+    await settleIndex(this.options.tables, head);
     return infoOf(head);
   }
 
@@ -245,8 +245,8 @@ export class VolumesOfGateway implements Volumes {
       const { sealed: _sealed, ...rest } = { ...present, ...change };
       return (change.sealed ?? present.sealed) === true ? { ...rest, sealed: true } : rest;
     });
-    await putIndex(this.options.tables, head);
-    if (head.project !== before.project) await deleteIndex(this.options.tables, before);
+    await settleIndex(this.options.tables, head);
+    if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return infoOf(head);
   }
 
