@@ -20,6 +20,7 @@ import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { SpreadTables } from './shards/spread-tables.ts';
 import { createUploads } from './uploads/uploads.ts';
+import { finishDeletion } from './versions/delete-version.ts';
 import { Gravestones } from './versions/gravestones.ts';
 
 export interface ObjectServiceOptions {
@@ -64,7 +65,10 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const secret = options.secret ?? options.random.bytes(32);
   const keys = new KeyStore({ ...options, secret });
   const encryption = new ObjectEncryption(keys, options.random);
-  const gravestones = new Gravestones(options);
+  const gravestones = new Gravestones({
+    ...options,
+    finishDeletion: (ref) => finishDeletion(context, ref),
+  });
   const context: ObjectContext = {
     ...options,
     cache,

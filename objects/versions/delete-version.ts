@@ -243,7 +243,8 @@ async function settle(
   deleted: VersionRow | undefined,
 ): Promise<void> {
   try {
-    if (request.leaves !== 'nothing') await promoteIfNone(context, request);
+    if (request.leaves !== 'nothing')
+      await repeated(request, () => promoteIfNone(context, request));
     else if (deleted !== undefined) {
       const { version } = deleted;
       await writeAbsence(context, request, { top: version, nullAt: version.nullAt });
@@ -254,9 +255,12 @@ async function settle(
   }
 }
 
-async function promoteIfNone(context: ObjectContext, ref: ObjectRef): Promise<void> {
-  await repeated(ref, async () => {
-    const top = await readTop(context, ref, { body: false });
-    return top.current !== undefined || (await promote(context, ref, top)) ? true : undefined;
-  });
+/** Of two deletions that cross, each may leave it to the other to make a version current. Where the last one failed, this does it. */
+export async function finishDeletion(context: ObjectContext, ref: ObjectRef): Promise<void> {
+  await inTurn(context, ref, () => promoteIfNone(context, ref));
+}
+
+async function promoteIfNone(context: ObjectContext, ref: ObjectRef): Promise<true | undefined> {
+  const top = await readTop(context, ref, { body: false });
+  return top.current !== undefined || (await promote(context, ref, top)) ? true : undefined;
 }

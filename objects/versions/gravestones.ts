@@ -1,12 +1,14 @@
 /**
  * Removes what deleted and promoted versions leave behind in the table of versions, once no write that began before can still copy
- * the version there. What is still waiting when the process ends is found again by listings.
+ * the version there. What is still waiting when the process ends is found again by listings. Before a gravestone goes, the deletion that wrote it is
+ * finished: it may have failed halfway.
  */
 import type { StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
 import type { Version } from '#wire';
 import { DelayQueue } from '../blobs/delay-queue.ts';
 import type { Container } from '../containers/container-service.ts';
+import type { ObjectRef } from '../object-service.ts';
 import { decodeRowVersion, decodeSummary } from '../rows/object-row.ts';
 import { versionRef } from '../rows/tables.ts';
 
@@ -33,6 +35,7 @@ export interface GravestonesOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly finishDeletion: (ref: ObjectRef) => Promise<void>;
 }
 
 export class Gravestones {
@@ -57,6 +60,7 @@ export class Gravestones {
           isOutlived(decodeSummary(row), this.options.clock.nowUs())
         : row.version.timeUs === copy.timeUs && row.version.coordinator === copy.coordinator;
     try {
+      if (copy === undefined) await this.options.finishDeletion({ container, name });
       await this.options.tables.update(versionRef(container, name, order), (present) =>
         present !== undefined && isMeant(present) ? 'delete' : 'keep',
       );

@@ -65,12 +65,18 @@ class World {
     await Promise.all([changed, this.clock.advance(10_000)]);
   }
 
-  /** By another process; `between` runs before one of its calls. False when it makes fewer. */
-  async interrupt(change: Change, call: number, between: () => Promise<void>): Promise<boolean> {
+  /** By another process; `between` runs before one of its calls, and it may die so many calls later. False when it makes fewer. */
+  async interrupt(
+    change: Change,
+    call: number,
+    between: () => Promise<void>,
+    diesAfter?: number,
+  ): Promise<boolean> {
     const { tables } = this.cluster;
     let left = call;
     const step = async <T>(table: string, run: () => Promise<T>) => {
       if (table.startsWith('object') && left-- === 0) await between();
+      if (diesAfter !== undefined && left < -diesAfter) throw broken;
       return await run();
     };
     const other = this.open(
@@ -88,7 +94,7 @@ class World {
     await this.change(change, 'first', other).catch((error: unknown) => {
       if (error !== broken) throw error;
     });
-    return left < 0;
+    return left < -(diesAfter ?? 0);
   }
 
   async comeAndGo(): Promise<void> {
@@ -247,5 +253,28 @@ test('a version whose deletion was repeated is not copied back by a slow writer'
     if (isMet && listed !== 'first,h1') wrong.push(`at ${one} and ${two}: ${listed}`);
     [one, two] = isMet ? [one, two + 1] : [one + 1, 0];
   }
+  expect(wrong).toEqual([]);
+});
+
+test.each<{ history: readonly Change[] }>([
+  { history: ['enabled', 'put', 'put'] },
+  { history: ['enabled', 'put', 'delete'] },
+  { history: ['enabled', 'put', 'delete', 'delete'] },
+  { history: ['enabled', 'put', 'delete', 'put'] },
+])('the newest version is current when a crossed deletion dies, after $history', async (given) => {
+  const versions = [...given.history.keys()].slice(1);
+  const wrong: string[] = [];
+  for (const first of ['delete', ...versions] as const)
+    for (const second of versions)
+      for (let call = 0, later = 1; ; ) {
+        const world = await World.after(given.history);
+        const between = async () => void (await world.change(second, ''));
+        const isMet = await world.interrupt(first, call, between, later);
+        if (!isMet && later === 1) break;
+        await world.wait(1.1);
+        const [now] = await world.seen();
+        if (now.startsWith('missing: h')) wrong.push(`${first} at ${call}+${later}, ${second}`);
+        [call, later] = isMet ? [call, later + 1] : [call + 1, 1];
+      }
   expect(wrong).toEqual([]);
 });

@@ -201,7 +201,7 @@ export async function bury(
   const at = versionRef(ref.container, ref.name, order);
   const nowUs = context.clock.nowUs();
   let found: VersionRow | undefined;
-  await context.tables.update(at, (present) => {
+  const written = context.tables.update(at, (present) => {
     found = undefined;
     if (present === undefined && !options.always) return 'keep';
     if (present !== undefined) {
@@ -213,7 +213,10 @@ export async function bury(
     }
     return bytelessRow(ref.name, { order, isNull: false, kind: 'gravestone' }, nowUs);
   });
-  context.gravestones.add({ container: ref.container, name: ref.name, order });
+  // After a failure it may be there too.
+  await written.finally(() =>
+    context.gravestones.add({ container: ref.container, name: ref.name, order }),
+  );
   return found;
 }
 

@@ -44,9 +44,6 @@ class World {
   private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
   private readonly name = new ObjectName(this.box, 'k');
   private readonly contents = new Contents();
-  /** Of this round: who deleted a version, and deletions of either kind that failed. */
-  private readonly removers = new Set<Process>();
-  private readonly failed: { readonly by: Process; readonly again: () => Promise<void> }[] = [];
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
@@ -66,7 +63,6 @@ class World {
     for (let round = 0; round < rounds && this.violations.length === 0; round++) {
       if (random.below(box.mode === 'off' ? 2 : 3) === 0) await this.changeMode();
       await Promise.all(processes.map((one) => this.changes(one)));
-      await this.repeatCrossed();
       await time.sleep(2 * gravestoneLifeMs);
       await checks.look(box, [name]);
     }
@@ -169,31 +165,17 @@ class World {
       process.service.objects.delete(ref),
     );
     this.name.noteId(outcome?.versionId, write);
-    if (outcome === undefined) this.failed.push({ by: process, again: () => this.remove(process) });
   }
 
   /** One of the last three: they decide what is current. */
-  private async removeVersion(
-    process: Process,
-    chosen = [...this.name.writes].at(-1 - this.random.below(3)),
-  ): Promise<void> {
+  private async removeVersion(process: Process): Promise<void> {
+    const chosen = [...this.name.writes].at(-1 - this.random.below(3));
     if (chosen === undefined) return;
     const [versionId, write] = chosen;
-    this.removers.add(process);
     const what = `delete version ${write}`;
-    const outcome = await this.change(process, what, deletesVersion(write), (ref) =>
+    await this.change(process, what, deletesVersion(write), (ref) =>
       process.service.objects.delete(ref, { versionId }),
     );
-    if (outcome === undefined)
-      this.failed.push({ by: process, again: () => this.removeVersion(process, chosen) });
-  }
-
-  /** A deletion that fails while the other process deletes a version may leave the name without a current row, until it is repeated (`objects/DESIGN.md`). */
-  private async repeatCrossed(): Promise<void> {
-    const { failed, removers } = this;
-    const crossed = failed.splice(0).filter(({ by }) => [...removers].some((one) => one !== by));
-    for (const { again } of crossed) await again();
-    removers.clear();
   }
 }
 
