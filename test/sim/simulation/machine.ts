@@ -35,6 +35,7 @@ export class Machine implements Callee {
   readonly zone: number;
   readonly skew = { us: 0 };
   ringEpoch = 0;
+  losses = 0;
   disk: SlowDisk;
   store: DeviceStore | undefined;
   private clock: HostClock;
@@ -106,6 +107,7 @@ export class Machine implements Callee {
 
   /** It must be off. An empty disk stands where this one was. */
   replaceDisk(): void {
+    this.losses += 1;
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
     this.index = new MemoryIndex();
     this.isReplaced = true;
@@ -118,6 +120,7 @@ export class Machine implements Callee {
   }
 
   rot(): Promise<string | undefined> {
+    this.losses += 1;
     if (this.random.below(4) === 0) return this.disk.lose(`${folder}/blobs`, this.random);
     return this.disk.rot([`${folder}/log`, `${folder}/blobs`], this.random);
   }

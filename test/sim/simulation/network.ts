@@ -1,6 +1,6 @@
 /** Carries calls from processes to devices, late, twice, out of order or not at all; everything by one seed. */
 import { Failure, type Random, type Timer, type VirtualClock } from '#common';
-import type { BlobKey, DeviceService, RowKey, RowWrite } from '#wire';
+import type { AcceptOutcome, BlobKey, DeviceService, RowKey, RowWrite } from '#wire';
 
 /** Who calls. */
 export interface Caller {
@@ -19,6 +19,8 @@ export interface Callee {
   readonly device: DeviceService | undefined;
   /** Whoever goes by an older ring is sent away. */
   readonly ringEpoch: number;
+  /** How often it may have lost what it had acknowledged. */
+  readonly losses: number;
 }
 
 /** Whether a message may arrive twice, and the second time hours later; `value`: like `late`, of a write that is no tombstone. */
@@ -79,6 +81,8 @@ export class Network {
   readonly kinds = new Set<string>();
   messages = 0;
   private healings = 0;
+  /** The devices that took a write, by its version. */
+  private readonly takers = new Map<string, Set<string>>();
   private readonly time: VirtualClock;
   private readonly random: Random;
   private readonly note: (what: string) => void;
@@ -112,13 +116,7 @@ export class Network {
     ) => this.carry({ from, to, what, again, run, ...(row === undefined ? {} : { row }) });
     return {
       readRow: (key, want) => call('read-row', (device) => device.readRow(key, want), 'late', key),
-      acceptRow: (write) => {
-        const accept = (device: DeviceService) => {
-          this.onRow(write.meta);
-          return device.acceptRow(write);
-        };
-        return call('accept-row', accept, againOf(write), write.key);
-      },
+      acceptRow: (write) => this.accept(from, to, write),
       prepareRow: (key, ballot) =>
         call('prepare', (device) => device.prepareRow(key, ballot), 'late', key),
       scanRows: (request) => call('scan', (device) => device.scanRows(request)),
@@ -155,6 +153,24 @@ export class Network {
     };
   }
 
+  private accept(from: Caller, to: Callee, write: RowWrite): Promise<AcceptOutcome> {
+    const version = `${write.version.timeUs} ${write.version.coordinator}`;
+    const takers = this.takers.get(version) ?? new Set();
+    this.takers.set(version, takers);
+    const { losses } = to;
+    return this.carry({
+      ...{ from, to, what: 'accept-row', again: againOf(write), row: write.key },
+      run: (device) => {
+        this.onRow(write.meta);
+        return device.acceptRow(write);
+      },
+      onDone: ({ outcome }) => {
+        if (outcome === 'ok') takers.add(to.name);
+      },
+      leftNoTrace: () => takers.size <= 1 && to.losses > losses,
+    });
+  }
+
   private carry<T>(request: {
     readonly from: Caller;
     readonly to: Callee;
@@ -163,6 +179,9 @@ export class Network {
     readonly again: Again;
     readonly row?: RowKey;
     readonly run: (device: DeviceService) => Promise<T>;
+    readonly onDone?: (value: T) => void;
+    /** Its effect went with a disk before any other device learned of it. */
+    readonly leftNoTrace?: () => boolean;
   }): Promise<T> {
     const { from, to, what, row, run } = request;
     const ringEpoch = from.ringEpoch();
@@ -192,6 +211,7 @@ export class Network {
         run(device).then(
           (value) => {
             tookEffect = true;
+            request.onDone?.(value);
             this.onDone(to.name, what);
             this.spring(to.name, what, 'done', row);
             if (to.device === device) answer(() => resolve(value));
@@ -201,7 +221,8 @@ export class Network {
       };
       // Of a change that nobody was told of, the first that is heard may be hours later: allowed, but after a check it would look like a loss.
       const arriveLate = () => {
-        if (tookEffect || healings === this.healings) arrive();
+        if (healings === this.healings || (tookEffect && request.leftNoTrace?.() !== true))
+          arrive();
       };
       this.kinds.add(what);
       this.spring(from.name, what, 'send', row);
