@@ -5,6 +5,7 @@
  * 2. once nobody goes by what was before, versions are on;
  * 3. once nobody goes by step 1 any more, that is acknowledged.
  *
+ * Suspending versions, and turning them on again, takes the last step only.
  * A process that ends in between leaves a container without versions, whose writes cost a read more until somebody turns them on.
  */
 
@@ -58,14 +59,15 @@ async function takeStep(
   await context.tables.update(containerRef(account, name), (present) => {
     if (present === undefined) throw containerMissing(account, name);
     const container = decodeContainer(account, present);
-    const wanted = { ...container, ...change(container), modifiedUs: context.clock.nowUs() };
+    const { setsVersioning = false, ...fields } = change(container);
+    const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
     const [before, after] = [versioningOf(container), versioningOf(wanted)];
     const isReady = wasPrepared && (context.soleCoordinator === true || isStarting(container));
     const isPrepared = before === 'off' && after !== 'off' && !isReady;
     step = {
       next: isPrepared ? { ...container, system: withStarting(container.system) } : wanted,
       isPrepared,
-      mustSettle: isPrepared || (before !== after && after === 'enabled'),
+      mustSettle: after !== 'off' && (before !== after || setsVersioning),
     };
     return encodeContainer(step.next, isDeleting(present));
   });

@@ -46,6 +46,8 @@ export interface CreateContainer {
 export interface ContainerChange {
   readonly metadata?: Fields;
   readonly system?: Fields;
+  /** The request says how versions are kept. It waits for other processes even where the row says so already: that may be the work of an attempt that has just failed. */
+  readonly setsVersioning?: boolean;
 }
 
 export interface ListObjects {

@@ -8,7 +8,7 @@ import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
 import { versioningOf, withVersioning } from '../versions/versioning.ts';
-import type { VersionListEntry } from './container-service.ts';
+import type { Container, VersionListEntry } from './container-service.ts';
 
 let clock: VirtualClock;
 let cluster: MemoryCluster;
@@ -39,9 +39,12 @@ function slowBody() {
   return { body: pieces(), end: () => rest.resolve() };
 }
 
-async function enable(service: ObjectService): Promise<void> {
+const enable = (service: ObjectService) => keepVersions(service, 'enabled');
+
+async function keepVersions(service: ObjectService, state: 'enabled' | 'suspended'): Promise<void> {
   const changing = service.containers.update('a', 'box', ({ system }) => ({
-    system: withVersioning(system, 'enabled'),
+    system: withVersioning(system, state),
+    setsVersioning: true,
   }));
   let isDone = false;
   void changing.finally(() => {
@@ -141,6 +144,40 @@ test('another process that knows the container from before keeps what it replace
   await enabling;
   expect((await textsOf(one)).slice(0, promised.length)).toEqual(promised);
 });
+
+test.each([
+  ['suspended', 'enabled'],
+  ['enabled', 'suspended'],
+] as const)(
+  'from %s to %s holds everywhere, also when the request is a repetition',
+  async (from, to) => {
+    for (const isRepeated of [false, true]) {
+      cluster = createMemoryCluster(seededRandom(3));
+      const [one, other] = [start(4), start(5)];
+      await one.containers.create({ account: 'a', name: 'box', system: withVersioning({}, from) });
+      const write = async () => {
+        const container = await other.containers.open('a', 'box');
+        return (await other.objects.put({ container, name: 'k', body: long('text') })).info
+          .versionId;
+      };
+      await write();
+      const unanswered = start(6, false, {
+        ...cluster.tables,
+        update: async (...args) => {
+          await cluster.tables.update(...args);
+          throw new Error('no answer');
+        },
+      });
+      const change = ({ system }: Container) => ({ system: withVersioning(system, to) });
+      if (isRepeated)
+        await expect(unanswered.containers.update('a', 'box', change)).rejects.toThrow('no answer');
+      await keepVersions(one, to);
+      expect(await write(), `repeated: ${isRepeated}`).toMatch(
+        to === 'enabled' ? /^[0-9a-f]+$/ : /^null$/,
+      );
+    }
+  },
+);
 
 test('a process that ends while it turns versions on leaves a container that can be written to', async () => {
   const [one, other] = [start(4), start(5)];

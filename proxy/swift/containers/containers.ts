@@ -25,7 +25,7 @@ import {
   renderObjects,
 } from './listing.ts';
 import { openContainer } from './open-container.ts';
-import { writeVersioning } from './versions-enabled.ts';
+import { namesVersioning, writeVersioning } from './versions-enabled.ts';
 import { writeLocation } from './versions-location.ts';
 
 const nameBytesMax = 256;
@@ -171,6 +171,7 @@ async function changeContainer(
   await services.objects.containers.update(path.account, path.container, (present) => ({
     metadata: applyChange(present.metadata, change),
     system: fields(present.system),
+    setsVersioning: namesVersioning(request.exchange),
   }));
 }
 

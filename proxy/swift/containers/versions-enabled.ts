@@ -9,13 +9,18 @@ import { headerOf, type SwiftServices } from '../swift-request.ts';
 import { isTrue } from '../text.ts';
 import { locationField } from './versions-location.ts';
 
+const enabledHeader = 'x-versions-enabled';
+
+export const namesVersioning = (exchange: Exchange): boolean =>
+  headerOf(exchange, enabledHeader) !== undefined;
+
 /** The system fields with what the request says of versions; refuses what does not go together. */
 export function applyVersioning(
   exchange: Exchange,
   fields: ReadonlyMap<string, string>,
   services: SwiftServices,
 ): ReadonlyMap<string, string> {
-  const wanted = headerOf(exchange, 'x-versions-enabled');
+  const wanted = headerOf(exchange, enabledHeader);
   const isVersioned = fields.has(versioningField);
   if (wanted === undefined) {
     if (isVersioned) refuseBeside(fields);

@@ -45,7 +45,10 @@ async function changeOnce(
 ): Promise<boolean> {
   try {
     const done = await front?.ask(({ containers }) =>
-      containers.update(account, name, ({ system }) => ({ system: withVersioning(system, state) })),
+      containers.update(account, name, ({ system }) => ({
+        system: withVersioning(system, state),
+        setsVersioning: true,
+      })),
     );
     return done !== undefined && done !== 'died';
   } catch (error) {

@@ -235,10 +235,14 @@ class ObjectSimulation {
 
   private async changeNowAndThen(box: Box): Promise<void> {
     if (box.plan.changes !== 'now-and-then') return;
-    const { time, moments, modes } = this;
+    const { time, moments, modes, ready } = this;
     for (const mode of ['suspended', 'on'] as const) {
       await time.sleep((moments.unit() * chaosMs) / 2);
-      await changeMode(modes, this.namesOf(box), mode);
+      const names = this.namesOf(box);
+      // Every process knows the container as it was, and writes again as soon as the change is acknowledged.
+      await Promise.all(ready.map((client) => client.write(client.some(names))));
+      await changeMode(modes, names, mode);
+      for (const client of ready) this.aside(client.write(client.some(names)));
     }
   }
 

@@ -36,6 +36,7 @@ export const putBucketVersioning: Operation = async (request, services) => {
   const state = status === 'Enabled' ? 'enabled' : 'suspended';
   await services.objects.containers.update(container.account, container.name, ({ system }) => ({
     system: withVersioning(system, state),
+    setsVersioning: true,
   }));
   return emptyReply(200);
 };
