@@ -21,6 +21,7 @@ export function dropPrevious(
   if (!shared)
     context.garbage.add(ref, old.blobs, {
       own: old.uploadId === undefined,
+      uploadId: old.uploadId,
       ...(isBorrower ? { borrower: ref } : {}),
     });
   return !isExpired(context, old.info);

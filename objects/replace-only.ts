@@ -14,11 +14,12 @@ export interface ReplaceOnly extends ObjectRef, WriteOptions, Pick<PresentContai
 /** `decide` sees what is there, if that matters, and throws to refuse. */
 export async function replaceOnly(
   context: ObjectContext,
-  { container, isPresent, conditions, mode }: ReplaceOnly,
+  { container, isPresent, conditions, mode, allow }: ReplaceOnly,
   ref: RowRef,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
   const check = (): void => {
+    allow?.();
     if (!isPresent()) throw containerChanged();
   };
   // One trip, whatever is there.

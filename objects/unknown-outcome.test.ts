@@ -8,7 +8,9 @@ import { createObjectService } from './create-service.ts';
 import { readAll } from './object-service.contract.ts';
 import type { ObjectService } from './object-service.ts';
 import { storageClassField } from './rows/storage-class.ts';
+import { objectRef } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
+import { firstPartition } from './shards/shard-map.ts';
 import { createMemoryCluster, type MemoryCluster } from './testing/memory-cluster.ts';
 import type { UploadRef } from './uploads/upload-service.ts';
 import { withVersioning } from './versions/versioning.ts';
@@ -21,6 +23,8 @@ let other: ObjectService;
 let afterwards: (() => Promise<void>) | undefined;
 /** Instead of changing an object's row. */
 let instead: Failure | undefined;
+/** Runs once, before an object's row is changed. */
+let before: (() => Promise<void>) | undefined;
 
 const contended = () =>
   new Failure('conflict', 'update-contended', 'It cannot be known whether this took effect');
@@ -28,6 +32,11 @@ const contended = () =>
 function start(seed: number): ObjectService {
   const update: Tables['update'] = async (ref, change, want) => {
     if (ref.table === 'object' && instead !== undefined) throw instead;
+    if (ref.table === 'object' && before !== undefined) {
+      const run = before;
+      before = undefined;
+      await run();
+    }
     const outcome = await cluster.tables.update(ref, change, want);
     if (ref.table !== 'object' || !outcome.changed || afterwards === undefined) return outcome;
     const run = afterwards;
@@ -52,6 +61,7 @@ beforeEach(() => {
   cluster = createMemoryCluster(seededRandom(3));
   afterwards = undefined;
   instead = undefined;
+  before = undefined;
   [one, other] = [start(4), start(5)];
 });
 
@@ -170,6 +180,39 @@ describe('an upload that was completed, perhaps', () => {
     expect(entries.length).toBe(2);
     expect(await bytesOf(container, await oldest())).toBe('part');
     expect(await uploads()).toBe(0);
+  });
+
+  const deleteForGood = async () => {
+    await other.objects.delete(at, { versionId: (await oldest()) ?? '' });
+    await clock.advance(10_000);
+  };
+
+  test('is whole when it is completed again after its object was deleted', async () => {
+    afterwards = deleteForGood;
+    expect(await complete()).toBe('update-contended');
+    expect(await complete()).toBe('fine');
+    expect(await bytesOf(container)).toBe('part');
+  });
+
+  test('is not written by a process that stood still while another completed it', async () => {
+    before = async () => {
+      await clock.advance(31_000);
+      expect(await complete(other)).toBe('fine');
+      await deleteForGood();
+    };
+    expect(await complete()).toBe('version-contended');
+    expect(await oldest()).toBeUndefined();
+    expect(await complete()).toBe('upload-missing');
+  });
+
+  test('has outvoted what one device may hold when it is called off', async () => {
+    instead = contended();
+    expect(await complete()).toBe('update-contended');
+    instead = undefined;
+    const row = objectRef(container, 'k');
+    expect(await codeOf(one.uploads.abort(at))).toBe('fine');
+    const found = await cluster.tables.lookUp({ ...row, partition: firstPartition(row.partition) });
+    expect(found.deletedAs).toBeDefined();
   });
 
   test('and was not, can be called off; what a replica may refer to is left to reclaim', async () => {

@@ -7,7 +7,7 @@ import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, decodeObjectRow } from '../rows/object-row.ts';
-import { objectTable, versionTable } from '../rows/tables.ts';
+import { objectTable, uploadOf, versionTable } from '../rows/tables.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { BlobShares } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';
@@ -19,6 +19,14 @@ interface Waiting {
   readonly blobs: readonly BodyBlob[];
   /** The row that had borrowed them. */
   readonly borrower: RowRef | undefined;
+  /** The row of the upload that they came from. */
+  readonly upload: RowRef | undefined;
+}
+
+interface Origin {
+  readonly own?: boolean;
+  readonly borrower?: RowRef;
+  readonly uploadId?: string | undefined;
 }
 
 export interface BlobGarbageOptions {
@@ -62,18 +70,22 @@ export class BlobGarbage {
   /**
    * `refs` are the rows that may refer to them; without any nothing ever did. `own`: none but that row, and the put that wrote
    * it, ever knew these blobs; so whoever may still use them is held here, and where no other process does, a moment is enough.
-   * `borrower`: they were another object's, and that row had them by reference.
+   * `borrower`: they were another object's, and that row had them by reference. `uploadId`: they were parts, and stay while that upload can be completed again.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,
     blobs: readonly BodyBlob[],
-    options: { readonly own?: boolean; readonly borrower?: RowRef } = {},
+    options: Origin = {},
   ): void {
     if (blobs.length === 0) return;
     const isSoon = options.own === true && this.options.soleCoordinator === true;
     const rows = refs === undefined ? [] : 'table' in refs ? [refs] : refs;
     const isShared = options.own !== true;
-    const entry = { refs: rows, isShared, blobs, borrower: options.borrower };
+    const { borrower, uploadId } = options;
+    const [object] = rows;
+    const upload =
+      object === undefined || uploadId === undefined ? undefined : uploadOf(object, uploadId);
+    const entry = { refs: rows, isShared, blobs, borrower, upload };
     this.queue(isSoon ? this.soon : this.late, entry);
   }
 
@@ -105,6 +117,9 @@ export class BlobGarbage {
       return;
     }
     try {
+      // Before the object's rows, which a completion writes first.
+      const { upload } = entry;
+      if (upload !== undefined && (await this.options.tables.get(upload)) !== undefined) return;
       const live = await this.referredTo(entry);
       for (const blob of entry.blobs)
         if (!live.has(blob.id) && (await this.shares.giveUp(blob.id, entry.borrower)))

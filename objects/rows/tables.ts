@@ -37,7 +37,11 @@ export function uploadSort(name: string, uploadId: string): string {
 }
 
 export function uploadRef(container: Container, name: string, uploadId: string): RowRef {
-  return { table: uploadTable, partition: container.id, sort: uploadSort(name, uploadId) };
+  return uploadOf(objectRef(container, name), uploadId);
+}
+
+export function uploadOf({ partition, sort }: RowRef, uploadId: string): RowRef {
+  return { table: uploadTable, partition, sort: uploadSort(sort, uploadId) };
 }
 
 export function partRef(uploadId: string, number: number): RowRef {

@@ -2,27 +2,32 @@
  * How an upload ends: as an object, or called off.
  *
  * 1. It is marked as `completing` by compare-and-set, with who does it. A part that another replaces from now on keeps its blobs.
- * 2. The parts are read and chosen, and the object's row is written, which refers to their blobs.
- * 3. The upload's row goes, then those of the parts.
+ * 2. The parts are read and chosen, and the object's row is written, which refers to their blobs; not once another process may have taken over.
+ * 3. The upload's row goes unless somebody has claimed it since, then those of the parts.
  *
  * Refused, it is open again. When nobody can know what became of the row, it stays `completing`: its completion may be repeated, which finds
- * the object or writes it, and it may be called off, which leaves the blobs to reclaim, since a replica may have the row.
+ * the object or writes it, and it may be called off, which outvotes what a single replica may have and leaves the blobs to reclaim.
+ *
+ * Invariant: once the upload's row is gone, no completion makes the object anew. Until then its blobs stay, whatever becomes of the object.
  */
 import { Buffer } from 'node:buffer';
 import { messageOf } from '#common';
+import { stopwatch } from '../blobs/body-writer.ts';
 import type { ObjectContext } from '../context.ts';
 import { partIvsField } from '../encryption/object-encryption.ts';
-import { isRefusal } from '../failures.ts';
+import { isRefusal, objectFailure } from '../failures.ts';
 import { noFields } from '../fields.ts';
 import { infoOf } from '../live-rows.ts';
 import type { PutOutcome } from '../object-service.ts';
 import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { objectRef, partRef, uploadRef } from '../rows/tables.ts';
+import { touchTop } from '../versions/current-row.ts';
 import { versionsOfUpload } from '../versions/version-rows.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
   allParts,
+  type Claim,
   completing,
   decodeUpload,
   encodeUpload,
@@ -39,7 +44,9 @@ export async function completeUpload(
 ): Promise<PutOutcome> {
   const repeated = await findCompleted(context, request);
   if (repeated !== undefined) return repeated;
-  const { upload, state: before } = await claim(context, request);
+  const mine = { by: context.processId, atUs: context.clock.nowUs() };
+  const allow = whileClaimed(context, request);
+  const { upload, state: before } = await claim(context, request, mine);
   let isSent = false;
   let outcome: PutOutcome;
   let present: readonly PartRow[];
@@ -50,19 +57,15 @@ export async function completeUpload(
     const added = request.onParts?.(chosen.map(({ part }) => part));
     const row = objectOf(context, upload, chosen, added?.checksums ?? noFields);
     isSent = true;
-    outcome = await writeRow(context, request, row, Buffer.alloc(0));
+    outcome = await writeRow(context, { ...request, allow }, row, Buffer.alloc(0));
   } catch (error) {
     // What an earlier attempt left uncertain, this one does not settle.
     if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request);
     throw error;
   }
   const used = new Set(chosen.map(({ part }) => part.number));
-  await clear(
-    context,
-    request,
-    present,
-    present.filter(({ part }) => !used.has(part.number)),
-  );
+  const unused = present.filter(({ part }) => !used.has(part.number));
+  if (await end(context, request, mine)) await dropParts(context, request, present, unused);
   return outcome;
 }
 
@@ -72,14 +75,15 @@ async function findCompleted(
   ref: UploadRef,
 ): Promise<PutOutcome | undefined> {
   const stored = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
-  if (stored !== undefined && decodeUpload(stored).state === 'open') return undefined;
+  const upload = stored && decodeUpload(stored);
+  if (upload?.state === 'open') return undefined;
   const row = await findObject(context, ref);
   if (row === undefined) return undefined;
-  if (stored !== undefined) {
+  if (upload !== undefined) {
     const parts = await allParts(context, ref.uploadId);
     const used = new Set(row.blobs.map(({ id }) => id));
     const unused = parts.filter(({ blobs }) => !blobs.some(({ id }) => used.has(id)));
-    await clear(context, ref, parts, unused);
+    if (await end(context, ref, upload.claim)) await dropParts(context, ref, parts, unused);
   }
   return { info: row.info, replaced: false };
 }
@@ -119,13 +123,27 @@ function objectOf(
 
 /** A process that claimed an upload and was not heard of for this long is not waited for. */
 const claimLifeUs = 30_000_000;
+/** It writes the object within this time or not at all; the rest allows for clocks that differ. */
+const claimUsedMs = 25_000;
+
+function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {
+  const tookMs = stopwatch(context.clock);
+  return () => {
+    if (context.soleCoordinator === true || tookMs() <= claimUsedMs) return;
+    throw objectFailure('version-contended', 'The completion took too long; try it again', {
+      facts: { object: name },
+    });
+  };
+}
+
+const sameClaim = (a: Claim | undefined, b: Claim | undefined) =>
+  a?.by === b?.by && a?.atUs === b?.atUs;
 
 /**
  * Marks the upload as being completed by this process, whose own attempts come one after another. Another process's claim stands for a while;
  * so the same parts are not written twice, as two versions of one name. Returns what the upload was before.
  */
-async function claim(context: ObjectContext, ref: UploadRef): Promise<UploadRow> {
-  const mine = { by: context.processId, atUs: context.clock.nowUs() };
+async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<UploadRow> {
   let before = await getUpload(context, ref);
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
@@ -151,30 +169,35 @@ async function reopen(context: ObjectContext, ref: UploadRef): Promise<void> {
 }
 
 export async function abortUpload(context: ObjectContext, ref: UploadRef): Promise<void> {
-  const { state } = await getUpload(context, ref);
-  if (state === 'completing' && (await findCompleted(context, ref)) !== undefined)
-    throw uploadMissing(ref);
+  const seen = await getUpload(context, ref);
+  const isBusy = isClaimed(context, seen);
+  if (seen.state === 'completing') {
+    if (!isBusy) await touchTop(context, ref);
+    if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);
+  }
   let isOpen = false;
   await context.tables.update(uploadRef(ref.container, ref.name, ref.uploadId), (present) => {
     if (present === undefined) throw uploadMissing(ref);
     const row = decodeUpload(present);
-    if (isClaimed(context, row)) throw completing(ref);
     isOpen = row.state === 'open';
+    if (!isOpen && (isBusy || !sameClaim(row.claim, seen.claim))) throw completing(ref);
     return 'delete';
   });
   const parts = await allParts(context, ref.uploadId);
   await dropParts(context, ref, parts, isOpen ? parts : []);
 }
 
-/** Deletes the rows of an upload whose object was written, and the blobs of those parts that are not in it. */
-async function clear(
+/** Deletes the row of an upload whose object was written. False when it is gone, or a later attempt has it and may still write. */
+async function end(
   context: ObjectContext,
   ref: UploadRef,
-  parts: readonly PartRow[],
-  unused: readonly PartRow[],
-): Promise<void> {
-  await context.tables.delete(uploadRef(ref.container, ref.name, ref.uploadId));
-  await dropParts(context, ref, parts, unused);
+  claim: Claim | undefined,
+): Promise<boolean> {
+  const at = uploadRef(ref.container, ref.name, ref.uploadId);
+  const { changed } = await context.tables.update(at, (present) =>
+    present !== undefined && sameClaim(decodeUpload(present).claim, claim) ? 'delete' : 'keep',
+  );
+  return changed;
 }
 
 /** Deletes the part rows, and the blobs of those in `unused`. What fails here is left to reclaim. */

@@ -171,7 +171,8 @@ export function discard(context: ObjectContext, ref: ObjectRef, gone: VersionRow
     objectRef(ref.container, ref.name),
     versionRef(ref.container, ref.name, gone.version.order),
   ];
-  context.garbage.add(rows, gone.blobs, { own: gone.uploadId === undefined });
+  const { blobs, uploadId } = gone;
+  context.garbage.add(rows, blobs, { own: uploadId === undefined, uploadId });
 }
 
 /** False when the current row changed meanwhile. */

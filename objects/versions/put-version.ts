@@ -8,7 +8,7 @@
  * 5. what the new `null` version replaced is buried.
  */
 import { strict as assert } from 'node:assert';
-import type { RowValue } from '#cluster';
+import type { RowValue, WriteOptions } from '#cluster';
 import { randomHex } from '#common';
 import { checkConditions, checkDeletion } from '../conditions.ts';
 import { containerChanged } from '../containers/present-container.ts';
@@ -33,7 +33,7 @@ import { versioningOf } from './versioning.ts';
 
 const noBytes = Buffer.alloc(0);
 
-export interface Replacing extends ObjectRef {
+export interface Replacing extends ObjectRef, Pick<WriteOptions, 'allow'> {
   readonly conditions?: WriteConditions;
   /** False when versions may be kept otherwise by now. */
   readonly isPresent?: () => boolean;
@@ -107,7 +107,10 @@ async function tryReplace(
   }
   const isNull = versioningOf(request.container) !== 'enabled';
   // Only a `null` version replaces another for good.
-  const mayReplace = () => !isNull || request.isPresent?.() !== false;
+  const mayReplace = () => {
+    request.allow?.();
+    return !isNull || request.isPresent?.() !== false;
+  };
   if (!mayReplace()) throw containerChanged();
   const before = nullBefore(current, newest);
   const version = nextVersion(context, { current, newest, isNull, nullAt: before.kept, kind });
