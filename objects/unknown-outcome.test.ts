@@ -8,7 +8,7 @@ import { createObjectService } from './create-service.ts';
 import { readAll } from './object-service.contract.ts';
 import type { ObjectService } from './object-service.ts';
 import { storageClassField } from './rows/storage-class.ts';
-import { objectRef } from './rows/tables.ts';
+import { objectRef, partTable } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
 import { firstPartition } from './shards/shard-map.ts';
 import { createMemoryCluster, type MemoryCluster } from './testing/memory-cluster.ts';
@@ -233,6 +233,17 @@ describe('an upload that was completed, perhaps', () => {
     instead = undefined;
     expect(await complete()).toBe('fine');
     expect(await bytesOf(container)).toBe('part');
+  });
+
+  test('keeps no part that arrives after it was called off', async () => {
+    async function* body() {
+      yield Buffer.from('late');
+      await other.uploads.abort(at);
+    }
+    expect(await codeOf(one.uploads.putPart({ ...at, number: 2, body: body() }))).toBe(
+      'upload-missing',
+    );
+    expect(await cluster.tables.totals(partTable, at.uploadId)).toEqual({ rows: 0, bytes: 0 });
   });
 
   test('is open again when its row is too large', async () => {

@@ -28,6 +28,7 @@ import {
   getUpload,
   type PartRow,
   partNumberMax,
+  uploadMissing,
 } from './upload-rows.ts';
 import type {
   ListUploads,
@@ -134,11 +135,14 @@ async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Pr
     if (isRefusal(error)) context.garbage.add(undefined, row.blobs);
     throw error;
   });
-  if (outcome.previous === undefined) return;
-  // The upload may be completing with the part that this one replaces; then that one's blobs belong to the object.
   const upload = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
-  const isOpen = upload !== undefined && decodeUpload(upload).state === 'open';
-  if (isOpen)
+  if (upload === undefined) {
+    // Who ended the upload may have missed this row. Reclaim finds out whether an object has the blobs.
+    await context.tables.delete(at);
+    throw uploadMissing(ref);
+  }
+  // The upload may be completing with the part that this one replaces; then that one's blobs belong to the object.
+  if (outcome.previous !== undefined && decodeUpload(upload).state === 'open')
     context.garbage.add(objectRef(ref.container, ref.name), decodePart(outcome.previous).blobs);
 }
 
