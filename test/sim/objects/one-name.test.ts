@@ -75,6 +75,8 @@ class World {
     const step = async () => {
       // Now and then it stands still for as long as the other takes for a whole change.
       await time.sleep(random.below(8) === 0 ? random.below(100) : random.below(4));
+      // And rarely for longer than a claim lasts, or the bytes of a deleted object.
+      if (random.below(100) === 0) await time.sleep(random.below(120_000));
       if (steps.left-- === 0) throw noAnswer;
     };
     const around = async <T>(table: string, call: () => Promise<T>): Promise<T> => {

@@ -6,7 +6,8 @@ import { completes } from './versions-model.ts';
 
 const partsMax = 3;
 const triesMax = 4;
-const restMs = 12_000;
+/** Between two tries; the last is longer than the bytes of a deleted object stay. */
+const restsMs = [12_000, 12_000, 150_000];
 
 interface Part {
   readonly number: number;
@@ -54,7 +55,7 @@ export async function completeUpload(client: ObjectClient, name: ObjectName): Pr
     if (outcome === 'refused') return;
     if (outcome !== undefined) return name.noteId(outcome.info.versionId, write);
     if (name.openChanges > 1 || random.below(3) === 0) break;
-    await time.sleep(random.unit() * restMs);
+    await time.sleep(random.unit() * client.some(restsMs));
   }
   // SDKs do that by themselves.
   if (random.below(3) > 0)
