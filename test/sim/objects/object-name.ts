@@ -11,6 +11,7 @@ import {
   setsMode,
   shows,
   stateText,
+  withoutMarker,
   writtenUnder,
 } from './versions-model.ts';
 
@@ -87,17 +88,21 @@ export class ObjectName {
       findViolation(history, before, { isOnTheWay, stepsMax }) &&
       findViolation(history, before, { stepsMax });
     let order = search(all);
-    for (const late of all) {
-      const mode = late.mayVanish ? this.begunUnder.get(late.apply) : undefined;
-      if (!Array.isArray(order) || mode === undefined) continue;
-      const apply = writtenUnder(mode, late.apply);
-      order = search(all.map((one) => (one === late ? { ...late, apply } : one)));
-    }
+    for (const late of all.filter(({ mayVanish }) => mayVanish))
+      for (const apply of this.otherOutcomes(late))
+        if (Array.isArray(order))
+          order = search(all.map((one) => (one === late ? { ...late, apply } : one)));
     if (verdicts.isFine(order)) return undefined;
     const told = all
       .toSorted((a, b) => a.startMs - b.startMs)
       .map((one) => `${one.startMs.toFixed(0)}…${one.endMs.toFixed(0)} ${one.told}`);
     return `${this.box.name}/${this.name} was ${before}: ${told.join('; ')}`;
+  }
+
+  /** What else a change may have done of which nobody was told. */
+  private otherOutcomes({ apply }: Operation): readonly Operation['apply'][] {
+    const mode = this.begunUnder.get(apply);
+    return [...(mode === undefined ? [] : [writtenUnder(mode, apply)]), withoutMarker(apply)];
   }
 
   noteMode(operation: Pick<Operation, 'startMs' | 'endMs' | 'mayVanish'>): void {

@@ -44,9 +44,12 @@ class World {
   private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
   private readonly name = new ObjectName(this.box, 'k');
   private readonly contents = new Contents();
+  /** Many uploads, and pauses that are longer than a claim lasts, or the bytes of a deleted object. */
+  private readonly isSlow: boolean;
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
+    this.isSlow = seed % 2 === 0;
     this.cluster = createMemoryCluster(this.random);
     this.processes = [this.start(), this.start()];
   }
@@ -75,8 +78,7 @@ class World {
     const step = async () => {
       // Now and then it stands still for as long as the other takes for a whole change.
       await time.sleep(random.below(8) === 0 ? random.below(100) : random.below(4));
-      // And rarely for longer than a claim lasts, or the bytes of a deleted object.
-      if (random.below(100) === 0) await time.sleep(random.below(120_000));
+      if (this.isSlow && random.below(40) === 0) await time.sleep(random.below(120_000));
       if (steps.left-- === 0) throw noAnswer;
     };
     const around = async <T>(table: string, call: () => Promise<T>): Promise<T> => {
@@ -124,19 +126,24 @@ class World {
     const { random, name } = this;
     const { client } = process;
     for (let left = random.below(4); left > 0; left--) {
-      process.steps.left = random.below(2) === 0 ? random.below(24) : -1;
-      await client.some([
-        () => this.put(process),
-        () => this.put(process),
-        () => this.remove(process),
-        () => this.removeVersion(process),
-        () => this.removeVersion(process),
-        () => client.create(name),
-        () => client.move(name),
-        () => client.read(name),
-        () => client.readVersion(name),
-        () => completeUpload(client, name),
-      ])();
+      if (this.isSlow) await this.time.sleep(random.below(40_000));
+      const isUpload = this.isSlow && random.below(2) === 0;
+      process.steps.left =
+        random.below(2) === 0 || isUpload ? random.below(isUpload ? 48 : 24) : -1;
+      if (isUpload) await completeUpload(client, name);
+      else
+        await client.some([
+          () => this.put(process),
+          () => this.put(process),
+          () => this.remove(process),
+          () => this.removeVersion(process),
+          () => this.removeVersion(process),
+          () => client.create(name),
+          () => client.move(name),
+          () => client.read(name),
+          () => client.readVersion(name),
+          () => completeUpload(client, name),
+        ])();
       process.steps.left = -1;
     }
   }

@@ -111,6 +111,19 @@ export function writtenUnder(mode: Mode, apply: Apply): Apply {
   };
 }
 
+/** A deletion of a name that was hidden already may fail halfway: the `null` version is gone, and no marker stands for it. */
+export function withoutMarker(apply: Apply): Apply {
+  return (text) => {
+    const outcome = apply(text);
+    if (outcome === 'impossible' || currentOf(text) !== undefined) return outcome;
+    const { mode, entries } = parseState(outcome.next);
+    const [top, ...rest] = entries;
+    const isNew = top?.kind === 'z' && top.write !== parseState(text).entries[0]?.write;
+    const next = stateText({ mode, entries: rest });
+    return isNew && currentOf(next) === undefined ? { next } : outcome;
+  };
+}
+
 export function setsMode(mode: Mode): Apply {
   return (text) => ({ next: stateText({ ...parseState(text), mode }) });
 }
