@@ -1,16 +1,19 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runningGuests } from './processes.ts';
 
-test('guests that run are found among whatever else lies in their folder', () => {
+test('guests that run are found among whatever else lies in their folder', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-guests-'));
   const [here, gone] = [randomUUID(), randomUUID()];
-  const guest = spawn('sh', ['-c', 'read line', `guest=${here},`]);
+  const guest = spawn('sh', ['-c', 'echo; read line', `guest=${here},`]);
   try {
+    // A process that has only just been started has no command line yet.
+    await once(guest.stdout, 'data');
     for (const id of [here, gone]) {
       fs.mkdirSync(join(folder, id));
       fs.writeFileSync(join(folder, id, 'pid'), String(guest.pid));
