@@ -1,5 +1,6 @@
 /** Which volumes a project has: a row for each under the project's partition key, written before the volume and deleted after it. */
 import type { RowRef, RowValue, Tables } from '#cluster';
+import { Failure } from '#common';
 import { sameVersion } from '#wire';
 import { Fields, parseObject } from '../volume/fields.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
@@ -7,6 +8,7 @@ import { findHead } from '../volume/head/head-row.ts';
 
 const indexTable = 'volume-index';
 const pageRows = 1000;
+const triesMax = 100;
 
 export interface IndexEntry {
   readonly id: string;
@@ -39,7 +41,8 @@ export async function settleIndex(
   { project, id }: Pick<VolumeHead, 'project' | 'id'>,
 ): Promise<void> {
   const ref = indexRef(project, id);
-  for (let isSame = false; !isSame; ) {
+  for (let tries = 0; tries < triesMax; tries++) {
+    let isSame = false;
     const seen = await tables.get(ref);
     const head = await findHead(tables, id);
     const isListed = head?.project === project && ['creating', 'ready'].includes(head.state);
@@ -48,7 +51,11 @@ export async function settleIndex(
       if (!isSame) return 'keep';
       return isListed ? rowOf(head) : 'delete-anew';
     });
+    if (isSame) return;
   }
+  throw new Failure('conflict', 'update-contended', 'Too many change this volume at once', {
+    facts: { volumeId: id },
+  });
 }
 
 export interface IndexPage {
