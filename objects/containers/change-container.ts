@@ -5,8 +5,8 @@
  * 2. once nobody goes by what was before, versions are on;
  * 3. once nobody goes by step 1 any more, that is acknowledged.
  *
- * Suspending versions, and turning them on again, takes the last step only.
  * A process that ends in between leaves a container without versions, whose writes cost a read more until somebody turns them on.
+ * Suspending versions, and turning them on again, takes the last step only.
  */
 
 import type { ObjectContext } from '../context.ts';

@@ -8,7 +8,7 @@
  * Refused, it is open again. When nobody can know what became of the row, it stays `completing`: its completion may be repeated, which finds
  * the object or writes it, and it may be called off, which outvotes what a single replica may have and leaves the blobs to reclaim.
  *
- * Invariant: once the upload's row is gone, no completion makes the object anew. Until then its blobs stay, whatever becomes of the object.
+ * While the upload's row is there its blobs stay, whatever becomes of the object. Once it is gone, only a completion that is already under way can still write.
  */
 import { Buffer } from 'node:buffer';
 import { messageOf } from '#common';
