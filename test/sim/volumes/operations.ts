@@ -284,9 +284,12 @@ export class Operations {
     const now = end();
     if ('refused' in outcome) return this.unexpected(what, outcome.refused);
     wanted.become(point ?? { id, ...now });
+    if (outcome.tries > 1) {
+      // What a clone has lost in a failed attempt shows only when its source has gone. The backup reads it before a guest can fill the cache or overwrite it.
+      await this.delete(volume);
+      await this.backup(wanted);
+    }
     volumes.push(wanted);
-    // What a clone has lost in a failed attempt shows only when its source has gone.
-    if (outcome.tries > 1) await this.delete(volume);
   }
 
   private async revert(volume: KnownVolume): Promise<void> {

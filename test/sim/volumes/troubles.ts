@@ -36,9 +36,10 @@ const tempos: readonly [Tempo, Tempo] = [
 ];
 /** So many messages after its beginning at the most. */
 const accidentMessagesMax = 30;
-/** Of one in so many operations a row is in doubt, one of the first so many. */
-const doubtEvery = 8;
-const doubtWritesMax = 5;
+/** Of one in so many operations a row is in doubt: one of the first so many writes, or of the first so many to the volume's head. */
+const doubtEvery = 6;
+const doubtWritesMax = 8;
+const doubtHeadWritesMax = 2;
 const sendsPerWrite = 3;
 
 export class Troubles {
@@ -129,12 +130,16 @@ export class Troubles {
     });
   }
 
-  /** The gateway does not hear what became of one of the volume's rows that it writes: its head, its place in the list, its use of another's snapshot. */
+  /**
+   * The gateway does not hear what became of one of the volume's rows that it writes: its head, its place in the list, its use of another's snapshot. Every
+   * second time it is the head, by which an operation takes effect, however many other rows come before.
+   */
   private doubt({ name }: Gateway, volumeId: string): void {
     const { random, time } = this.parts;
     if (random.below(doubtEvery) > 0) return;
-    let before = sendsPerWrite * random.below(doubtWritesMax);
-    const isAbout = isOf(volumeId);
+    const isHead = random.below(2) === 0;
+    let before = sendsPerWrite * random.below(isHead ? doubtHeadWritesMax : doubtWritesMax);
+    const isAbout = isHead ? isHeadOf(volumeId) : isOf(volumeId);
     const callOff = this.doubts.await(name, (row) => isAbout(row) && before-- <= 0);
     time.after(this.tempo.troubleMs, callOff);
   }
@@ -239,4 +244,8 @@ export class Troubles {
 /** Rows of a volume, and those of others that name it. */
 function isOf(volumeId: string): (row: RowKey) => boolean {
   return ({ partition, sort }) => partition === volumeId || sort.includes(volumeId);
+}
+
+function isHeadOf(volumeId: string): (row: RowKey) => boolean {
+  return ({ table, partition }) => table === 'volume' && partition === volumeId;
 }
