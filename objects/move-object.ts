@@ -134,6 +134,7 @@ async function drop(
   const isBorrower = row.info.system[borrowedField] !== undefined;
   context.garbage.add(here, row.blobs, {
     own: row.uploadId === undefined,
+    uploadId: row.uploadId,
     ...(isBorrower ? { borrower: here } : {}),
   });
 }

@@ -8,6 +8,7 @@ import { type Clock, type Logger, messageOf } from '#common';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, decodeObjectRow } from '../rows/object-row.ts';
 import { objectTable, uploadOf, versionTable } from '../rows/tables.ts';
+import { writeAgain } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { BlobShares } from './blob-shares.ts';
 import { DelayQueue } from './delay-queue.ts';
@@ -19,8 +20,16 @@ interface Waiting {
   readonly blobs: readonly BodyBlob[];
   /** The row that had borrowed them. */
   readonly borrower: RowRef | undefined;
-  /** The row of the upload that they came from. */
-  readonly upload: RowRef | undefined;
+  /** The upload that they came from. */
+  readonly upload: FromUpload | undefined;
+}
+
+interface FromUpload {
+  readonly row: RowRef;
+  /** The row that its completions write. */
+  readonly object: RowRef;
+  /** Its row was gone a whole delay ago. */
+  readonly hasEnded: boolean;
 }
 
 interface Origin {
@@ -84,7 +93,9 @@ export class BlobGarbage {
     const { borrower, uploadId } = options;
     const [object] = rows;
     const upload =
-      object === undefined || uploadId === undefined ? undefined : uploadOf(object, uploadId);
+      object === undefined || uploadId === undefined
+        ? undefined
+        : { row: uploadOf(object, uploadId), object, hasEnded: false };
     const entry = { refs: rows, isShared, blobs, borrower, upload };
     this.queue(isSoon ? this.soon : this.late, entry);
   }
@@ -118,8 +129,7 @@ export class BlobGarbage {
     }
     try {
       // Before the object's rows, which a completion writes first.
-      const { upload } = entry;
-      if (upload !== undefined && (await this.options.tables.get(upload)) !== undefined) return;
+      if (entry.upload !== undefined && !(await this.endCompletions(entry, entry.upload))) return;
       const live = await this.referredTo(entry);
       for (const blob of entry.blobs)
         if (!live.has(blob.id) && (await this.shares.giveUp(blob.id, entry.borrower)))
@@ -127,6 +137,23 @@ export class BlobGarbage {
     } catch (error) {
       this.options.log.info({ reason: messageOf(error) }, 'blobs left to reclaim');
     }
+  }
+
+  /**
+   * True when no completion of the upload can come to refer to the blobs any more. Another process may still be at one when the upload's row has just gone:
+   * the entry waits once more for it. What a completion left on a single replica is outvoted.
+   */
+  private async endCompletions(entry: Waiting, upload: FromUpload): Promise<boolean> {
+    const { tables, soleCoordinator } = this.options;
+    if (!upload.hasEnded) {
+      if ((await tables.get(upload.row)) !== undefined) return false;
+      if (soleCoordinator !== true) {
+        this.queue(this.late, { ...entry, upload: { ...upload, hasEnded: true } });
+        return false;
+      }
+    }
+    await writeAgain(tables, upload.object);
+    return true;
   }
 
   /** The older versions come last: what is current may become one of them meanwhile, and is then seen twice. */

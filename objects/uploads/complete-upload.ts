@@ -8,7 +8,8 @@
  * Refused, it is open again. When nobody can know what became of the row, it stays `completing`: its completion may be repeated, which finds
  * the object or writes it, and it may be called off, which outvotes what a single replica may have and leaves the blobs to reclaim.
  *
- * While the upload's row is there its blobs stay, whatever becomes of the object. Once it is gone, only a completion that is already under way can still write.
+ * While the upload's row is there its blobs stay, whatever becomes of the object. Once it is gone, only a completion that is already under way can still write:
+ * the garbage waits for that one, and outvotes what it left on a single replica (`blob-garbage.ts`).
  */
 import { Buffer } from 'node:buffer';
 import { messageOf } from '#common';
@@ -207,7 +208,8 @@ async function dropParts(
   parts: readonly PartRow[],
   unused: readonly PartRow[],
 ): Promise<void> {
-  for (const { blobs } of unused) context.garbage.add(objectRef(ref.container, ref.name), blobs);
+  const blobs = unused.flatMap((part) => part.blobs);
+  context.garbage.add(objectRef(ref.container, ref.name), blobs, { uploadId: ref.uploadId });
   const inFlightMax = context.settings.usageInFlightMax;
   for (let at = 0; at < parts.length; at += inFlightMax) {
     const batch = parts.slice(at, at + inFlightMax);

@@ -2,12 +2,12 @@
  * Changes of a name's current row, by compare-and-set. Whoever decides by older versions what becomes current reads this row first, and whoever changes what
  * the other decides by writes it afterwards: so one of the two begins again. Where there is no row, its tombstone does the same.
  */
-import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
 import { compareVersions, sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
+import { sameAgain, writeAgain } from '../rows/write-again.ts';
 import { brokenDeletions, toVersionRow, type VersionRow } from './version-rows.ts';
 
 /** An older tombstone may be seen by one read and not by the next, while devices forget it. */
@@ -36,20 +36,7 @@ export async function touchTop(
   context: ObjectContext,
   ref: ObjectRef,
 ): Promise<VersionRow | undefined> {
-  let current: VersionRow | undefined;
-  await context.tables.update(
-    objectRef(ref.container, ref.name),
-    (present) => {
-      current = versionOf(present);
-      return present === undefined ? 'delete-anew' : sameAgain(present);
-    },
-    { body: true },
-  );
-  return current;
-}
-
-function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
-  return { meta, bytes, body };
+  return versionOf(await writeAgain(context.tables, objectRef(ref.container, ref.name)));
 }
 
 /**

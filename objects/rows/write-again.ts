@@ -1,0 +1,21 @@
+/** Outvotes what a single replica may hold of a row, from a write that nobody was told of. */
+import { Buffer } from 'node:buffer';
+import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
+
+/** Writes the row, or its tombstone, as it is under a newer version. Returns the row. */
+export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow | undefined> {
+  let found: StoredRow | undefined;
+  await tables.update(
+    ref,
+    (present) => {
+      found = present;
+      return present === undefined ? 'delete-anew' : sameAgain(present);
+    },
+    { body: true },
+  );
+  return found;
+}
+
+export function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
+  return { meta, bytes, body };
+}

@@ -1,0 +1,124 @@
+/** Completions of an upload whose object's row reached one device of three: that row must not come to light once its bytes are gone. */
+import { Buffer } from 'node:buffer';
+import { beforeEach, expect, test } from 'vitest';
+import { defaultsOf, type Failure, seededRandom, silentLogger } from '#common';
+import { createObjectService, type ObjectService, objectSettings, type UploadRef } from '#objects';
+import { World } from '../../cluster/testing/world.ts';
+import { readAll } from '../../objects/object-service.contract.ts';
+
+const settings = { ...defaultsOf(objectSettings), partBytesMin: 1 };
+/** The device that alone takes what is not answered. */
+const lone = 2;
+
+let world: World;
+let at: UploadRef;
+let etags: string[];
+/** Runs before the next plain write of an object's row. */
+let beforeWrite: (() => Promise<void>) | undefined;
+
+function away(...devices: number[]): void {
+  for (const [index, { faults }] of world.devices.entries()) faults.down = devices.includes(index);
+}
+
+function front(): ObjectService {
+  const { tables, blobs } = world.cluster();
+  const put = tables.put.bind(tables);
+  tables.put = async (ref, ...rest) => {
+    const before = beforeWrite;
+    if (ref.table !== 'object' || before === undefined) return await put(ref, ...rest);
+    beforeWrite = undefined;
+    await before();
+    return await put(ref, ...rest).finally(() => away(lone));
+  };
+  const random = seededRandom(world.random.below(2 ** 32));
+  const shared = { clock: world.clock, random, log: silentLogger, settings };
+  return createObjectService({ ...shared, tables, blobs });
+}
+
+const codeOf = (work: Promise<unknown>) =>
+  work.then(
+    () => 'fine',
+    (error: Failure) => error.code,
+  );
+
+function complete(...numbers: number[]): Promise<string> {
+  const parts = numbers.map((number) => ({ number, etag: etags[number - 1] ?? '' }));
+  return codeOf(front().uploads.complete({ ...at, parts }));
+}
+
+async function completeAtOneDevice(numbers: number[], before = async () => {}): Promise<void> {
+  beforeWrite = async () => {
+    await before();
+    away(0, 1);
+  };
+  expect(await world.run(complete(...numbers))).toBe('no-quorum');
+}
+
+/** What a reader who asks the lone device finds, after the garbage was collected without that device. */
+async function foundLater(): Promise<string> {
+  await world.run(world.clock.sleep(3 * settings.blobDeleteDelayMs));
+  away(0);
+  const read = async () => (await readAll(await front().objects.get(at))).toString();
+  return await world.run(read().catch((error: Failure) => error.code));
+}
+
+beforeEach(async () => {
+  world = new World();
+  beforeWrite = undefined;
+  const { containers, uploads } = front();
+  const { container } = await world.run(containers.create({ account: 'a', name: 'box' }));
+  const ref = { container, name: 'k' };
+  at = { ...ref, uploadId: (await world.run(uploads.create(ref, {}))).uploadId };
+  etags = [];
+  for (const [index, text] of ['one', 'two'].entries()) {
+    const part = { ...at, number: index + 1, body: Buffer.from(text) };
+    etags.push((await world.run(uploads.putPart(part))).etag);
+  }
+  await completeAtOneDevice([1]);
+  // Its claim runs out.
+  await world.run(world.clock.sleep(31_000));
+});
+
+/** Another front finds the object of an earlier attempt and ends the upload. */
+async function findEarlier(): Promise<void> {
+  away(0);
+  expect(await complete(1)).toBe('fine');
+}
+
+test('an upload that was called off does not become an object', async () => {
+  expect(await world.run(codeOf(front().uploads.abort(at)))).toBe('fine');
+  expect(await foundLater()).toBe('object-missing');
+});
+
+test('a second attempt does not bring back the object that was deleted meanwhile', async () => {
+  await completeAtOneDevice([1], async () => {
+    await findEarlier();
+    await front().objects.delete(at);
+    await world.clock.sleep(1000);
+  });
+  expect(await foundLater()).toBe('object-missing');
+});
+
+test('a second attempt with other parts does not replace the object once those are gone', async () => {
+  await completeAtOneDevice([1, 2], findEarlier);
+  expect(await foundLater()).toBe('one');
+});
+
+test('a second attempt that is under way when the bytes are due keeps them', async () => {
+  const { blobDeleteDelayMs } = settings;
+  const deleteObject = async () => void (await front().objects.delete(at));
+  // The deletion finds the first attempt's object, and its bytes begin to wait.
+  away(0);
+  await world.run(front().objects.get(at).then(readAll).then(deleteObject));
+  const dueMs = world.clock.monotonicMs() + blobDeleteDelayMs;
+  await completeAtOneDevice([1]);
+  await world.run(world.clock.sleep(dueMs - 5000 - world.clock.monotonicMs()));
+  beforeWrite = async () => {
+    await findEarlier();
+    await deleteObject();
+    away();
+    await world.clock.sleep(10_000);
+  };
+  expect(await world.run(complete(1))).toBe('fine');
+  expect(await foundLater()).toBe('one');
+});
