@@ -88,6 +88,8 @@ export interface WorldOptions {
   readonly proxy?: Partial<ProxySettings>;
   readonly random?: Random;
   readonly log?: Logger;
+  /** How long a change of versioning waits for other fronts; not at all unless given. */
+  readonly changeSettleMs?: number;
   /** What identity answers otherwise than in every test. */
   readonly authenticator?: Partial<Authenticator>;
 }
@@ -102,7 +104,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     tables: cluster.tables,
     blobs: cluster.blobs,
     settings,
-    changeSettleMs: 0,
+    changeSettleMs: options.changeSettleMs ?? 0,
     ...shared,
   });
   const fronts = testFronts({ ...shared, settings });

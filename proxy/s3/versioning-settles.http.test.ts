@@ -1,0 +1,42 @@
+/** A request that sets versioning is answered only when other fronts know of it, also when it changes nothing: it may repeat one whose answer was lost. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type S3World, startS3World } from './testing/s3-world.ts';
+import { send } from './testing/signed-client.ts';
+
+const changeSettleMs = 300;
+/** Timers round. */
+const earlyMs = 5;
+
+let world: S3World;
+beforeAll(async () => {
+  world = await startS3World({ changeSettleMs });
+});
+afterAll(() => world.close());
+
+type SetVersioning = (bucket: string, isOn: boolean) => Promise<{ readonly status: number }>;
+
+const s3: SetVersioning = (bucket, isOn) => {
+  const status = isOn ? 'Enabled' : 'Suspended';
+  const body = `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`;
+  return send(world, { method: 'PUT', path: `/${bucket}?versioning`, body });
+};
+
+const swift =
+  (method: string): SetVersioning =>
+  (bucket, isOn) => {
+    const headers = { 'X-Auth-Token': 'token-blue', 'X-Versions-Enabled': String(isOn) };
+    return fetch(`${world.swift}/AUTH_blue/${bucket}`, { method, headers });
+  };
+
+test.each([
+  ['s3-put', s3, 200],
+  ['swift-post', swift('POST'), 204],
+  ['swift-put', swift('PUT'), 202],
+])('%s waits each time', async (bucket, set, status) => {
+  expect((await send(world, { method: 'PUT', path: `/${bucket}` })).status).toBe(200);
+  for (const isOn of [true, true, false, false]) {
+    const beganMs = performance.now();
+    expect((await set(bucket, isOn)).status).toBe(status);
+    expect(performance.now() - beganMs).toBeGreaterThan(changeSettleMs - earlyMs);
+  }
+});
