@@ -352,17 +352,11 @@ export class Volume {
 
   private async closeOnce(): Promise<void> {
     await this.stop();
-    const attempt = { isOver: false };
     try {
       if (this.failed === undefined)
-        await withinDeadline(this.context, async () => {
-          await this.bootSet.close();
-          await this.finish(attempt);
-        });
+        await withinDeadline(this.context, (givenUp) => this.finish(givenUp));
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // From here on the head row may not say that nobody has it.
-      attempt.isOver = true;
       // What is not in the store is in the log; the next opening on this host finds it.
       const facts = { err: error, volumeId: this.id };
       this.context.log.warn(facts, 'a volume is closed before the store has all of it');
@@ -401,11 +395,16 @@ export class Volume {
     await this.queue.drain();
   }
 
-  private async finish(attempt: { readonly isOver: boolean }): Promise<void> {
+  /** No step begins after `givenUp`: by then the volume takes writes again, or has let go of its segments, or was opened anew. */
+  private async finish(givenUp: AbortSignal): Promise<void> {
+    await this.bootSet.close();
+    givenUp.throwIfAborted();
     await this.queue.drain();
-    await this.checkpointer.finish(this.queue.lastSealed);
-    if (attempt.isOver) return;
+    givenUp.throwIfAborted();
+    await this.checkpointer.finish();
+    givenUp.throwIfAborted();
     await this.keeper.change((head) => ({ ...head, gateway: '' }));
+    givenUp.throwIfAborted();
     await this.context.openNotes.remove(this.id);
   }
 

@@ -7,6 +7,7 @@
  * A crash between two steps leaves blobs that the next opening finds by their derived ids, or by the head's `retired`.
  */
 import { isFailure } from '#common';
+import { assert } from '../assert.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef } from '../head/head.ts';
 import type { HeadKeeper } from '../head/head-keeper.ts';
@@ -71,10 +72,14 @@ export class Checkpointer implements SegmentListener {
     this.run(number).catch((error: unknown) => this.noteFailure(error));
   }
 
-  /** A checkpoint at the border after segment `number`, now. */
-  async finish(number: number): Promise<void> {
-    await this.idle();
-    if (number + 1 > this.next) await this.run(number);
+  /** A checkpoint of all that was written. The border is made in the turn of the snapshot: a volume may take writes, or end, while this waits. */
+  async finish(): Promise<void> {
+    const { queue } = this.options;
+    while (this.running !== undefined) await this.idle();
+    if (queue.failure !== undefined) throw queue.failure;
+    const next = queue.border();
+    // The border itself may have begun one.
+    if (next > this.next) await (this.running ?? this.run(next - 1));
   }
 
   async idle(): Promise<void> {
@@ -89,7 +94,9 @@ export class Checkpointer implements SegmentListener {
   }
 
   private run(number: number): Promise<void> {
-    this.options.queue.freeze();
+    const { queue } = this.options;
+    assert(number === queue.newest, 'a checkpoint is taken before the next segment begins');
+    queue.freeze();
     const snapshot = this.take(number + 1);
     const run = this.write(snapshot).finally(() => {
       this.running = undefined;

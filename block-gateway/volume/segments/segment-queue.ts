@@ -100,11 +100,6 @@ export class SegmentQueue implements BufferOwner {
     return this.nextNumber - 1;
   }
 
-  /** The last segment that was sealed. */
-  get lastSealed(): number {
-    return this.open === undefined ? this.newest : this.newest - 1;
-  }
-
   get timed(): boolean {
     return this.isTimed;
   }

@@ -1,0 +1,89 @@
+/** Closing gives up when the store takes too long. When the store answers after all, the attempt that gave up writes nothing. */
+import { expect, it } from 'vitest';
+import { Failure } from '#common';
+import { smallSettings, volumeId, World } from '../testing/world.ts';
+import { lineBytes } from './units.ts';
+import type { Volume } from './volume.ts';
+
+const sizeBytes = 2 ** 22;
+const blockBytes = 4096;
+
+/** Lets time pass until the work has ended; resolves with its failure, or with `done`. */
+async function outcomeOf(world: World, work: Promise<void>): Promise<unknown> {
+  let outcome: unknown;
+  work.then(
+    () => {
+      outcome = 'done';
+    },
+    (error: unknown) => {
+      outcome = error;
+    },
+  );
+  for (let tries = 0; outcome === undefined && tries < 200; tries++) await world.clock.advance(500);
+  return outcome;
+}
+
+/** The store holds back its answers to one kind of operation; returns how to let them go. */
+function holdBack(world: World, held: string): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  world.store.hook = (operation) => (operation === held ? promise : Promise.resolve());
+  return resolve;
+}
+
+function fill(volume: Volume, block: number, byte: number): Promise<void> {
+  return volume.write(block * blockBytes, Buffer.alloc(blockBytes, byte), 0, blockBytes);
+}
+
+/** The first byte of each block, as a gateway reads it that has only the store. */
+async function storedBlocks(world: World, blocks: number): Promise<number[]> {
+  const engine = await new World({ store: world.store.survivors() }).engine();
+  const volume = await engine.open(volumeId);
+  const content = Buffer.alloc(blocks * blockBytes);
+  await volume.read(0, content.length, content, 0);
+  await volume.close();
+  await engine.close();
+  return Array.from({ length: blocks }, (_, block) => content.readUInt8(block * blockBytes));
+}
+
+it('a volume that stayed open and took more writes can be opened again', async () => {
+  const world = new World();
+  await world.addVolume(sizeBytes);
+  const engine = await world.engine();
+  const volume = await engine.open(volumeId);
+  await fill(volume, 0, 7);
+  world.disk.faults.before = (operation) => {
+    if (operation === 'write') throw new Failure('busy', 'device-full', 'The disk is full');
+  };
+  const answer = holdBack(world, 'put-blob');
+  expect(await outcomeOf(world, volume.close())).toMatchObject({ code: 'close-timeout' });
+
+  await fill(volume, 1, 8);
+  answer();
+  await world.clock.advance(1);
+  expect(await outcomeOf(world, volume.flush())).toBe('done');
+
+  expect(await storedBlocks(world, 2)).toEqual([7, 8]);
+  expect(await outcomeOf(world, volume.close())).toBe('done');
+  expect(await storedBlocks(world, 2)).toEqual([7, 8]);
+  await engine.close();
+});
+
+it('a volume that was closed before its boot set was stored can be opened again', async () => {
+  const world = new World({ settings: { ...smallSettings, bootSetBytes: sizeBytes } });
+  await world.addVolume(sizeBytes);
+  const engine = await world.engine();
+  const volume = await engine.open(volumeId);
+  await fill(volume, 0, 7);
+  expect(await outcomeOf(world, volume.settle())).toBe('done');
+  for (let offset = 0; offset < sizeBytes; offset += lineBytes)
+    volume.readNow(offset, blockBytes, Buffer.alloc(blockBytes), 0);
+  const answer = holdBack(world, 'put-row');
+  expect(await outcomeOf(world, volume.close())).toBe('done');
+  expect(volume.head.gateway).not.toBe('');
+
+  answer();
+  await world.clock.advance(1000);
+
+  expect(await storedBlocks(world, 1)).toEqual([7]);
+  await engine.close();
+});
