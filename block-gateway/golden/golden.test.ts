@@ -161,6 +161,13 @@ describe('stored formats', () => {
       expect(() => decodePin(Buffer.from(wrong))).toThrow('volume row');
   });
 
+  it('the draft of a pin', () => {
+    const bytes = golden('volume-pin-1-draft.bin');
+    const draft = { ...samples.pin, isDraft: true };
+    expect(encodePin(draft).equals(bytes)).toBe(true);
+    expect(decodePin(bytes)).toEqual(draft);
+  });
+
   it('an object of a backup', () => {
     const bytes = golden('volume-backup-1.bin');
     const encoded = Buffer.concat(encodeBackupObject(samples.backup()));

@@ -13,15 +13,17 @@ import { Meeting } from '../volume/points/meeting.ts';
 import { closeRuns } from '../volume/points/past.ts';
 import {
   changePin,
+  confirmPin,
   deletePinRow,
+  draftPin,
   findPin,
   hasUsers,
+  isSamePoint,
   listPins,
   missingSnapshot,
   type Pin,
-  putPin,
   stopUsing,
-  takeBackPin,
+  takeBackDraft,
   tellOfPin,
   usePin,
 } from '../volume/points/pin-rows.ts';
@@ -49,6 +51,8 @@ export interface PinOfMany extends Pick<PinRequest, 'name' | 'state'> {
 type Made = Pick<VolumeHead, 'id' | 'createdUs'>;
 
 const keyOf = ({ id, createdUs }: Made): string => `${id}/${createdUs}`;
+
+const isSnapshot = ({ state, isDraft }: Pin): boolean => state === 'live' && isDraft !== true;
 
 export class Points {
   private readonly options: PointsOptions;
@@ -115,7 +119,7 @@ export class Points {
     for (const [volume, id] of wanted) {
       if ((await this.findSnapshot(volume, id)) === undefined) return undefined;
       const pin = await tellOfPin(this.options.context.tables, volume, id);
-      if (pin?.state !== 'live') return undefined;
+      if (pin === undefined || !isSnapshot(pin)) return undefined;
       told.push(pin);
     }
     return told;
@@ -124,13 +128,19 @@ export class Points {
   /** Undefined when somebody opened the volume meanwhile, or must. */
   private async pinAtRest(head: VolumeHead, request: PinRequest): Promise<Pin | undefined> {
     const { tables } = this.options.context;
-    const present = await tellOfPin(tables, head.id, request.id);
-    if (present !== undefined) return (await this.isAtRest(head)) ? present : undefined;
-    if (request.atMs !== undefined) return undefined;
-    const pin = this.pinOf(head, request);
-    await putPin(tables, pin);
-    if (await this.isAtRest(head)) return pin;
-    await takeBackPin(tables, pin);
+    const mine = request.atMs === undefined ? this.pinOf(head, request) : undefined;
+    const present = mine
+      ? await draftPin(tables, mine)
+      : await findPin(tables, head.id, request.id);
+    if (present === undefined) return undefined;
+    if (present.isDraft !== true) {
+      const told = await tellOfPin(tables, head.id, request.id);
+      return told?.isDraft !== true && (await this.isAtRest(head)) ? told : undefined;
+    }
+    // Another attempt's draft is as good as ours when it refers to what the head does.
+    if (present.state !== mine?.state || !isSamePoint(present, mine)) return undefined;
+    if (await this.isAtRest(head)) return await confirmPin(tables, present);
+    await takeBackDraft(tables, mine);
     return undefined;
   }
 
@@ -168,7 +178,9 @@ export class Points {
   /** One that nobody sees, and that is not ending; of several the first. */
   async findHidden(volume: string, prefix: string): Promise<Pin | undefined> {
     const pins = await listPins(this.options.context.tables, volume);
-    return pins.find(({ id, state }) => state === 'hidden' && id.startsWith(prefix));
+    return pins.find(
+      ({ id, state, isDraft }) => state === 'hidden' && isDraft !== true && id.startsWith(prefix),
+    );
   }
 
   use(volume: string, pin: string, user: string): Promise<Pin> {
@@ -359,12 +371,12 @@ export class Points {
   /** The snapshots that a user sees. */
   async snapshots(volume: string): Promise<Pin[]> {
     const pins = await listPins(this.options.context.tables, volume);
-    return pins.filter((pin) => pin.state === 'live');
+    return pins.filter(isSnapshot);
   }
 
   async findSnapshot(volume: string, id: string): Promise<Pin | undefined> {
     const pin = await findPin(this.options.context.tables, volume, id);
-    return pin?.state === 'live' ? pin : undefined;
+    return pin !== undefined && isSnapshot(pin) ? pin : undefined;
   }
 }
 

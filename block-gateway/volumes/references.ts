@@ -51,8 +51,10 @@ async function ofPin(store: Store, volume: string, id: string, found: Found): Pr
     ]);
     return pin && { pin, epoch: head?.epoch ?? 0 };
   };
-  const walk = ({ pin, epoch }: { readonly pin: Pin; readonly epoch: number }) =>
-    walkManifest(store, { volume, epoch, manifest: pin, found });
+  const walk = ({ pin, epoch }: { readonly pin: Pin; readonly epoch: number }) => {
+    const isGoing = pin.isDraft === true || pin.state === 'ending';
+    return walkManifest(store, { volume, epoch, manifest: pin, found, isGoing });
+  };
   await settled(findBoth, walk);
 }
 
@@ -93,7 +95,7 @@ interface Walk {
   readonly epoch: number;
   readonly manifest: Manifest;
   readonly found: Found;
-  /** It is being deleted: its own checkpoints may be gone already. Pins name theirs themselves. */
+  /** A volume that is being deleted, or a pin that is ending or a draft: its own checkpoints may be gone already. */
   readonly isGoing?: boolean;
 }
 

@@ -1,5 +1,5 @@
 /** Snapshots that are asked for again, as controllers do, or while the volume is being opened. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   createMetrics,
   Failure,
@@ -10,6 +10,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings } from '../testing/world.ts';
+import type { OpenVolume } from './service.ts';
 import { createVolumes } from './volumes.ts';
 
 async function start() {
@@ -26,40 +27,40 @@ async function start() {
 
 const notNow = () => new Failure('unreachable', 'no-quorum', 'Not now');
 
-test('a snapshot is there once its second try has succeeded', async () => {
-  const { store, volumes, id, snapshot } = await start();
-  const { release } = await volumes.open(id);
-  store.hook = async (operation) => {
-    if (operation === 'put-row') throw notNow();
-  };
-  await expect(snapshot()).rejects.toMatchObject({ code: 'no-quorum' });
-  store.hook = () => Promise.resolve();
-  await snapshot();
-  expect(await volumes.listSnapshots(id)).toMatchObject([{ id: 's' }]);
-  release();
-});
+/** The moments before and after each conditional write of a snapshot: four writes of an open volume, three of one at rest. */
+const stepsOf = (writes: number) => Array.from({ length: 2 * writes }, (_, step) => step + 1);
 
-test.each(['at once', 'when it is asked for again'])(
-  'a snapshot of a volume that is opened meanwhile is there, %s',
-  async (when) => {
+test.each(stepsOf(4))(
+  'a snapshot whose first try fails at step %i is there after its second',
+  async (step) => {
     const { store, volumes, id, snapshot } = await start();
-    let release = () => {};
+    const { release } = await volumes.open(id);
     let steps = 0;
-    let updates: number | undefined;
     store.hook = async (operation) => {
-      // The second time is after the row was written.
-      if (operation === 'put-row' && ++steps === 2) {
-        ({ release } = await volumes.open(id));
-        updates = 0;
-      }
-      // First it looks whether the volume was opened; then it takes the row back.
-      if (operation === 'update' && updates !== undefined && ++updates > 2 && when !== 'at once')
-        throw notNow();
+      if (operation === 'update' && ++steps === step) throw notNow();
     };
-    if (when !== 'at once') await expect(snapshot()).rejects.toMatchObject({ code: 'no-quorum' });
-    store.hook = when === 'at once' ? store.hook : () => Promise.resolve();
-    await snapshot();
-    expect(await volumes.listSnapshots(id)).toMatchObject([{ id: 's' }]);
+    await expect(snapshot()).rejects.toMatchObject({ code: 'no-quorum' });
+    const made = await snapshot();
+    expect(await volumes.listSnapshots(id)).toEqual([made]);
     release();
   },
 );
+
+describe.each(stepsOf(3))('a snapshot of a volume that is opened at step %i is there', (step) => {
+  test.each(['at once', 'when it is asked for again'])('%s', async (when) => {
+    const { store, volumes, id, snapshot } = await start();
+    let opened: OpenVolume | undefined;
+    let steps = 0;
+    store.hook = async (operation) => {
+      if (operation !== 'update' || ++steps !== step) return;
+      opened = await volumes.open(id);
+      if (when !== 'at once') throw notNow();
+    };
+    if (when !== 'at once') await expect(snapshot()).rejects.toMatchObject({ code: 'no-quorum' });
+    const made = await snapshot();
+    expect(await volumes.listSnapshots(id)).toEqual([made]);
+    expect(await snapshot()).toEqual(made);
+    expect(opened).toBeDefined();
+    opened?.release();
+  });
+});

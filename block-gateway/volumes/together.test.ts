@@ -13,7 +13,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { smallSettings } from '../testing/world.ts';
-import { changePin } from '../volume/points/pin-rows.ts';
+import { changePin, decodePin } from '../volume/points/pin-rows.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 64 * 1024;
@@ -100,10 +100,16 @@ it('makes them when an attempt was cut off while it took back what it had made',
 
 it('leaves those alone that another attempt has found, when one fails late', async () => {
   const answer = Promise.withResolvers<void>();
-  let rows = 0;
-  store.hook = async (operation) => {
-    // Each row twice: before it is written and after.
-    if (operation === 'put-row' && ++rows === 4) await answer.promise;
+  let isHeld = false;
+  const confirmed = () =>
+    [...store.rows.values()].filter(
+      ({ ref, row }) => ref.table === 'volume-pin' && decodePin(row.meta).isDraft !== true,
+    );
+  store.hook = async () => {
+    // The answer to the write that confirms the second row.
+    if (isHeld || confirmed().length < 2) return;
+    isHeld = true;
+    await answer.promise;
   };
   const first = volumes.snapshotTogether(named('s'));
   first.catch(() => undefined);

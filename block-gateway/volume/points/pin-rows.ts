@@ -4,7 +4,11 @@
  *
  * Invariant: who begins to use a pin writes its own row first and reads the pin's afterwards; who ends a pin marks it first and looks for users
  * afterwards. So one of the two always sees the other.
+ *
+ * Invariant: a row is a draft until its writer has seen, after writing it, that nobody has opened the volume since the point was taken. Every later
+ * opening finds such a row and keeps what it refers to. A row whose write failed may come to light after an opening has missed it, and stays a draft.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { RowRef, StoredRow, Tables } from '#cluster';
 import { Failure } from '#common';
 import { Fields, headFailure, parseObject } from '../fields.ts';
@@ -28,6 +32,8 @@ export interface Pin extends Manifest {
   readonly border: number;
   /** Somebody was told that it is there: whoever wrote it and failed in something else does not take it back any more. */
   readonly isTold?: boolean;
+  /** What it refers to may be gone: nobody sees or uses it. */
+  readonly isDraft?: boolean;
 }
 
 function pinRef(volume: string, pin: string): RowRef {
@@ -54,6 +60,7 @@ export function decodePin(meta: Buffer): Pin {
     border: fields.whole('border'),
     ...decodeManifest(fields),
     ...(fields.flag('isTold') ? { isTold: true } : {}),
+    ...(fields.flag('isDraft') ? { isDraft: true } : {}),
   };
   checkTail(pin);
   return pin;
@@ -72,15 +79,37 @@ export async function findPin(
   return row === undefined ? undefined : decodePin(row.meta);
 }
 
-export async function putPin(tables: Tables, pin: Pin): Promise<void> {
-  await tables.put(pinRef(pin.volume, pin.id), rowOf(pin));
+/** Whether two pins refer to the same content. */
+export function isSamePoint(a: Pin, b: Pin): boolean {
+  const pointOf = ({ sizeBytes, border, checkpoint, tail }: Pin) =>
+    JSON.parse(JSON.stringify({ sizeBytes, border, checkpoint, tail })) as unknown;
+  return isDeepStrictEqual(pointOf(a), pointOf(b));
 }
 
-/** Writes the row where there is none, of a pin of which somebody is told now. */
-export async function ensurePin(tables: Tables, pin: Pin): Promise<void> {
-  await tables.update(pinRef(pin.volume, pin.id), (present) =>
-    rowOf({ ...(present === undefined ? pin : decodePin(present.meta)), isTold: true }),
-  );
+/** Whether one attempt made both; an id may be used again. */
+export function isSamePin(a: Pin, b: Pin): boolean {
+  return a.createdUs === b.createdUs && isSamePoint(a, b);
+}
+
+/** Writes a draft where there is no row, or in the place of `stray`; returns what is there now. */
+export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<Pin> {
+  let now = pin;
+  await tables.update(pinRef(pin.volume, pin.id), (row) => {
+    const present = row && decodePin(row.meta);
+    const stays = present !== undefined && (stray === undefined || !isSamePin(present, stray));
+    now = stays ? present : { ...pin, isDraft: true };
+    return stays ? 'keep' : rowOf(now);
+  });
+  return now;
+}
+
+/** Makes a draft count; undefined when it was taken back meanwhile. */
+export async function confirmPin(tables: Tables, pin: Pin): Promise<Pin | undefined> {
+  const now = await changePin(tables, pin.volume, pin.id, (present) => {
+    const { isDraft: _draft, ...confirmed } = present;
+    return isSamePin(present, pin) ? confirmed : present;
+  });
+  return now !== undefined && isSamePin(now, pin) ? now : undefined;
 }
 
 /** Undefined when there is none: otherwise whoever wrote it leaves it alone from now on. */
@@ -88,13 +117,18 @@ export function tellOfPin(tables: Tables, volume: string, id: string): Promise<P
   return changePin(tables, volume, id, (present) => ({ ...present, isTold: true }));
 }
 
-/** What was just written, unless somebody was told of it, or has written another since. */
-export async function takeBackPin(tables: Tables, { volume, id, createdUs }: Pin): Promise<void> {
-  await tables.update(pinRef(volume, id), (present) => {
-    if (present === undefined) return 'keep';
-    const { isTold, createdUs: since } = decodePin(present.meta);
-    return isTold === true || since !== createdUs ? 'keep' : 'delete';
+/** Deletes the row of this pin while it is a draft; returns it when it counts already. */
+export async function takeBackDraft(tables: Tables, pin: Pin): Promise<Pin | undefined> {
+  let confirmed: Pin | undefined;
+  await tables.update(pinRef(pin.volume, pin.id), (row) => {
+    const present = row && decodePin(row.meta);
+    confirmed = undefined;
+    if (present === undefined || !isSamePin(present, pin)) return 'keep';
+    if (present.isDraft === true) return 'delete';
+    confirmed = present;
+    return 'keep';
   });
+  return confirmed;
 }
 
 export async function deletePinRow(tables: Tables, volume: string, pin: string): Promise<void> {
@@ -151,7 +185,7 @@ function userRef(volume: string, pin: string, user: string): RowRef {
   return { table: userTable, partition: volume, sort: `${pin}/${user}` };
 }
 
-/** Begins to use a pin: it stays until `stopUsing`. `missing` when it is ending or gone. */
+/** Begins to use a pin: it stays until `stopUsing`. `missing` when it is a draft, ending or gone. */
 export async function usePin(
   tables: Tables,
   volume: string,
@@ -161,7 +195,7 @@ export async function usePin(
   const empty = Buffer.alloc(0);
   await tables.put(userRef(volume, pin, user), { meta: empty, bytes: 0, body: empty });
   const found = await findPin(tables, volume, pin);
-  if (found !== undefined && found.state !== 'ending') return found;
+  if (found !== undefined && found.state !== 'ending' && found.isDraft !== true) return found;
   await stopUsing(tables, volume, pin, user);
   throw missingSnapshot(volume, pin);
 }

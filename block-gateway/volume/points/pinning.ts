@@ -3,7 +3,8 @@
  *   1. Seal what is open: the border after it is the point.
  *   2. Wait until everything before the border is in the store.
  *   3. Close the head's run at the border, so that no recovery stores those segments anew under another epoch.
- *   4. Write the pin's row: from now on nothing that it refers to is deleted.
+ *   4. Write the pin's row as a draft, and see that the volume is still ours: whoever opens it next finds the row.
+ *   5. Confirm the row: from now on the pin may be used.
  * Nothing of this depends on how much the volume holds.
  */
 import { Failure } from '#common';
@@ -18,7 +19,16 @@ import type { SegmentQueue } from '../segments/segment-queue.ts';
 import { findInstant } from './instant.ts';
 import type { Meeting } from './meeting.ts';
 import { closeRuns, runsFrom } from './past.ts';
-import { deletePinRow, ensurePin, type Pin, type PinState, putPin } from './pin-rows.ts';
+import {
+  confirmPin,
+  deletePinRow,
+  draftPin,
+  isSamePin,
+  type Pin,
+  type PinState,
+  takeBackDraft,
+  tellOfPin,
+} from './pin-rows.ts';
 import { headNeeds, type PinSet } from './pin-set.ts';
 
 export interface PinRequest {
@@ -52,25 +62,30 @@ export class Pinning {
   pin(request: PinRequest): Promise<Pin> {
     const { pins, context } = this.options;
     return pins.exclusive(async () => {
-      const present = pins.get(request.id);
-      if (present !== undefined && this.unsure.has(present.id)) {
-        if (request.meeting === undefined) return await this.store(present);
-        pins.drop(present.id);
-        await releaseCheckpoint(context, this.options.keeper.now, pins, present);
-      } else if (present !== undefined) {
-        if (request.meeting === undefined) {
-          // Who pinned the volume at rest takes the row back when it is opened meanwhile, and comes here.
-          await ensurePin(context.tables, present);
-          return present;
-        }
-        throw new Failure('conflict', 'snapshot-exists', 'There is a snapshot of this id', {
-          facts: { volumeId: present.volume, snapshot: present.id },
-        });
-      }
+      const known = pins.get(request.id);
+      const present = known && (await this.again(known, request));
+      if (present !== undefined) return present;
       if (pins.count >= context.settings.snapshotsMax) throw tooManyPins(pins.count);
       return request.atMs === undefined
         ? await this.pinNow(request)
         : await this.pinInstant(request, request.atMs);
+    });
+  }
+
+  /** What an earlier attempt left of the pin; undefined when it has to be made anew. */
+  private async again(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
+    const { pins, context, keeper } = this.options;
+    if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);
+    // The row decides: who pinned the volume at rest may have confirmed it, or taken it back, since the volume was opened.
+    const present = await takeBackDraft(context.tables, known);
+    if (present === undefined) {
+      pins.drop(known.id);
+      await releaseCheckpoint(context, keeper.now, pins, known);
+      return undefined;
+    }
+    if (meeting === undefined) return await tellOfPin(context.tables, known.volume, known.id);
+    throw new Failure('conflict', 'snapshot-exists', 'There is a snapshot of this id', {
+      facts: { volumeId: known.volume, snapshot: known.id },
     });
   }
 
@@ -145,8 +160,15 @@ export class Pinning {
   }
 
   private async store(pin: Pin): Promise<Pin> {
+    const { context, keeper } = this.options;
     this.unsure.add(pin.id);
-    await putPin(this.options.context.tables, pin);
+    for (let stray: Pin | undefined; ; ) {
+      const present = await draftPin(context.tables, pin, stray);
+      // `denied` when the volume was taken; then another row is the next gateway's. Otherwise nothing here has kept what that one refers to.
+      await keeper.change((head) => head);
+      stray = isSamePin(present, pin) ? undefined : present;
+      if (stray === undefined && (await confirmPin(context.tables, pin)) !== undefined) break;
+    }
     this.unsure.delete(pin.id);
     return pin;
   }

@@ -1,0 +1,174 @@
+/**
+ * The row of a snapshot arrives after somebody else has opened the volume: that opening did not see it, and has deleted what it refers to. Nobody is
+ * told of such a snapshot, and a repeated request makes it anew.
+ */
+import { describe, expect, it } from 'vitest';
+import type { RowRef, Tables } from '#cluster';
+import {
+  createMetrics,
+  Failure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { MemoryStore } from '../testing/memory-store.ts';
+import { orphansOf } from '../testing/reclaim.ts';
+import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { createVolumes, type VolumesOfGateway } from './volumes.ts';
+
+const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
+const sizeBytes = 2 ** 18;
+
+type Meddle = <T>(write: () => Promise<T>) => Promise<T>;
+
+class Scene {
+  readonly store = new MemoryStore();
+  private readonly clock = new VirtualClock();
+  private gateways = 0;
+
+  /** `meddle` gets this gateway's first write to the row of a pin. */
+  gateway(meddle?: Meddle): Promise<VolumesOfGateway> {
+    const { store, clock } = this;
+    let first = meddle;
+    const around = <T>({ table }: RowRef, write: () => Promise<T>): Promise<T> => {
+      const now = first;
+      if (table !== 'volume-pin' || now === undefined) return write();
+      first = undefined;
+      return now(write);
+    };
+    const tables: Tables = {
+      ...store.tables,
+      put: (ref, ...rest) => around(ref, () => store.tables.put(ref, ...rest)),
+      update: (ref, ...rest) => around(ref, () => store.tables.update(ref, ...rest)),
+    };
+    return createVolumes({
+      ...{ tables, blobs: store.blobs, gateway: `gateway-${++this.gateways}`, clock },
+      ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings, log: silentLogger },
+      ...{ random: seededRandom(this.gateways), metrics: createMetrics() },
+      compress: compressInTurn,
+    });
+  }
+
+  /** Lets time pass until the work has ended. */
+  async ended<T>(work: Promise<T>): Promise<T> {
+    let isOver = false;
+    const end = () => {
+      isOver = true;
+    };
+    work.then(end, end);
+    for (let turns = 0; !isOver && turns < 1000; turns++) await this.clock.advance(10);
+    return await work;
+  }
+
+  /** Overwrites all of the volume, which stays open until the gateway closes. */
+  async fill(volumes: VolumesOfGateway, byte: number): Promise<void> {
+    const { volume } = await volumes.open(id);
+    await this.ended(volume.write(0, Buffer.alloc(sizeBytes, byte), 0, sizeBytes));
+    await this.ended(volume.settle());
+  }
+
+  /** Another gateway overwrites all of the volume and closes it. */
+  async overwrite(byte: number): Promise<void> {
+    const volumes = await this.gateway();
+    await this.fill(volumes, byte);
+    await this.ended(volumes.close());
+  }
+
+  async create(meddle: Meddle): Promise<VolumesOfGateway> {
+    const volumes = await this.gateway(meddle);
+    await volumes.create({ id, name: 'v', project: 'p', sizeBytes });
+    await this.overwrite(1);
+    await this.fill(volumes, 2);
+    return volumes;
+  }
+}
+
+async function bytesOfSnapshot(volumes: VolumesOfGateway): Promise<number[]> {
+  const point = await volumes.openReadOnly(id, { snapshot: 's' });
+  const content = Buffer.alloc(sizeBytes);
+  await point.volume.read(0, sizeBytes, content, 0);
+  await point.release();
+  return [...new Set(content)];
+}
+
+/** The first try fails; its row comes to light when this says so. */
+async function failedTry(scene: Scene): Promise<() => Promise<unknown>> {
+  const writes: (() => Promise<unknown>)[] = [];
+  const first = await scene.create((write) => {
+    writes.push(write);
+    return Promise.reject(new Failure('unreachable', 'no-quorum', 'Too few devices answered'));
+  });
+  const failing = scene.ended(first.snapshot(id, { id: 's' }));
+  await expect(failing).rejects.toMatchObject({ code: 'no-quorum' });
+  await scene.ended(first.close());
+  await scene.overwrite(3);
+  await scene.overwrite(4);
+  return () => Promise.all(writes.map((write) => write()));
+}
+
+const requests = {
+  alone: (volumes: VolumesOfGateway): Promise<unknown> => volumes.snapshot(id, { id: 's' }),
+  together: (volumes: VolumesOfGateway) => volumes.snapshotTogether(new Map([[id, 's']])),
+};
+
+describe.each(['alone', 'together'] as const)('a snapshot that is asked for again %s', (how) => {
+  it.each(['at rest', 'open', 'opened afterwards'])(
+    'is whole when the row of the first try came late to a volume that is %s',
+    async (state) => {
+      const scene = new Scene();
+      const arrive = await failedTry(scene);
+      const volumes = await scene.gateway();
+      if (state === 'open') await volumes.open(id);
+      await arrive();
+      if (state === 'opened afterwards') await volumes.open(id);
+
+      await scene.ended(requests[how](volumes));
+
+      await scene.fill(volumes, 5);
+      await scene.ended(volumes.close());
+      expect(await bytesOfSnapshot(await scene.gateway())).toEqual([4]);
+    },
+  );
+});
+
+it('a row that came late is no snapshot, and stops neither reclaim nor deletion', async () => {
+  const scene = new Scene();
+  await (await failedTry(scene))();
+  const volumes = await scene.gateway();
+
+  expect(await volumes.listSnapshots(id)).toEqual([]);
+  expect(await volumes.findSnapshot(id, 's')).toBeUndefined();
+  const clone = volumes.create({ name: 'c', project: 'p', from: { volume: id, snapshot: 's' } });
+  await expect(scene.ended(clone)).rejects.toMatchObject({ code: 'snapshot-missing' });
+  expect(await orphansOf(scene.store)).toEqual(new Set());
+  await scene.ended(volumes.delete(id));
+  expect([...scene.store.contents.keys(), ...scene.store.rows.keys()]).toEqual([]);
+});
+
+it.each(['none', 'its own'])(
+  'a gateway that stood still while the volume was taken tells of no snapshot, and leaves the next one %s',
+  async (made) => {
+    const scene = new Scene();
+    const reached = Promise.withResolvers<void>();
+    const woken = Promise.withResolvers<void>();
+    const first = await scene.create(async (write) => {
+      reached.resolve();
+      await woken.promise;
+      return await write();
+    });
+    const late = first.snapshot(id, { id: 's' });
+    await scene.ended(reached.promise);
+    const next = await scene.gateway();
+    await scene.ended(next.detach(id, 'none', { force: true }));
+    await scene.overwrite(3);
+    await scene.overwrite(4);
+    if (made === 'its own') await scene.ended(next.snapshot(id, { id: 's' }));
+
+    woken.resolve();
+
+    await expect(scene.ended(late)).rejects.toMatchObject({ code: 'fenced' });
+    if (made === 'none') expect(await next.listSnapshots(id)).toEqual([]);
+    else expect(await bytesOfSnapshot(next)).toEqual([4]);
+  },
+);
