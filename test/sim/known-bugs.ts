@@ -264,4 +264,30 @@ export const bugs: readonly Bug[] = [
     from: 'if ((await this.giveUp(made)) !== undefined) return false;',
     to: 'await this.points.purge((await findHead(tables, made.id)) ?? made);',
   },
+  {
+    name: 'an attempt to close that gave up goes on to write a checkpoint',
+    only: 'volumes',
+    file: 'block-gateway/volume/deadline.ts',
+    from: '      givingUp.abort(late);',
+    to: '',
+    also: [
+      {
+        file: 'block-gateway/volume/map/checkpointer.ts',
+        from: '    if (queue.failure !== undefined) throw queue.failure;\n    const next = queue.border();',
+        to: '    const next = queue.newest + 1 - (queue.unstored.length - queue.behind);',
+      },
+      {
+        file: 'block-gateway/volume/map/checkpointer.ts',
+        from: 'assert(number === queue.newest,',
+        to: 'assert(true,',
+      },
+    ],
+  },
+  {
+    name: 'the row of a pin counts although it came late',
+    only: 'volumes',
+    file: 'block-gateway/volume/points/pin-rows.ts',
+    from: 'now = stays ? present : { ...pin, isDraft: true };',
+    to: 'now = stays ? present : pin;',
+  },
 ];

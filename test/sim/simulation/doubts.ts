@@ -28,9 +28,38 @@ export class Doubts {
 
   /** About the next of these rows that this process writes. Returns how to call it off when none was written. */
   await(by: string, isAbout: (row: RowKey) => boolean): () => void {
+    return this.onWrite(by, isAbout, (row) => this.begin(by, row));
+  }
+
+  /** The same, but that write reaches the devices only after `forMs`. `onSent` is called when it has left. */
+  awaitLate(
+    by: string,
+    isAbout: (row: RowKey) => boolean,
+    forMs: number,
+    onSent: () => void,
+  ): () => void {
+    const { time, network, note } = this.parts;
+    return this.onWrite(by, isAbout, (row) => {
+      note(
+        `what ${by} writes to ${row.table} ${row.partition} ${row.sort} arrives ${Math.round(forMs)} ms late`,
+      );
+      const held = { by, forMs, isAbout: (other: RowKey) => isSame(row, other) };
+      network.held.add(held);
+      time.after(0, () => {
+        network.held.delete(held);
+        onSent();
+      });
+    });
+  }
+
+  private onWrite(
+    by: string,
+    isAbout: (row: RowKey) => boolean,
+    act: (row: RowKey) => void,
+  ): () => void {
     const { traps } = this.parts.network;
     const spring = (row: RowKey | undefined) => {
-      if (row !== undefined) this.begin(by, row);
+      if (row !== undefined) act(row);
     };
     const trap = { at: by, what: 'accept-row', when: 'send', isAbout, spring } as const;
     traps.add(trap);

@@ -55,6 +55,10 @@ interface Unheard {
   readonly isAbout: (row: RowKey) => boolean;
 }
 
+interface Held extends Unheard {
+  readonly forMs: number;
+}
+
 export const fair: Weather = { loss: 0, duplicates: 0, delayMs: 0.5, stuck: 0.01 };
 const lateMs = 60_000;
 /** Then a connection on which nothing came back counts as lost, and its calls as failed. */
@@ -71,6 +75,8 @@ export class Network {
   readonly traps = new Set<Trap>();
   /** What is asked about these rows by one caller is carried out, and not answered. */
   readonly unheard = new Set<Unheard>();
+  /** What one caller writes to these rows is on its way for so long. */
+  readonly held = new Set<Held>();
   /** Told of what took effect where. */
   onDone: (at: string, what: string) => void = () => undefined;
   /** Told of a blob that is about to be deleted there. */
@@ -229,7 +235,8 @@ export class Network {
       // The dead send nothing.
       if (!from.isAlive()) return;
       patience = this.time.after(lostAfterMs, () => from.hear(() => reject(lost(to.name))));
-      if (!this.isLost(from, to)) this.time.after(this.delayMs(), arrive);
+      const heldMs = what === 'accept-row' && row !== undefined ? this.heldMs(from, row) : 0;
+      if (!this.isLost(from, to)) this.time.after(this.delayMs() + heldMs, arrive);
       if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
         this.time.after(this.random.unit() * this.delayMs() * 100, arrive);
       const lateByMs = this.stuckMs(request.again);
@@ -260,6 +267,12 @@ export class Network {
   private isUnheard(from: Caller, row: RowKey): boolean {
     for (const { by, isAbout } of this.unheard) if (by === from.name && isAbout(row)) return true;
     return false;
+  }
+
+  private heldMs(from: Caller, row: RowKey): number {
+    for (const { by, isAbout, forMs } of this.held)
+      if (by === from.name && isAbout(row)) return forMs;
+    return 0;
   }
 
   private isCut(from: Caller, to: Callee): boolean {

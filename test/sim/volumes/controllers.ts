@@ -28,6 +28,9 @@ const losses = new Set(['blob-missing', 'blob-lost']);
 /** It may have taken effect; where a volume was until now it is closed soon; and one that lost its lease may get in the way of its successor. */
 const again = new Set(['update-contended', 'volume-open-elsewhere', 'fenced']);
 const againMs = 2000;
+/** One first try in so many is repeated only when a lease has run out: guests and other operations go on meanwhile. */
+const slowEvery = 2;
+const slowAgainMs = 30_000;
 /** Who tries for long is let alone, or would bring about the trouble that keeps the others waiting. */
 const troubledTries = 2;
 
@@ -60,7 +63,8 @@ export class Controllers {
         note(`${what}: ${'value' in outcome ? 'done' : outcome.refused.code}`);
         return { ...outcome, tries };
       }
-      await time.sleep(againMs * random.unit());
+      const isSlow = tries === 1 && random.below(slowEvery) === 0;
+      await time.sleep((isSlow ? slowAgainMs : againMs) * random.unit());
     }
   }
 

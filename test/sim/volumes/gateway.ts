@@ -10,6 +10,7 @@ import {
 } from '#block-gateway';
 import {
   createMetrics,
+  Failure,
   isFailure,
   MemoryDisk,
   MemoryKept,
@@ -19,6 +20,7 @@ import {
 } from '#common';
 import type { Front } from '../simulation/front.ts';
 import { SlowDisk } from '../simulation/slow-disk.ts';
+import { checkingCheckpoints } from './checkpoint-check.ts';
 import { diskOf } from './process-disk.ts';
 import { MemoryNet, type Party } from './wire.ts';
 
@@ -94,7 +96,7 @@ export class Gateway {
         createVolumes({
           memory: this.memory,
           ...{ ...shared, disk, folder: '/gateway', metrics: createMetrics() },
-          ...{ tables: cluster.tables, blobs: cluster.blobs },
+          ...{ tables: cluster.tables, blobs: checkingCheckpoints(cluster.blobs, fail) },
           ...{ gateway: `cloud/${this.name}`, secret: Buffer.alloc(32, 5) },
           compress: async (line) => zstdCompressSync(line),
         }),
@@ -129,6 +131,16 @@ export class Gateway {
     this.life = undefined;
     this.front.restart();
     life?.net.hangUp();
+  }
+
+  /** The disk of its write log takes no writes for so long, or until the machine starts again. */
+  async breakLog(forMs: number): Promise<void> {
+    const { faults } = this.disk;
+    faults.before = (operation) => {
+      if (operation === 'write') throw new Failure('busy', 'device-full', 'The disk is full');
+    };
+    await this.parts.time.sleep(forMs);
+    delete faults.before;
   }
 
   /** It stands still for so long, and does not know. */

@@ -13,9 +13,9 @@ export function settingsOf(random: Random): BlockGatewaySettings {
     ...{ segmentBytes, logFileBytes: 2 * segmentBytes, logFilesMax: one(4, 12, 32) },
     ...{ segmentBuffersMax: one(8, 24), segmentBuffersKept: 4, volumeSegmentsMax: one(4, 12) },
     ...{ cacheBytes: one(256, 1024) * kib, readAheadBytes: one(64, 256) * kib },
-    ...{ bootSetBytes: one(0, 64 * kib), checkpointSegments: one(3, 8), instantMs: one(1, 100) },
+    ...{ bootSetBytes: one(0, 1024 * kib), checkpointSegments: one(3, 8), instantMs: one(1, 100) },
     ...{ idleSealMs: one(300, 2000), writeBackMs: one(1000, 10_000), retryMsMax: 2000 },
     ...{ idleCloseMs: one(500, 10_000), reclaimRestRatio: one(0, 1) },
-    ...{ reclaimLiveShare: one(0.5, 0.9) },
+    ...{ reclaimLiveShare: one(0.5, 0.9), closeTimeoutMs: one(30_000, 1000, 100) },
   };
 }

@@ -91,10 +91,14 @@ export class Tenants {
 
   /** The machine of the gateway goes with its guests. */
   losePower(gateway: Gateway): void {
-    for (const volume of this.volumes) {
-      for (const guest of volume.guests) if (guest.gateway === gateway) guest.vanish();
-      if (volume.home === gateway) volume.doubt();
-    }
+    this.switchOff(gateway);
+    for (const volume of this.volumes) if (volume.home === gateway) volume.doubt();
+  }
+
+  /** All guests of a gateway vanish. */
+  switchOff(gateway: Gateway): void {
+    for (const { guests } of this.volumes)
+      for (const guest of guests) if (guest.gateway === gateway) guest.vanish();
   }
 
   private async live(): Promise<void> {

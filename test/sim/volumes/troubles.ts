@@ -41,6 +41,10 @@ const doubtEvery = 6;
 const doubtWritesMax = 8;
 const doubtHeadWritesMax = 2;
 const sendsPerWrite = 3;
+/** Of one in so many operations a write arrives late: one of the first so many, and so much later at the most. */
+const lateEvery = 6;
+const lateWritesMax = 4;
+const lateMsMax = 20_000;
 
 export class Troubles {
   count = 0;
@@ -68,6 +72,7 @@ export class Troubles {
       partition: (forMs) => this.partition(forMs),
       full: (forMs) => this.full(forMs),
       slow: (forMs) => this.slow(forMs),
+      log: (forMs) => this.log(forMs),
     };
     const accidents: Record<string, (forMs: number, gateway: Gateway) => Promise<void>> = {
       kill: (forMs, gateway) => this.kill(forMs, gateway),
@@ -85,6 +90,7 @@ export class Troubles {
       if (!this.isRaging) return;
       this.meet(gateway, volumeId);
       if (!parts.without.includes('doubt')) this.doubt(gateway, volumeId);
+      if (!parts.without.includes('late')) this.delay(gateway, volumeId);
     };
   }
 
@@ -141,6 +147,22 @@ export class Troubles {
     let before = sendsPerWrite * random.below(isHead ? doubtHeadWritesMax : doubtWritesMax);
     const isAbout = isHead ? isHeadOf(volumeId) : isOf(volumeId);
     const callOff = this.doubts.await(name, (row) => isAbout(row) && before-- <= 0);
+    time.after(this.tempo.troubleMs, callOff);
+  }
+
+  /** One of the volume's rows reaches the devices when others have looked for it and gone on. Two times in three its writer is dead by then. */
+  private delay(gateway: Gateway, volumeId: string): void {
+    const { random, time, without } = this.parts;
+    if (random.below(lateEvery) > 0) return;
+    let before = sendsPerWrite * random.below(lateWritesMax);
+    const isAbout = (row: RowKey) => this.isRaging && isOf(volumeId)(row) && before-- <= 0;
+    const forMs = random.unit() * lateMsMax;
+    const callOff = this.doubts.awaitLate(gateway.name, isAbout, forMs, () => {
+      this.count += 1;
+      this.ending.push(time.sleep(forMs));
+      if (random.below(3) > 0 && !without.includes('kill'))
+        this.ending.push(this.kill(forMs / 4, gateway));
+    });
     time.after(this.tempo.troubleMs, callOff);
   }
 
@@ -209,9 +231,29 @@ export class Troubles {
   }
 
   private async partition(forMs: number): Promise<void> {
-    const { network, random, machines, gateways, note } = this.parts;
+    const { random, machines, gateways } = this.parts;
+    await this.cut(
+      this.some(gateways),
+      machines.filter(() => random.below(2) === 0),
+      forMs,
+    );
+  }
+
+  /** A gateway's log takes nothing. For a part of that time the store is out of reach as well and guests go, so that their volumes cannot be closed. */
+  private async log(forMs: number): Promise<void> {
+    const { random, machines, gateways, tenants, note } = this.parts;
     const gateway = this.some(gateways);
-    const cut = machines.filter(() => random.below(2) === 0);
+    note(`the log of ${gateway.name} is full`);
+    const ends = [
+      gateway.breakLog(forMs),
+      this.cut(gateway, machines, (random.unit() * forMs) / 2),
+    ];
+    tenants.switchOff(gateway);
+    await Promise.all(ends);
+  }
+
+  private async cut(gateway: Gateway, cut: readonly Machine[], forMs: number): Promise<void> {
+    const { network, note } = this.parts;
     note(`partition ${gateway.name} from ${cut.map(({ name }) => name)}`);
     const pairs = cut.map(({ name }) => `${gateway.name} ${name}`);
     for (const pair of pairs) network.cuts.add(pair);

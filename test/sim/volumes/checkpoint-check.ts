@@ -1,0 +1,34 @@
+/** Every checkpoint is read back as it is stored: most are replaced before anybody loads them, and one that cannot be loaded would go unnoticed. */
+import type { Blobs } from '#cluster';
+import { decodeCheckpointPart } from '../../../block-gateway/volume/map/checkpoint-format.ts';
+import { ExtentMap } from '../../../block-gateway/volume/map/extent-map.ts';
+import { CacheIds, SegmentTable } from '../../../block-gateway/volume/segments/segments.ts';
+import { readU64, volumeIdText } from '../../../block-gateway/volume/words.ts';
+
+/** Simulated volumes are small: their checkpoints have one part. */
+function load(source: Buffer): void {
+  const volumeId = volumeIdText(source.subarray(16, 32));
+  const identity = { volumeId, epoch: readU64(source, 32), serial: readU64(source, 40) };
+  const state = { segments: new SegmentTable(new CacheIds()), map: new ExtentMap(() => {}) };
+  decodeCheckpointPart(source, identity, 0, { ...state, volumeId, sizeBytes: 2 ** 40 });
+}
+
+export function checkingCheckpoints(blobs: Blobs, fail: (error: unknown) => void): Blobs {
+  const put: Blobs['put'] = (chunks, options) => {
+    try {
+      if (chunks[0]?.toString('latin1', 0, 4) === 'PVCK') load(Buffer.concat(chunks));
+    } catch (error) {
+      fail(error);
+    }
+    return blobs.put(chunks, options);
+  };
+  return {
+    put,
+    open: (...args) => blobs.open(...args),
+    read: (...args) => blobs.read(...args),
+    stream: (...args) => blobs.stream(...args),
+    stat: (...args) => blobs.stat(...args),
+    delete: (...args) => blobs.delete(...args),
+    raiseFence: (...args) => blobs.raiseFence(...args),
+  };
+}
