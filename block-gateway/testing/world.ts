@@ -134,6 +134,22 @@ export class World {
     await this.store.tables.put(headRef(id), { meta, bytes: 0, body: Buffer.alloc(0) });
   }
 
+  /** Lets time pass until the work has ended; resolves with its failure, or with `done`. */
+  async outcomeOf(work: Promise<void>): Promise<unknown> {
+    let outcome: unknown;
+    work.then(
+      () => {
+        outcome = 'done';
+      },
+      (error: unknown) => {
+        outcome = error;
+      },
+    );
+    for (let tries = 0; outcome === undefined && tries < 200; tries++)
+      await this.clock.advance(500);
+    return outcome;
+  }
+
   /** True when the power is off. */
   private tick(): boolean {
     if (this.after !== undefined) return true;

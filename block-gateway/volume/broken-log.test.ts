@@ -14,21 +14,6 @@ it.each(['local', 'replicated'] as const)(
     await changeHead(world.store.tables, volumeId, (head) => ({ ...head, durability }));
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
-    /** Lets time pass until it has ended. */
-    const told = async (work: Promise<void>): Promise<unknown> => {
-      let outcome: unknown;
-      work.then(
-        () => {
-          outcome = 'done';
-        },
-        (error: unknown) => {
-          outcome = error;
-        },
-      );
-      for (let tries = 0; outcome === undefined && tries < 100; tries++)
-        await world.clock.advance(500);
-      return outcome;
-    };
 
     let isFull = false;
     world.disk.faults.before = (operation) => {
@@ -38,14 +23,14 @@ it.each(['local', 'replicated'] as const)(
       if (isFull && operation === 'put-blob') throw full;
     };
     await volume.write(0, Buffer.alloc(4096, 7), 0, 4096);
-    expect(await told(volume.flush())).toBe('done');
+    expect(await world.outcomeOf(volume.flush())).toBe('done');
     isFull = true;
     await volume.write(4096, Buffer.alloc(4096, 8), 0, 4096);
     for (let tries = 0; tries < 3; tries++)
-      expect(await told(volume.flush())).toMatchObject({ code: 'store-full' });
+      expect(await world.outcomeOf(volume.flush())).toMatchObject({ code: 'store-full' });
     isFull = false;
-    expect(await told(volume.flush())).toBe('done');
-    await told(volume.close());
+    expect(await world.outcomeOf(volume.flush())).toBe('done');
+    await world.outcomeOf(volume.close());
     await engine.close();
   },
 );

@@ -8,21 +8,6 @@ import type { Volume } from './volume.ts';
 const sizeBytes = 2 ** 22;
 const blockBytes = 4096;
 
-/** Lets time pass until the work has ended; resolves with its failure, or with `done`. */
-async function outcomeOf(world: World, work: Promise<void>): Promise<unknown> {
-  let outcome: unknown;
-  work.then(
-    () => {
-      outcome = 'done';
-    },
-    (error: unknown) => {
-      outcome = error;
-    },
-  );
-  for (let tries = 0; outcome === undefined && tries < 200; tries++) await world.clock.advance(500);
-  return outcome;
-}
-
 /** The store holds back its answers to one kind of operation; returns how to let them go. */
 function holdBack(world: World, held: string): () => void {
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -55,15 +40,15 @@ it('a volume that stayed open and took more writes can be opened again', async (
     if (operation === 'write') throw new Failure('busy', 'device-full', 'The disk is full');
   };
   const answer = holdBack(world, 'put-blob');
-  expect(await outcomeOf(world, volume.close())).toMatchObject({ code: 'close-timeout' });
+  expect(await world.outcomeOf(volume.close())).toMatchObject({ code: 'close-timeout' });
 
   await fill(volume, 1, 8);
   answer();
   await world.clock.advance(1);
-  expect(await outcomeOf(world, volume.flush())).toBe('done');
+  expect(await world.outcomeOf(volume.flush())).toBe('done');
 
   expect(await storedBlocks(world, 2)).toEqual([7, 8]);
-  expect(await outcomeOf(world, volume.close())).toBe('done');
+  expect(await world.outcomeOf(volume.close())).toBe('done');
   expect(await storedBlocks(world, 2)).toEqual([7, 8]);
   await engine.close();
 });
@@ -74,11 +59,11 @@ it('a volume that was closed before its boot set was stored can be opened again'
   const engine = await world.engine();
   const volume = await engine.open(volumeId);
   await fill(volume, 0, 7);
-  expect(await outcomeOf(world, volume.settle())).toBe('done');
+  expect(await world.outcomeOf(volume.settle())).toBe('done');
   for (let offset = 0; offset < sizeBytes; offset += lineBytes)
     volume.readNow(offset, blockBytes, Buffer.alloc(blockBytes), 0);
   const answer = holdBack(world, 'put-row');
-  expect(await outcomeOf(world, volume.close())).toBe('done');
+  expect(await world.outcomeOf(volume.close())).toBe('done');
   expect(volume.head.gateway).not.toBe('');
 
   answer();
