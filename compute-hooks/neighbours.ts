@@ -26,7 +26,7 @@ export interface DiskEngine {
     wanted: { readonly id?: string; readonly name?: string },
   ): Promise<unknown>;
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
-  revert(volume: string, to: { readonly snapshot: string }): Promise<unknown>;
+  revert(volume: string, to: { readonly snapshot: string }, id: string): Promise<unknown>;
   attach(request: {
     readonly id?: string;
     readonly volume: string;

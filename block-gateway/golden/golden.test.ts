@@ -152,6 +152,13 @@ describe('stored formats', () => {
     expect(encodeHead(samples.cloneHead).equals(bytes)).toBe(true);
   });
 
+  it('a head that names its last revert', () => {
+    const bytes = golden('volume-head-2-revert.bin');
+    const reverted = { ...samples.head, revertedBy: 'operation-1' };
+    expect(decodeHead(bytes)).toEqual(reverted);
+    expect(encodeHead(reverted).equals(bytes)).toBe(true);
+  });
+
   it('a pin', () => {
     const bytes = golden('volume-pin-1.bin');
     expect(encodePin(samples.pin).equals(bytes)).toBe(true);

@@ -41,6 +41,17 @@ export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 /** The thread pool would answer in its own time. */
 export const compressInTurn: Compress = async (line) => zstdCompressSync(line);
 
+/** Lets time pass until the work has ended, for 100 seconds at the most. */
+export async function untilEnded<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
+  let isOver = false;
+  const end = () => {
+    isOver = true;
+  };
+  work.then(end, end);
+  for (let turns = 0; !isOver && turns < 1000; turns++) await clock.advance(100);
+  return await work;
+}
+
 interface Survivors {
   readonly disk: MemoryDisk;
   readonly store: MemoryStore;
@@ -135,19 +146,11 @@ export class World {
   }
 
   /** Lets time pass until the work has ended; resolves with its failure, or with `done`. */
-  async outcomeOf(work: Promise<void>): Promise<unknown> {
-    let outcome: unknown;
-    work.then(
-      () => {
-        outcome = 'done';
-      },
-      (error: unknown) => {
-        outcome = error;
-      },
+  outcomeOf(work: Promise<void>): Promise<unknown> {
+    return untilEnded(this.clock, work).then(
+      () => 'done',
+      (error: unknown) => error,
     );
-    for (let tries = 0; outcome === undefined && tries < 200; tries++)
-      await this.clock.advance(500);
-    return outcome;
   }
 
   /** True when the power is off. */

@@ -272,9 +272,9 @@ export class Volume {
     return this.pinning.pin(request);
   }
 
-  releasePin(id: string): Promise<void> {
+  releasePin(pin: Pin): Promise<void> {
     this.check(0, 0);
-    return this.pinning.release(id);
+    return this.pinning.release(pin);
   }
 
   /** Changes what the head says of the volume; a larger size, another durability and a retained past are in force at once. */

@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { orphansOf } from '../testing/reclaim.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
@@ -50,15 +50,8 @@ class Scene {
     });
   }
 
-  /** Lets time pass until the work has ended. */
-  async ended<T>(work: Promise<T>): Promise<T> {
-    let isOver = false;
-    const end = () => {
-      isOver = true;
-    };
-    work.then(end, end);
-    for (let turns = 0; !isOver && turns < 1000; turns++) await this.clock.advance(10);
-    return await work;
+  ended<T>(work: Promise<T>): Promise<T> {
+    return untilEnded(this.clock, work);
   }
 
   /** Overwrites all of the volume, which stays open until the gateway closes. */

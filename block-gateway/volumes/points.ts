@@ -18,6 +18,7 @@ import {
   draftPin,
   findPin,
   hasUsers,
+  isSamePin,
   isSamePoint,
   listPins,
   missingSnapshot,
@@ -42,10 +43,8 @@ export interface PointsOptions {
   readonly ended: (lent: Lent) => Promise<void>;
 }
 
-/** The same for every volume but its id. */
-export interface PinOfMany extends Pick<PinRequest, 'name' | 'state'> {
-  readonly idOf: (volumeId: string) => string;
-}
+/** By volume, the id of its snapshot. */
+type Wanted = ReadonlyMap<string, string>;
 
 /** Which volume: ids may be used again, by who repeats what another began. */
 type Made = Pick<VolumeHead, 'id' | 'createdUs'>;
@@ -77,21 +76,36 @@ export class Points {
     return await open.within(head.id, (volume) => volume.pin(request));
   }
 
-  /** Pins several volumes as they are at one instant: all, or none. */
-  pinTogether(heads: readonly VolumeHead[], request: PinOfMany): Promise<Pin[]> {
-    const mine = this.together.then(() => this.pinAll(heads, request));
+  /**
+   * Snapshots of several volumes at one instant: all, or none. Attempts may run side by side. Each marks the rows before it tells of them, and takes back
+   * only rows that it saw before it found the set incomplete, and that nobody has marked since: so none takes back what another has told of.
+   */
+  async snapshotTogether(heads: readonly VolumeHead[], wanted: Wanted): Promise<readonly Pin[]> {
+    const left = await this.findAll(wanted);
+    const present = await this.tellOf(wanted);
+    if (present !== undefined) return present;
+    for (const pin of left) await this.takeBack(pin);
+    const mine = this.together.then(() => this.pinAll(heads, wanted));
     this.together = mine.catch(() => undefined);
-    return mine;
+    await mine;
+    const made = await this.tellOf(wanted);
+    if (made === undefined) throw contended();
+    return made;
   }
 
-  private async pinAll(heads: readonly VolumeHead[], request: PinOfMany): Promise<Pin[]> {
+  private async pinAll(heads: readonly VolumeHead[], wanted: Wanted): Promise<void> {
     for (const head of heads) this.checkOurs(head);
     const meeting = new Meeting(heads.length);
     const outcomes = await Promise.allSettled(
       heads.map(async ({ id }) => {
         try {
-          const wanted = { ...request, id: request.idOf(id), meeting };
-          return await this.options.open.within(id, (volume) => volume.pin(wanted));
+          const request: PinRequest = {
+            id: wanted.get(id) ?? '',
+            name: '',
+            state: 'live',
+            meeting,
+          };
+          return await this.options.open.within(id, (volume) => volume.pin(request));
         } catch (error) {
           meeting.callOff(error);
           throw error;
@@ -100,7 +114,7 @@ export class Points {
     );
     const failed = outcomes.find((outcome) => outcome.status === 'rejected');
     const pins = outcomes.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    if (failed === undefined) return pins;
+    if (failed === undefined) return;
     for (const pin of pins) await this.undo(pin);
     throw failed.reason;
   }
@@ -113,16 +127,31 @@ export class Points {
     );
   }
 
-  /** Of an attempt whose answer nobody heard: all of these snapshots, when they are there and stay. */
-  async tellOf(wanted: ReadonlyMap<string, string>): Promise<readonly Pin[] | undefined> {
-    const told: Pin[] = [];
-    for (const [volume, id] of wanted) {
-      if ((await this.findSnapshot(volume, id)) === undefined) return undefined;
-      const pin = await tellOfPin(this.options.context.tables, volume, id);
-      if (pin === undefined || !isSnapshot(pin)) return undefined;
-      told.push(pin);
+  /** The rows that there are, in whatever state. */
+  private async findAll(wanted: Wanted): Promise<Pin[]> {
+    const { tables } = this.options.context;
+    const found = await Promise.all([...wanted].map(([volume, id]) => findPin(tables, volume, id)));
+    return found.flatMap((pin) => pin ?? []);
+  }
+
+  /** All of these snapshots, when they are there and stay. */
+  private async tellOf(wanted: Wanted): Promise<readonly Pin[] | undefined> {
+    const found = (await this.findAll(wanted)).filter(isSnapshot);
+    if (found.length < wanted.size) return undefined;
+    for (const pin of found) {
+      const told = await tellOfPin(this.options.context.tables, pin.volume, pin.id);
+      if (told === undefined || !isSnapshot(told) || !isSamePin(told, pin)) return undefined;
     }
-    return told;
+    return found;
+  }
+
+  /** What an attempt left, which may have been cut off while it took it back itself: then nobody sees the snapshot, and it is in the way. */
+  private async takeBack(left: Pin): Promise<void> {
+    const now = await this.change(left.volume, left.id, (present) => {
+      const isAsSeen = isSamePin(present, left) && present.isTold === left.isTold;
+      return isAsSeen && present.state === 'live' ? { ...present, state: 'hidden' } : present;
+    });
+    if (now?.state === 'live') throw contended();
   }
 
   /** Undefined when somebody opened the volume meanwhile, or must. */
@@ -211,12 +240,6 @@ export class Points {
     return changed;
   }
 
-  /** The same with what an attempt left, which may have been cut off while it took it back itself: then nobody sees the snapshot, and it is in the way. */
-  async takeBack(volume: string, pin: string): Promise<void> {
-    if ((await findPin(this.options.context.tables, volume, pin)) !== undefined)
-      await this.hide(volume, pin);
-  }
-
   /** Of a volume that was just opened: pins that could not be let go without that. */
   async endLeft(volume: string, pins: readonly string[]): Promise<void> {
     try {
@@ -259,7 +282,9 @@ export class Points {
         await this.release(pin);
         return;
       }
-      await changePin(tables, volume, id, (present) => ({ ...present, state: 'hidden' }));
+      await changePin(tables, volume, id, (present) =>
+        isSamePin(present, pin) ? { ...present, state: 'hidden' } : present,
+      );
     } while (!(await hasUsers(tables, volume, id)));
   }
 
@@ -269,7 +294,7 @@ export class Points {
     if (head !== undefined && head.state !== 'gone' && head.sealed !== true) {
       this.checkOurs(head);
       try {
-        await open.within(pin.volume, (volume) => volume.releasePin(pin.id));
+        await open.within(pin.volume, (volume) => volume.releasePin(pin));
       } catch (error) {
         // Opening stores again what the last closing left. It is tried until there is room, and then ends the pin (`endLeft`).
         if (isFailure(error) && error.code === 'device-full' && !open.has(pin.volume)) return;
@@ -283,7 +308,7 @@ export class Points {
       const others = (await listPins(context.tables, pin.volume)).filter(({ id }) => id !== pin.id);
       await releaseCheckpoint(context, head, new PinSet(others), pin);
     }
-    await deletePinRow(context.tables, pin.volume, pin.id);
+    await deletePinRow(context.tables, pin);
     if (head?.state !== 'gone') return;
     // Whoever is at it already, perhaps our own caller, looks again.
     const running = this.purging.get(keyOf(head));
@@ -378,6 +403,10 @@ export class Points {
     const pin = await findPin(this.options.context.tables, volume, id);
     return pin !== undefined && isSnapshot(pin) ? pin : undefined;
   }
+}
+
+function contended(): Failure {
+  return new Failure('busy', 'snapshots-contended', 'Another request is making the same snapshots');
 }
 
 /** What an undo does: complaints are logged by the caller's own failure. */

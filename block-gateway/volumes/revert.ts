@@ -2,12 +2,38 @@
  * Reverting: the head is pointed back to a point of its past. Segment numbers go on rising, so that "written before" keeps its meaning
  * for all pins; what was written since is `abandoned`, and the next opening takes over whatever pins still need of it.
  */
+import { Failure } from '#common';
 import { endOf, type VolumeHead } from '../volume/head/head.ts';
+import { isHeldBy } from '../volume/head/head-row.ts';
 import { closeRuns, rebase } from '../volume/points/past.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 
+export interface Revert {
+  readonly id: string;
+  readonly pin: Pin;
+  /** The head when the request began. */
+  readonly before: VolumeHead;
+  /** The head when the volume was found closed. */
+  readonly closed: VolumeHead;
+  readonly nowUs: number;
+}
+
+/** What becomes of the head. A request may be overtaken by its own repeat or by another revert, and must not take back what was written after those. */
+export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
+  const { id, pin, before, closed, nowUs } = revert;
+  const facts = { volumeId: present.id };
+  if (present.revertedBy === id) return present;
+  if (present.revertedBy !== before.revertedBy)
+    throw new Failure('conflict', 'volume-reverted', 'The volume was reverted meanwhile', {
+      facts,
+    });
+  if (!isHeldBy(present, closed) || present.gateway !== '')
+    throw new Failure('conflict', 'volume-in-use', 'The volume was opened meanwhile', { facts });
+  return { ...revertedHead(present, pin, nowUs), revertedBy: id };
+}
+
 /** The head must be that of a volume nobody has open. */
-export function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
+function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
   const end = endOf(head);
   const { checkpoint } = head;
   const left = {

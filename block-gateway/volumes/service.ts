@@ -219,10 +219,11 @@ export interface VolumeService {
   listSnapshots(volume: string): Promise<readonly SnapshotInfo[]>;
   /** Clones made from it live on. */
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
-  /** The content becomes that of the snapshot or instant; nobody may have it attached. Snapshots, later ones too, stay. */
+  /** The content becomes that of the snapshot or instant; nobody may have it attached. Snapshots, later ones too, stay. Repeated with the `id` of the last revert it changes nothing. */
   revert(
     volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
+    id?: string,
   ): Promise<VolumeInfo>;
 
   /** Opens it here, taking it away from any other gateway. */

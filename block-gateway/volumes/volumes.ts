@@ -16,7 +16,7 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from '../volume/ciphers.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
 import { isVolumeId, nobody, type VolumeHead } from '../volume/head/head.ts';
-import { changeHead, findHead, isHeldBy, missingVolume } from '../volume/head/head-row.ts';
+import { changeHead, findHead, missingVolume } from '../volume/head/head-row.ts';
 import { raiseEpoch } from '../volume/head/raise-epoch.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
 import { missingSnapshot } from '../volume/points/pin-rows.ts';
@@ -35,7 +35,7 @@ import { badVolume, checkSnapshot, checkWanted, wholeSize } from './new-volume.t
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
-import { revertedHead } from './revert.ts';
+import { afterRevert } from './revert.ts';
 import type {
   Attachment,
   AttachmentCredentials,
@@ -239,7 +239,7 @@ export class VolumesOfGateway implements Volumes {
     checkWanted(change);
     const before = await this.head(id);
     if (change.sealed === true) {
-      await this.atRest(id, async () => {});
+      await this.atRest(before, async () => {});
     }
     const head = await this.alter(id, (present) => {
       const { sealed: _sealed, ...rest } = { ...present, ...change };
@@ -263,11 +263,14 @@ export class VolumesOfGateway implements Volumes {
   }
 
   /** Does something while nobody has it open, and everything that was written is in the store. */
-  private async atRest<T>(id: string, work: (head: VolumeHead) => Promise<T>): Promise<T> {
+  private async atRest<T>(
+    { id, revertedBy }: VolumeHead,
+    work: (head: VolumeHead) => Promise<T>,
+  ): Promise<T> {
     const { held } = this;
-    const open = await held.whileClosed(id, async () => (await this.head(id)).gateway !== '');
-    // An earlier process left it open, or the store could not be reached when it was closed.
-    if (open) await held.within(id, async () => {});
+    const now = await held.whileClosed(id, () => this.head(id));
+    // An earlier process left it open, or the store could not be reached when it was closed. After another revert it may be in use again.
+    if (now.gateway !== '' && now.revertedBy === revertedBy) await held.within(id, async () => {});
     return await held.whileClosed(id, async () => await work(await this.head(id)));
   }
 
@@ -316,12 +319,7 @@ export class VolumesOfGateway implements Volumes {
       checkReady(head);
       heads.push(head);
     }
-    const present = await this.points.tellOf(wanted);
-    if (present !== undefined) return present.map(snapshotOf);
-    for (const [id, snapshot] of wanted) await this.points.takeBack(id, snapshot);
-    const idOf = (volume: string) => wanted.get(volume) ?? '';
-    const pins = await this.points.pinTogether(heads, { name: '', state: 'live', idOf });
-    return pins.map(snapshotOf);
+    return (await this.points.snapshotTogether(heads, wanted)).map(snapshotOf);
   }
 
   async findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined> {
@@ -342,6 +340,7 @@ export class VolumesOfGateway implements Volumes {
   async revert(
     id: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
+    revertId?: string,
   ): Promise<VolumeInfo> {
     this.held.checkUnused(id);
     const { random, tables, clock } = this.options;
@@ -349,19 +348,17 @@ export class VolumesOfGateway implements Volumes {
     const before = await this.head(id);
     checkReady(before);
     if (before.sealed === true) throw badVolume('A sealed volume is never changed');
+    if (revertId !== undefined && before.revertedBy === revertId) return infoOf(before);
     const name = 'snapshot' in to ? to.snapshot : user;
     if ('atMs' in to)
       await this.points.pin(before, { id: name, name: '', state: 'hidden', atMs: to.atMs });
     const pin = await this.points.use(id, name, user);
     try {
-      const reverted = await this.atRest(id, (head) =>
-        changeHead(tables, id, (present) => {
-          if (isHeldBy(present, head) && present.gateway === '')
-            return revertedHead(present, pin, clock.nowUs());
-          throw new Failure('conflict', 'volume-in-use', 'The volume was opened meanwhile', {
-            facts: { volumeId: id },
-          });
-        }),
+      const revert = { id: revertId ?? user, pin, before };
+      const reverted = await this.atRest(before, (closed) =>
+        changeHead(tables, id, (present) =>
+          afterRevert(present, { ...revert, closed, nowUs: clock.nowUs() }),
+        ),
       );
       return infoOf(reverted);
     } finally {

@@ -138,7 +138,8 @@ export interface VolumeEngine {
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
   /** The bytes of a snapshot, for a volume that is to share nothing with it. */
   contents(volume: string, snapshot: string): Promise<EngineBytes>;
-  revert(volume: string, to: { readonly snapshot: string }): Promise<EngineVolume>;
+  /** Repeated with the same `id` it changes nothing. */
+  revert(volume: string, to: { readonly snapshot: string }, id: string): Promise<EngineVolume>;
   attach(request: {
     readonly id?: string;
     readonly volume: string;

@@ -91,6 +91,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly sinceUs?: number;
   /** When it was last pointed back to an instant: of the segment in which that lies, part was left behind. */
   readonly revertedUs?: number;
+  /** The id of the last revert: its repeat changes nothing. */
+  readonly revertedBy?: string;
   /** Checkpoints that nothing needs any more, until their blobs are deleted. */
   readonly retired?: readonly CheckpointRef[];
   /** What it was made of before, back to the beginning of its retention. Oldest first. */
@@ -156,6 +158,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const retentionS = fields.maybeWhole('retentionS');
   const sinceUs = fields.maybeWhole('sinceUs');
   const revertedUs = fields.maybeWhole('revertedUs');
+  const revertedBy = fields.maybeText('revertedBy');
   return {
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),
@@ -169,6 +172,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
     ...(retentionS === undefined ? {} : { retentionS }),
     ...(sinceUs === undefined ? {} : { sinceUs }),
     ...(revertedUs === undefined ? {} : { revertedUs }),
+    ...(revertedBy === undefined ? {} : { revertedBy }),
   };
 }
 

@@ -131,8 +131,11 @@ export async function takeBackDraft(tables: Tables, pin: Pin): Promise<Pin | und
   return confirmed;
 }
 
-export async function deletePinRow(tables: Tables, volume: string, pin: string): Promise<void> {
-  await tables.delete(pinRef(volume, pin));
+/** Another pin that has its id by now stays. */
+export async function deletePinRow(tables: Tables, pin: Pin): Promise<void> {
+  await tables.update(pinRef(pin.volume, pin.id), (row) =>
+    row !== undefined && isSamePin(decodePin(row.meta), pin) ? 'delete' : 'keep',
+  );
 }
 
 /** Changes the state; undefined when there is no such pin. */

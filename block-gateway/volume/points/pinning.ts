@@ -95,13 +95,16 @@ export class Pinning {
   }
 
   /** Lets a pin go, and what only it needed. */
-  release(id: string): Promise<void> {
+  release(pin: Pin): Promise<void> {
     const { pins, context, keeper, checkpointer } = this.options;
     return pins.exclusive(async () => {
-      const pin = pins.get(id);
-      pins.drop(id);
-      if (pin !== undefined) await releaseCheckpoint(context, keeper.now, pins, pin);
-      await deletePinRow(context.tables, keeper.now.id, id);
+      const known = pins.get(pin.id);
+      // Somebody else may have let it go already, and made another under its id.
+      if (known !== undefined && isSamePin(known, pin)) {
+        pins.drop(pin.id);
+        await releaseCheckpoint(context, keeper.now, pins, pin);
+      }
+      await deletePinRow(context.tables, pin);
       await checkpointer.sweep();
     });
   }

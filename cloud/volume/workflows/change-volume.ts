@@ -192,8 +192,8 @@ function revertWorkflow(core: VolumeCore): Workflow {
         name: 'revert',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId, snapshotId } }) => {
-          await core.engine.revert(volumeId, { snapshot: snapshotId });
+        run: async ({ input: { volumeId, snapshotId }, operation }) => {
+          await core.engine.revert(volumeId, { snapshot: snapshotId }, operation.id);
           return undefined;
         },
       },

@@ -149,7 +149,9 @@ async function goBack(
   const root = await rootOf(core, server.id);
   if (root !== undefined) {
     await missingIsDone(() => core.engine.detach(root.volume_id, root.id, { force: true }));
-    await missingIsDone(() => core.engine.revert(root.volume_id, { snapshot: before.snapshot }));
+    await missingIsDone(() =>
+      core.engine.revert(root.volume_id, { snapshot: before.snapshot }, before.snapshot),
+    );
     await missingIsDone(() => core.engine.deleteSnapshot(root.volume_id, before.snapshot));
   }
   const row = {

@@ -1,0 +1,161 @@
+/** A request stands still at any of its calls for rows, while its repeat succeeds and users go on. When it wakes, it undoes nothing that they were told. */
+import { expect, it } from 'vitest';
+import {
+  createMetrics,
+  isFailure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { MemoryStore } from '../testing/memory-store.ts';
+import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { createVolumes, type VolumesOfGateway } from './volumes.ts';
+
+const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
+const sectorBytes = 512;
+
+type Request = (volumes: VolumesOfGateway) => Promise<unknown>;
+
+class Scene {
+  private readonly store = new MemoryStore();
+  private readonly clock = new VirtualClock();
+  private gateways = 0;
+
+  /** Each piece of work has a gateway of its own, which closes afterwards. */
+  async at<T>(work: (volumes: VolumesOfGateway) => Promise<T>, store = this.store): Promise<T> {
+    const volumes = await createVolumes({
+      ...{ tables: store.tables, blobs: store.blobs, gateway: `gateway-${++this.gateways}` },
+      ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings, log: silentLogger },
+      ...{ clock: this.clock, random: seededRandom(this.gateways), metrics: createMetrics() },
+      compress: compressInTurn,
+    });
+    try {
+      return await work(volumes);
+    } finally {
+      await volumes.close();
+    }
+  }
+
+  async create(): Promise<void> {
+    for (const id of [a, b]) {
+      await this.at((volumes) =>
+        volumes.create({ id, name: id, project: 'p', sizeBytes: 2 ** 16 }),
+      );
+      await this.write(id, 1);
+    }
+  }
+
+  write(id: string, byte: number): Promise<void> {
+    return this.at(async (volumes) => {
+      const { volume } = await volumes.open(id);
+      await volume.write(0, Buffer.alloc(sectorBytes, byte), 0, sectorBytes);
+    });
+  }
+
+  read(id: string, snapshot?: string): Promise<number> {
+    return this.at(async (volumes) => {
+      const point = await volumes.openReadOnly(
+        id,
+        snapshot === undefined ? undefined : { snapshot },
+      );
+      const sector = Buffer.alloc(sectorBytes);
+      await point.volume.read(0, sectorBytes, sector, 0);
+      await point.release();
+      return sector.readUInt8(0);
+    });
+  }
+
+  /** Runs the request up to its `step`; undefined when it has fewer. Otherwise returns how to let it run to its end. */
+  async stall(request: Request, step: number): Promise<(() => Promise<void>) | undefined> {
+    const reached = Promise.withResolvers<true>();
+    const woken = Promise.withResolvers<void>();
+    const view = new MemoryStore();
+    const { rows, contents, fences } = this.store;
+    Object.assign(view, { rows, contents, fences });
+    const ended = this.at(async (volumes) => {
+      let steps = 0;
+      view.hook = async () => {
+        if (++steps !== step) return;
+        reached.resolve(true);
+        await woken.promise;
+      };
+      await request(volumes).catch((error: unknown) => {
+        // Nobody waits for its answer any more.
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+      });
+      view.hook = () => Promise.resolve();
+    }, view);
+    if ((await Promise.race([reached.promise, ended])) !== true) return undefined;
+    // What the request does side by side goes on as far as it can.
+    await this.clock.advance(1);
+    return () => {
+      woken.resolve();
+      return ended;
+    };
+  }
+
+  /** What an operator does about a gateway that stands still. */
+  async takeAway(): Promise<void> {
+    for (const id of [a, b])
+      await untilEnded(
+        this.clock,
+        this.at((volumes) => volumes.detach(id, 'none', { force: true })),
+      );
+  }
+}
+
+it('a revert does not take back what was written after its repeat', async () => {
+  const revert: Request = (volumes) => volumes.revert(a, { snapshot: 's' }, 'operation-1');
+  let step = 1;
+  for (; ; step++) {
+    const scene = new Scene();
+    await scene.create();
+    await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
+    await scene.write(a, 2);
+    const wake = await scene.stall(revert, step);
+    if (wake === undefined) break;
+    await scene.at(revert);
+    expect(await scene.read(a), `step ${step}`).toBe(1);
+    await scene.write(a, 3);
+    await wake();
+    expect(await scene.read(a), `step ${step}`).toBe(3);
+  }
+  expect(step).toBeGreaterThan(10);
+});
+
+it('a revert does not take back another one that came after it', async () => {
+  const scene = new Scene();
+  await scene.create();
+  await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
+  await scene.write(a, 2);
+  await scene.at((volumes) => volumes.snapshot(a, { id: 't' }));
+  const wake = await scene.stall((volumes) => volumes.revert(a, { snapshot: 's' }), 3);
+  await scene.at((volumes) => volumes.revert(a, { snapshot: 't' }));
+  expect(wake).toBeDefined();
+  await wake?.();
+  expect(await scene.read(a)).toBe(2);
+});
+
+it.each(['nothing', 'one of them'])(
+  'snapshots of several volumes stay as the repeat made them, when an earlier try had left %s',
+  async (left) => {
+    const wanted = new Map([a, b].map((id) => [id, 's']));
+    const together: Request = (volumes) => volumes.snapshotTogether(wanted);
+    let step = 1;
+    for (; ; step++) {
+      const scene = new Scene();
+      await scene.create();
+      if (left !== 'nothing') await scene.at((volumes) => volumes.snapshot(b, { id: 's' }));
+      const wake = await scene.stall(together, step);
+      if (wake === undefined) break;
+      await scene.takeAway();
+      await scene.at(together);
+      for (const id of [a, b]) await scene.write(id, 2);
+      await wake();
+      await scene.takeAway();
+      expect([await scene.read(a, 's'), await scene.read(b, 's')], `step ${step}`).toEqual([1, 1]);
+    }
+    expect(step).toBeGreaterThan(10);
+  },
+);
