@@ -10,6 +10,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { attempt } from './points.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
@@ -135,6 +136,24 @@ it('a revert does not take back another one that came after it', async () => {
   expect(wake).toBeDefined();
   await wake?.();
   expect(await scene.read(a)).toBe(2);
+});
+
+it('a deletion leaves the volume alone that was made under its id afterwards', async () => {
+  let step = 1;
+  for (; ; step++) {
+    const scene = new Scene();
+    await scene.create();
+    const { createdUs } = await scene.at((volumes) => volumes.get(a));
+    const remove: Request = (volumes) => volumes.delete(a, { force: true, createdUs });
+    const wake = await scene.stall(remove, step);
+    if (wake === undefined) break;
+    await scene.at((volumes) => attempt(() => remove(volumes)));
+    await scene.create();
+    await scene.write(a, 2);
+    await wake();
+    expect(await scene.read(a), `step ${step}`).toBe(2);
+  }
+  expect(step).toBeGreaterThan(10);
 });
 
 it.each(['nothing', 'one of them'])(

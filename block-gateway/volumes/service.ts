@@ -171,6 +171,8 @@ export interface DeleteVolume {
   readonly force?: boolean;
   /** Its snapshots too. */
   readonly cascade?: boolean;
+  /** Only the volume that was made then: another one under its id is `missing`. */
+  readonly createdUs?: number;
 }
 
 export interface VolumeService {

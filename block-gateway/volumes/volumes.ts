@@ -180,6 +180,7 @@ export class VolumesOfGateway implements Volumes {
     const { tables } = this.options;
     if (options.force !== true) this.held.checkUnused(id);
     const head = await this.head(id);
+    if ((options.createdUs ?? head.createdUs) !== head.createdUs) throw missingVolume(id);
     // With the volume its snapshots go, wherever it is open.
     const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(id);
     if (snapshot !== undefined) {

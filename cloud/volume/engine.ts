@@ -43,6 +43,8 @@ export interface EngineVolume {
   readonly id: string;
   readonly name: string;
   readonly sizeBytes: number;
+  /** Tells it from other volumes that had its id. */
+  readonly createdUs: number;
   /** `ready`, or what is being done to it. */
   readonly state: string;
   /** It is the disk of an image, and only read. */
@@ -120,7 +122,11 @@ export interface VolumeEngine {
     readonly encryption?: EngineEncryption;
     readonly sealed?: boolean;
   }): Promise<EngineVolume>;
-  delete(id: string, options?: { readonly force?: boolean }): Promise<void>;
+  /** With `createdUs`, a volume that was made at another time is `missing`. */
+  delete(
+    id: string,
+    options?: { readonly force?: boolean; readonly createdUs?: number },
+  ): Promise<void>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,

@@ -5,6 +5,7 @@ import type { EngineCredentials, EngineSource, VolumeEngine } from '../engine.ts
 interface Kept {
   readonly id: string;
   readonly name: string;
+  readonly createdUs: number;
   readonly state: string;
   readonly sealed: boolean;
   project: string;
@@ -24,6 +25,7 @@ export interface MemoryEngine extends VolumeEngine {
 
 export function memoryEngine(): MemoryEngine {
   const kept = new Map<string, Kept>();
+  let makings = 0;
   const the = (id: string): Kept => {
     const found = kept.get(id);
     if (found !== undefined) return found;
@@ -42,7 +44,7 @@ export function memoryEngine(): MemoryEngine {
       if (from !== undefined && 'volume' in from) the(from.volume);
       const made: Kept = kept.get(id) ?? {
         id,
-        ...{ name, state: 'ready', sealed },
+        ...{ name, state: 'ready', sealed, createdUs: ++makings },
         project,
         sizeBytes,
         from,
@@ -54,8 +56,10 @@ export function memoryEngine(): MemoryEngine {
       kept.set(id, made);
       return made;
     },
-    delete: async (id) => {
+    delete: async (id, { createdUs = the(id).createdUs } = {}) => {
       check('delete');
+      if (the(id).createdUs !== createdUs)
+        throw new Failure('missing', 'volume-missing', 'There is no such volume');
       if (the(id).snapshots.size > 0)
         throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots');
       kept.delete(id);

@@ -14,7 +14,7 @@ import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { BackupRow, VolumeTables } from '../tables.ts';
 import { parseRecord, sharersOf, storeOf } from './backup-records.ts';
-import { forgetPins, removeData } from './change-volume.ts';
+import { emptyVolume } from './change-volume.ts';
 import { makeVolume, shipTimeoutMs, theRow } from './create-volume.ts';
 import { missingIsDone } from './missing.ts';
 
@@ -149,10 +149,7 @@ function restoreWorkflow(core: VolumeCore): Workflow {
         name: 'empty',
         timeoutMs: 10 * minuteMs,
         retriesMax: 10,
-        run: async ({ input: { volumeId } }) => {
-          await removeData(core, volumeId);
-          return { commit: (transaction) => forgetPins(roomOf(transaction), volumeId) };
-        },
+        run: ({ input: { volumeId }, memory }) => emptyVolume(core, volumeId, memory),
       },
       {
         name: 'fill',

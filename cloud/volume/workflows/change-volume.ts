@@ -1,6 +1,13 @@
 /** What happens to volumes that are there: deletion, growth, going back, another image. */
 import Type from 'typebox';
-import { askAgain, declareWorkflow, type Step, type Workflow } from '#cloud/operations';
+import {
+  askAgain,
+  declareWorkflow,
+  type Memory,
+  type Step,
+  type StepResult,
+  type Workflow,
+} from '#cloud/operations';
 import { roomOf } from '#cloud/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
@@ -96,8 +103,40 @@ async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<bool
   return copy !== undefined;
 }
 
-/** Snapshots and the pins of backups go first, then the volume. Backups themselves stay where they were shipped to. */
-export async function removeData(core: VolumeCore, volumeId: string): Promise<void> {
+/**
+ * The step that deletes a volume's data, so that the next one makes it anew under the same id. Its first run only notes which volume that is. So a
+ * controller that stood still in this step, and wakes when another has finished the operation, leaves the new volume and its snapshots alone.
+ */
+export async function emptyVolume(
+  core: VolumeCore,
+  volumeId: string,
+  memory: Memory,
+): Promise<StepResult> {
+  const { oldCreatedUs } = memory;
+  if (oldCreatedUs === undefined)
+    return { remember: { oldCreatedUs: await createdUsOf(core, volumeId) }, againAfterMs: 0 };
+  if (typeof oldCreatedUs === 'number') await removeData(core, volumeId, oldCreatedUs);
+  return { commit: (transaction) => forgetPins(roomOf(transaction), volumeId) };
+}
+
+/** Null when the engine has no such volume. */
+async function createdUsOf(core: VolumeCore, volumeId: string): Promise<number | null> {
+  let createdUs: number | null = null;
+  await missingIsDone(async () => {
+    ({ createdUs } = await core.engine.get(volumeId));
+  });
+  return createdUs;
+}
+
+/**
+ * Snapshots and the pins of backups go first, then the volume. Backups themselves stay where they were shipped to. With `createdUs` nothing goes of a
+ * volume that was made at another time.
+ */
+export async function removeData(
+  core: VolumeCore,
+  volumeId: string,
+  createdUs?: number,
+): Promise<void> {
   const pins = await core.db
     .selectFrom('volume_backup')
     .select('pin_id as id')
@@ -109,9 +148,12 @@ export async function removeData(core: VolumeCore, volumeId: string): Promise<vo
     .select('id')
     .where('volume_id', '=', volumeId)
     .execute();
+  // After the rows were read: while the old volume is there, they are its own.
+  if (createdUs !== undefined && (await createdUsOf(core, volumeId)) !== createdUs) return;
   for (const { id } of [...snapshots, ...pins])
     await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
-  await missingIsDone(() => core.engine.delete(volumeId, { force: true }));
+  const which = createdUs === undefined ? {} : { createdUs };
+  await missingIsDone(() => core.engine.delete(volumeId, { force: true, ...which }));
 }
 
 /** Everything that is known of a volume, and what it counted. */
@@ -138,7 +180,7 @@ export async function removeRows(
 }
 
 /** Backups of a volume whose data went can still be restored, but no incremental one can build on them. */
-export async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
+async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
   await transaction
     .updateTable('volume_backup')
     .set({ pin_id: '' })
@@ -218,10 +260,7 @@ function reimageWorkflow(core: VolumeCore): Workflow {
         name: 'empty',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId } }) => {
-          await removeData(core, volumeId);
-          return { commit: (transaction) => forgetPins(roomOf(transaction), volumeId) };
-        },
+        run: ({ input: { volumeId }, memory }) => emptyVolume(core, volumeId, memory),
       },
       {
         name: 'fill',

@@ -13,7 +13,7 @@ import { hold, volumeAmounts } from '../quotas.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
-import { forgetPins, removeData, typeNameOf } from './change-volume.ts';
+import { emptyVolume, typeNameOf } from './change-volume.ts';
 import { encryptionFor, shipTimeoutMs, termsOf, theRow } from './create-volume.ts';
 import { missingIsDone } from './missing.ts';
 
@@ -92,10 +92,9 @@ function convertWorkflow(core: VolumeCore): Workflow {
         name: 'empty',
         timeoutMs: 10 * minuteMs,
         retriesMax: 10,
-        run: async ({ input: { volumeId }, operation }) => {
+        run: async ({ input: { volumeId }, operation, memory }) => {
           await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
-          await removeData(core, volumeId);
-          return { commit: (transaction) => forgetPins(roomOf(transaction), volumeId) };
+          return await emptyVolume(core, volumeId, memory);
         },
       },
       {
