@@ -296,10 +296,11 @@ export class Operations {
     const point = this.one([...volume.points.values()]);
     if (point === undefined) return;
     await this.apart(volume, async () => {
+      const id = `r${++this.numbers}`;
       const what = `revert volume ${volume.number} to ${point.id}`;
       const at = { id: volume.id, home: volume.home, stays: true };
       const outcome = await this.parts.controllers.operate(what, at, (volumes) =>
-        volumes.revert(volume.id, { snapshot: point.id }),
+        volumes.revert(volume.id, { snapshot: point.id }, id),
       );
       if ('value' in outcome) volume.become(point);
       else if (outcome.refused.code !== 'volume-in-use') this.unexpected(what, outcome.refused);
