@@ -57,12 +57,11 @@ async function run(world: World, seed: number): Promise<boolean> {
   const beganMs = performance.now();
   const onEvent = values.events ? { onEvent: (line: string) => console.log(line) } : {};
   const without = values.without.split(',');
-  const report = await worlds[world]({ seed, days, without, ...ring, ...onEvent }).catch(
-    (error: unknown) => {
-      console.log(`seed ${seed}: ${world} broke off\n${again(world, seed)}`);
-      throw error;
-    },
-  );
+  // Also when background work throws, which nobody here waits for.
+  const brokeOff = () => console.log(`seed ${seed}: ${world} broke off\n${again(world, seed)}`);
+  process.once('uncaughtExceptionMonitor', brokeOff);
+  const report = await worlds[world]({ seed, days, without, ...ring, ...onEvent });
+  process.off('uncaughtExceptionMonitor', brokeOff);
   daysDone += report.days;
   verdicts.add(report.verdicts);
   const tookS = ((performance.now() - beganMs) / 1000).toFixed(1);
