@@ -159,6 +159,13 @@ describe('stored formats', () => {
     expect(encodeHead(reverted).equals(bytes)).toBe(true);
   });
 
+  it('a head that names earlier reverts', () => {
+    const bytes = golden('volume-head-2-reverts.bin');
+    const reverted = { ...samples.head, revertedBy: 'c', revertedEarlierBy: ['b', 'a'] };
+    expect(decodeHead(bytes)).toEqual(reverted);
+    expect(encodeHead(reverted).equals(bytes)).toBe(true);
+  });
+
   it('a pin', () => {
     const bytes = golden('volume-pin-1.bin');
     expect(encodePin(samples.pin).equals(bytes)).toBe(true);

@@ -106,24 +106,29 @@ class Scene {
   }
 }
 
-it('a revert does not take back what was written after its repeat', async () => {
-  const revert: Request = (volumes) => volumes.revert(a, { snapshot: 's' }, 'operation-1');
-  let step = 1;
-  for (; ; step++) {
-    const scene = new Scene();
-    await scene.create();
-    await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
-    await scene.write(a, 2);
-    const wake = await scene.stall(revert, step);
-    if (wake === undefined) break;
-    await scene.at(revert);
-    expect(await scene.read(a), `step ${step}`).toBe(1);
-    await scene.write(a, 3);
-    await wake();
-    expect(await scene.read(a), `step ${step}`).toBe(3);
-  }
-  expect(step).toBeGreaterThan(10);
-});
+it.each([0, 1, 15])(
+  'a revert does not take back what was written after its repeat and %i more',
+  async (more) => {
+    const revert: Request = (volumes) => volumes.revert(a, { snapshot: 's' }, 'operation-1');
+    let step = 1;
+    for (; ; step++) {
+      const scene = new Scene();
+      await scene.create();
+      await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
+      await scene.write(a, 2);
+      const wake = await scene.stall(revert, step);
+      if (wake === undefined) break;
+      await scene.at(revert);
+      expect(await scene.read(a), `step ${step}`).toBe(1);
+      for (let other = 0; other < more; other++)
+        await scene.at((volumes) => volumes.revert(a, { snapshot: 's' }));
+      await scene.write(a, 3);
+      await wake();
+      expect(await scene.read(a), `step ${step}`).toBe(3);
+    }
+    expect(step).toBeGreaterThan(10);
+  },
+);
 
 it('a revert does not take back another one that came after it', async () => {
   const scene = new Scene();

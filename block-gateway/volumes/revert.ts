@@ -8,6 +8,8 @@ import { isHeldBy } from '../volume/head/head-row.ts';
 import { closeRuns, rebase } from '../volume/points/past.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 
+const revertsKept = 16;
+
 export interface Revert {
   readonly id: string;
   readonly pin: Pin;
@@ -22,14 +24,24 @@ export interface Revert {
 export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
   const { id, pin, before, closed, nowUs } = revert;
   const facts = { volumeId: present.id };
-  if (present.revertedBy === id) return present;
+  if (revertsOf(present).includes(id)) return present;
   if (present.revertedBy !== before.revertedBy)
     throw new Failure('conflict', 'volume-reverted', 'The volume was reverted meanwhile', {
       facts,
     });
   if (!isHeldBy(present, closed) || present.gateway !== '')
     throw new Failure('conflict', 'volume-in-use', 'The volume was opened meanwhile', { facts });
-  return { ...revertedHead(present, pin, nowUs), revertedBy: id };
+  const earlier = revertsOf(present).slice(0, revertsKept - 1);
+  return {
+    ...revertedHead(present, pin, nowUs),
+    revertedBy: id,
+    ...(earlier.length === 0 ? {} : { revertedEarlierBy: earlier }),
+  };
+}
+
+/** The ids of the last reverts, newest first. */
+export function revertsOf({ revertedBy, revertedEarlierBy = [] }: VolumeHead): readonly string[] {
+  return revertedBy === undefined ? [] : [revertedBy, ...revertedEarlierBy];
 }
 
 /** The head must be that of a volume nobody has open. */

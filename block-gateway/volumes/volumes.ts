@@ -35,7 +35,7 @@ import { badVolume, checkSnapshot, checkWanted, wholeSize } from './new-volume.t
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
-import { afterRevert } from './revert.ts';
+import { afterRevert, revertsOf } from './revert.ts';
 import type {
   Attachment,
   AttachmentCredentials,
@@ -349,7 +349,7 @@ export class VolumesOfGateway implements Volumes {
     const before = await this.head(id);
     checkReady(before);
     if (before.sealed === true) throw badVolume('A sealed volume is never changed');
-    if (revertId !== undefined && before.revertedBy === revertId) return infoOf(before);
+    if (revertId !== undefined && revertsOf(before).includes(revertId)) return infoOf(before);
     const name = 'snapshot' in to ? to.snapshot : user;
     if ('atMs' in to)
       await this.points.pin(before, { id: name, name: '', state: 'hidden', atMs: to.atMs });

@@ -93,6 +93,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly revertedUs?: number;
   /** The id of the last revert: its repeat changes nothing. */
   readonly revertedBy?: string;
+  /** The ids of the reverts before it, newest first: their repeats change nothing either. */
+  readonly revertedEarlierBy?: readonly string[];
   /** Checkpoints that nothing needs any more, until their blobs are deleted. */
   readonly retired?: readonly CheckpointRef[];
   /** What it was made of before, back to the beginning of its retention. Oldest first. */
@@ -173,6 +175,9 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
     ...(sinceUs === undefined ? {} : { sinceUs }),
     ...(revertedUs === undefined ? {} : { revertedUs }),
     ...(revertedBy === undefined ? {} : { revertedBy }),
+    ...(fields.names().includes('revertedEarlierBy')
+      ? { revertedEarlierBy: fields.texts('revertedEarlierBy') }
+      : {}),
   };
 }
 
