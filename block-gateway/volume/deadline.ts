@@ -1,9 +1,10 @@
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
 
 /** Waits no longer than closing a volume may take; what is not done by then goes on by itself, and `givenUp` tells it that nobody waits. */
 export async function withinDeadline(
-  { clock, settings }: Pick<EngineContext, 'clock' | 'settings'>,
+  { clock, settings, log }: Pick<EngineContext, 'clock' | 'settings' | 'log'>,
+  volumeId: string,
   work: (givenUp: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const late = new Failure('unreachable', 'close-timeout', 'The store took too long');
@@ -14,7 +15,12 @@ export async function withinDeadline(
       reject(late);
     });
     work(givingUp.signal)
-      .then(resolve, reject)
+      .then(resolve, (error: unknown) => {
+        if (!givingUp.signal.aborted) return reject(error);
+        if (error === late) return;
+        const level = isFailure(error) && error.kind !== 'bug' ? 'warn' : 'error';
+        log[level]({ err: error, volumeId }, 'closing a volume failed after it was given up');
+      })
       .finally(() => timer.cancel());
   });
 }

@@ -354,7 +354,7 @@ export class Volume {
     await this.stop();
     try {
       if (this.failed === undefined)
-        await withinDeadline(this.context, (givenUp) => this.finish(givenUp));
+        await withinDeadline(this.context, this.id, (givenUp) => this.finish(givenUp));
     } catch (error) {
       if (!isFailure(error)) throw error;
       // What is not in the store is in the log; the next opening on this host finds it.
@@ -373,7 +373,7 @@ export class Volume {
 
   private async secure(): Promise<void> {
     try {
-      await withinDeadline(this.context, () => this.flusher.flush());
+      await withinDeadline(this.context, this.id, () => this.flusher.flush());
     } catch (error) {
       if (isFailure(error) && this.failed !== undefined) return;
       this.worker = this.startReclaim();
