@@ -38,8 +38,8 @@ export function pieceBytesOf({ segmentBytes }: EngineContext['settings']): numbe
 
 export class Volume {
   readonly id: string;
-  /** Ids of the pins that were ending when it was opened. */
-  readonly endingPins: readonly string[];
+  /** The pins that were ending, or drafts, when it was opened. */
+  readonly leftPins: readonly Pin[];
   readonly epoch: number;
   private readonly keeper: HeadKeeper;
   private readonly pinning: Pinning;
@@ -72,7 +72,7 @@ export class Volume {
   private constructor(context: EngineContext, opened: Opened) {
     const { head, epoch, state, next, pins, ciphers } = opened;
     this.id = head.id;
-    this.endingPins = pins.ending;
+    this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
     this.keeper = new HeadKeeper(context.tables, pins, head);
     this.limits = this.limitsNow(context);
     this.epoch = epoch;
@@ -275,6 +275,11 @@ export class Volume {
   releasePin(pin: Pin): Promise<void> {
     this.check(0, 0);
     return this.pinning.release(pin);
+  }
+
+  dropDrafts(): Promise<void> {
+    this.check(0, 0);
+    return this.pinning.dropDrafts();
   }
 
   /** Changes what the head says of the volume; a larger size, another durability and a retained past are in force at once. */

@@ -15,6 +15,8 @@ import {
 import { MemoryStore } from '../testing/memory-store.ts';
 import { orphansOf } from '../testing/reclaim.ts';
 import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { listPins } from '../volume/points/pin-rows.ts';
+import { draftLifeMs } from '../volume/points/pinning.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
@@ -24,7 +26,9 @@ type Meddle = <T>(write: () => Promise<T>) => Promise<T>;
 
 class Scene {
   readonly store = new MemoryStore();
-  private readonly clock = new VirtualClock();
+  readonly clock = new VirtualClock();
+  /** Gets every write to the row of a pin, of whichever gateway. */
+  meddleWithEach: Meddle | undefined;
   private gateways = 0;
 
   /** `meddle` gets this gateway's first write to the row of a pin. */
@@ -32,7 +36,7 @@ class Scene {
     const { store, clock } = this;
     let first = meddle;
     const around = <T>({ table }: RowRef, write: () => Promise<T>): Promise<T> => {
-      const now = first;
+      const now = this.meddleWithEach ?? first;
       if (table !== 'volume-pin' || now === undefined) return write();
       first = undefined;
       return now(write);
@@ -68,7 +72,7 @@ class Scene {
     await this.ended(volumes.close());
   }
 
-  async create(meddle: Meddle): Promise<VolumesOfGateway> {
+  async create(meddle?: Meddle): Promise<VolumesOfGateway> {
     const volumes = await this.gateway(meddle);
     await volumes.create({ id, name: 'v', project: 'p', sizeBytes });
     await this.overwrite(1);
@@ -163,5 +167,109 @@ it.each(['none', 'its own'])(
     await expect(scene.ended(late)).rejects.toMatchObject({ code: 'fenced' });
     if (made === 'none') expect(await next.listSnapshots(id)).toEqual([]);
     else expect(await bytesOfSnapshot(next)).toEqual([4]);
+  },
+);
+
+it.each(['opening', 'snapshot'])(
+  'the next %s gives back the room of an old draft',
+  async (next) => {
+    const scene = new Scene();
+    const { store, clock } = scene;
+    let volumes = await scene.create(async (write) => {
+      await write();
+      throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+    });
+    const failing = scene.ended(volumes.snapshot(id, { id: 's' }));
+    await expect(failing).rejects.toMatchObject({ code: 'no-quorum' });
+    await scene.fill(volumes, 3);
+    await clock.advance(draftLifeMs + 1);
+    expect(await listPins(store.tables, id)).toMatchObject([{ id: 's', isDraft: true }]);
+
+    if (next === 'snapshot') {
+      await scene.ended(volumes.snapshot(id, { id: 't' }));
+      await scene.ended(volumes.deleteSnapshot(id, 't'));
+    } else {
+      await scene.ended(volumes.close());
+      volumes = await scene.gateway();
+    }
+    await scene.fill(volumes, 4);
+    await scene.ended(volumes.close());
+
+    expect(await listPins(store.tables, id)).toEqual([]);
+    const stored = [...store.contents.values()].reduce((sum, blob) => sum + blob.length, 0);
+    expect(stored).toBeLessThan(1.5 * sizeBytes);
+  },
+);
+
+it('a snapshot whose confirmation had no answer outlives the drafts', async () => {
+  const scene = new Scene();
+  const volumes = await scene.create();
+  const { tables } = scene.store;
+  scene.meddleWithEach = async (write) => {
+    const answer = await write();
+    if ((await listPins(tables, id)).some(({ isDraft }) => isDraft === true)) return answer;
+    throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+  };
+  const failing = scene.ended(volumes.snapshot(id, { id: 's' }));
+  await expect(failing).rejects.toMatchObject({ code: 'no-quorum' });
+  scene.meddleWithEach = undefined;
+  await scene.clock.advance(draftLifeMs + 1);
+
+  await scene.fill(volumes, 3);
+  await scene.ended(volumes.snapshot(id, { id: 't' }));
+  await scene.ended(volumes.close());
+
+  expect(await bytesOfSnapshot(await scene.gateway())).toEqual([2]);
+});
+
+it('a snapshot whose draft is taken back each time is refused', async () => {
+  const scene = new Scene();
+  const volumes = await scene.create();
+  scene.meddleWithEach = async (write) => {
+    const answer = await write();
+    await scene.store.tables.delete({ table: 'volume-pin', partition: id, sort: 's' });
+    return answer;
+  };
+
+  const failing = scene.ended(volumes.snapshot(id, { id: 's' }));
+
+  await expect(failing).rejects.toMatchObject({ kind: 'busy', code: 'snapshots-contended' });
+});
+
+it.each(['deletes', 'repeats'])(
+  'a gateway that has lost the volume %s a snapshot, and leaves what a revert to it has brought back',
+  async (does) => {
+    const scene = new Scene();
+    const reached = Promise.withResolvers<void>();
+    const woken = Promise.withResolvers<void>();
+    const first = await scene.create();
+    await scene.ended(first.snapshot(id, { id: 's' }));
+    for (let byte = 3; byte < 12; byte++) await scene.fill(first, byte);
+    scene.meddleWithEach = async (write) => {
+      scene.meddleWithEach = undefined;
+      reached.resolve();
+      await woken.promise;
+      return await write();
+    };
+    const late: Promise<unknown> =
+      does === 'deletes' ? first.deleteSnapshot(id, 's') : first.snapshot(id, { id: 's' });
+    await scene.ended(reached.promise);
+    const next = await scene.gateway();
+    await scene.ended(next.detach(id, 'none', { force: true }));
+    await scene.ended(next.revert(id, { snapshot: 's' }));
+    if (does === 'repeats') await scene.ended(next.deleteSnapshot(id, 's'));
+
+    woken.resolve();
+
+    const outcome = await scene.ended(late).catch((error: unknown) => error);
+    const last = await scene.gateway();
+    await scene.ended(last.detach(id, 'none', { force: true }));
+    const { volume } = await last.open(id);
+    const content = Buffer.alloc(sizeBytes);
+    await scene.ended(volume.read(0, sizeBytes, content, 0));
+    expect(new Set(content)).toEqual(new Set([2]));
+    expect(outcome).toMatchObject({ code: 'fenced' });
+    await scene.ended(last.close());
+    expect(await listPins(scene.store.tables, id)).toEqual([]);
   },
 );

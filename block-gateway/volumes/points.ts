@@ -29,7 +29,7 @@ import {
   usePin,
 } from '../volume/points/pin-rows.ts';
 import { PinSet } from '../volume/points/pin-set.ts';
-import { type PinRequest, releaseCheckpoint } from '../volume/points/pinning.ts';
+import { contended, type PinRequest, releaseCheckpoint } from '../volume/points/pinning.ts';
 import { deleteBootSet } from '../volume/reading/boot-set.ts';
 import { deleteVolumeBlobs } from '../volume/segments/deletion.ts';
 import { checkOurs } from './elsewhere.ts';
@@ -241,15 +241,17 @@ export class Points {
   }
 
   /** Of a volume that was just opened: pins that could not be let go without that. */
-  async endLeft(volume: string, pins: readonly string[]): Promise<void> {
+  async endLeft(volume: string, pins: readonly Pin[]): Promise<void> {
     try {
-      for (const id of pins) await this.endIfUnused(volume, id);
+      if (pins.some(({ isDraft }) => isDraft === true))
+        await this.options.open.within(volume, (open) => open.dropDrafts());
+      for (const { id, state } of pins) if (state === 'ending') await this.endIfUnused(volume, id);
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
       const facts = { err: error, volumeId: volume };
       this.options.context.log.warn(
         facts,
-        'a deleted snapshot keeps its room until the next opening',
+        'a deleted or failed snapshot keeps its room until the next opening',
       );
     }
   }
@@ -403,10 +405,6 @@ export class Points {
     const pin = await findPin(this.options.context.tables, volume, id);
     return pin !== undefined && isSnapshot(pin) ? pin : undefined;
   }
-}
-
-function contended(): Failure {
-  return new Failure('busy', 'snapshots-contended', 'Another request is making the same snapshots');
 }
 
 /** What an undo does: complaints are logged by the caller's own failure. */

@@ -382,7 +382,7 @@ export class VolumesOfGateway implements Volumes {
       this.left.check(head, this.options.gateway),
     );
     // Not waited for: it needs the volume, which is had only when this has returned.
-    void this.points.endLeft(id, volume.endingPins);
+    void this.points.endLeft(id, volume.leftPins);
     return volume;
   }
 

@@ -28,9 +28,9 @@ export class PinSet {
     return this.pins.size;
   }
 
-  /** Ids of those that were ending when they were read. */
-  get ending(): readonly string[] {
-    return [...this.pins.values()].flatMap(({ id, state }) => (state === 'ending' ? id : []));
+  /** Each as it was when it was read or added. */
+  where(isWanted: (pin: Pin) => boolean): readonly Pin[] {
+    return [...this.pins.values()].filter(isWanted);
   }
 
   add(pin: Pin): void {

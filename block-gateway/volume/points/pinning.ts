@@ -7,7 +7,7 @@
  *   5. Confirm the row: from now on the pin may be used.
  * Nothing of this depends on how much the volume holds.
  */
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest } from '../head/head.ts';
@@ -50,6 +50,11 @@ export interface PinningOptions {
   readonly queue: SegmentQueue;
 }
 
+/** A pin's row is written again only when somebody else has changed it meanwhile. */
+const attemptsMax = 8;
+/** After so long the request that wrote a draft has failed, and nobody is about to confirm it. */
+export const draftLifeMs = 60_000;
+
 export class Pinning {
   private readonly options: PinningOptions;
   /** Pins whose rows could not be written, or nobody knows. */
@@ -65,6 +70,7 @@ export class Pinning {
       const known = pins.get(request.id);
       const present = known && (await this.again(known, request));
       if (present !== undefined) return present;
+      await this.takeBackOldDrafts();
       if (pins.count >= context.settings.snapshotsMax) throw tooManyPins(pins.count);
       return request.atMs === undefined
         ? await this.pinNow(request)
@@ -74,19 +80,38 @@ export class Pinning {
 
   /** What an earlier attempt left of the pin; undefined when it has to be made anew. */
   private async again(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
-    const { pins, context, keeper } = this.options;
+    const { context } = this.options;
     if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);
     // The row decides: who pinned the volume at rest may have confirmed it, or taken it back, since the volume was opened.
-    const present = await takeBackDraft(context.tables, known);
-    if (present === undefined) {
-      pins.drop(known.id);
-      await releaseCheckpoint(context, keeper.now, pins, known);
+    if ((await takeBackDraft(context.tables, known)) === undefined) {
+      await this.letGo(known);
       return undefined;
     }
     if (meeting === undefined) return await tellOfPin(context.tables, known.volume, known.id);
     throw new Failure('conflict', 'snapshot-exists', 'There is a snapshot of this id', {
       facts: { volumeId: known.volume, snapshot: known.id },
     });
+  }
+
+  /** Gives back the room that failed requests have kept. */
+  dropDrafts(): Promise<void> {
+    return this.options.pins.exclusive(() => this.takeBackOldDrafts());
+  }
+
+  private async takeBackOldDrafts(): Promise<void> {
+    const { pins, context, checkpointer } = this.options;
+    const beforeUs = context.clock.nowUs() - draftLifeMs * 1000;
+    const drafts = pins.where(
+      ({ id, isDraft, createdUs }) =>
+        (isDraft === true || this.unsure.has(id)) && createdUs < beforeUs,
+    );
+    for (const draft of drafts) {
+      const confirmed = await takeBackDraft(context.tables, draft);
+      if (confirmed === undefined) await this.letGo(draft);
+      else pins.add(confirmed);
+      this.unsure.delete(draft.id);
+    }
+    if (drafts.length > 0) await checkpointer.sweep();
   }
 
   /** Resolves when no pin is being made or let go. */
@@ -96,17 +121,34 @@ export class Pinning {
 
   /** Lets a pin go, and what only it needed. */
   release(pin: Pin): Promise<void> {
-    const { pins, context, keeper, checkpointer } = this.options;
+    const { pins, context, checkpointer } = this.options;
     return pins.exclusive(async () => {
       const known = pins.get(pin.id);
       // Somebody else may have let it go already, and made another under its id.
-      if (known !== undefined && isSamePin(known, pin)) {
-        pins.drop(pin.id);
-        await releaseCheckpoint(context, keeper.now, pins, pin);
-      }
+      if (known !== undefined && isSamePin(known, pin)) await this.letGo(pin);
       await deletePinRow(context.tables, pin);
       await checkpointer.sweep();
     });
+  }
+
+  /** Of a pin that nobody can begin to use any more. Until then somebody may have taken the volume and reverted it to the pin. */
+  private async letGo(pin: Pin): Promise<void> {
+    const { pins, context, keeper } = this.options;
+    await this.checkOurs();
+    pins.drop(pin.id);
+    this.unsure.delete(pin.id);
+    await releaseCheckpoint(context, keeper.now, pins, pin);
+  }
+
+  /** `denied` when the volume was taken or reverted since it was opened here. */
+  private async checkOurs(): Promise<void> {
+    const { keeper, queue } = this.options;
+    try {
+      await keeper.change((head) => head);
+    } catch (error) {
+      if (isFailure(error, 'denied')) queue.lose(error);
+      throw error;
+    }
   }
 
   private async pinNow(request: PinRequest): Promise<Pin> {
@@ -163,17 +205,19 @@ export class Pinning {
   }
 
   private async store(pin: Pin): Promise<Pin> {
-    const { context, keeper } = this.options;
+    const { tables } = this.options.context;
     this.unsure.add(pin.id);
-    for (let stray: Pin | undefined; ; ) {
-      const present = await draftPin(context.tables, pin, stray);
-      // `denied` when the volume was taken; then another row is the next gateway's. Otherwise nothing here has kept what that one refers to.
-      await keeper.change((head) => head);
+    let stray: Pin | undefined;
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const present = await draftPin(tables, pin, stray);
+      // When the volume was taken, another row is the next gateway's. Otherwise nothing here has kept what that one refers to.
+      await this.checkOurs();
       stray = isSamePin(present, pin) ? undefined : present;
-      if (stray === undefined && (await confirmPin(context.tables, pin)) !== undefined) break;
+      if (stray !== undefined || (await confirmPin(tables, pin)) === undefined) continue;
+      this.unsure.delete(pin.id);
+      return pin;
     }
-    this.unsure.delete(pin.id);
-    return pin;
+    throw contended();
   }
 }
 
@@ -192,6 +236,10 @@ export async function releaseCheckpoint(
 
 function checkpointOf(manifest: Manifest): Pick<Manifest, 'checkpoint'> {
   return manifest.checkpoint === undefined ? {} : { checkpoint: manifest.checkpoint };
+}
+
+export function contended(): Failure {
+  return new Failure('busy', 'snapshots-contended', 'Another request is making the same snapshots');
 }
 
 export function tooManyPins(count: number): Failure {
