@@ -106,7 +106,7 @@ export const objectSettings = declareSettings({
     min: 0,
     max: 86_400_000,
     about:
-      'How long the bytes of a replaced or deleted object stay, for readers that are still at it. With several fronts keep it above 25 s, the time that a front has to complete an upload; bytes of uploads then stay twice as long.',
+      'How long the bytes of a replaced or deleted object stay, for readers that are still at it. With several fronts the bytes of uploads stay as long again, and at least 30 s more, for a front that is still completing them.',
   },
   blobDeletesMax: {
     type: 'integer',

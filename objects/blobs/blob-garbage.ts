@@ -7,7 +7,7 @@ import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, decodeObjectRow } from '../rows/object-row.ts';
-import { objectTable, uploadOf, versionTable } from '../rows/tables.ts';
+import { claimLifeUs, objectTable, uploadOf, versionTable } from '../rows/tables.ts';
 import { writeAgain } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { BlobShares } from './blob-shares.ts';
@@ -28,7 +28,7 @@ interface FromUpload {
   readonly row: RowRef;
   /** The row that its completions write. */
   readonly object: RowRef;
-  /** Its row was gone a whole delay ago. */
+  /** Its row was gone so long ago that no completion is under way any more. */
   readonly hasEnded: boolean;
 }
 
@@ -56,6 +56,8 @@ export class BlobGarbage {
   private readonly shares: BlobShares;
   private readonly soon: DelayQueue<Waiting>;
   private readonly late: DelayQueue<Waiting>;
+  /** Of uploads whose rows have gone, while another process may still be completing them. */
+  private readonly ended: DelayQueue<Waiting>;
   private closed = false;
   private readonly held = new Map<string, number>();
   /** Entries that did not fit and were left to reclaim. */
@@ -70,10 +72,12 @@ export class BlobGarbage {
       this.handle(this.late, entry),
     );
     this.soon = new DelayQueue(clock, soonMs, (entry) => this.handle(this.soon, entry));
+    const endedMs = Math.max(settings.blobDeleteDelayMs, claimLifeUs / 1000);
+    this.ended = new DelayQueue(clock, endedMs, (entry) => this.handle(this.ended, entry));
   }
 
   get length(): number {
-    return this.soon.length + this.late.length;
+    return this.soon.length + this.late.length + this.ended.length;
   }
 
   /**
@@ -114,7 +118,7 @@ export class BlobGarbage {
 
   async close(): Promise<void> {
     this.closed = true;
-    await Promise.all([this.soon.close(), this.late.close()]);
+    await Promise.all([this.soon.close(), this.late.close(), this.ended.close()]);
   }
 
   private queue(queue: DelayQueue<Waiting>, entry: Waiting): void {
@@ -148,7 +152,7 @@ export class BlobGarbage {
     if (!upload.hasEnded) {
       if ((await tables.get(upload.row)) !== undefined) return false;
       if (soleCoordinator !== true) {
-        this.queue(this.late, { ...entry, upload: { ...upload, hasEnded: true } });
+        this.queue(this.ended, { ...entry, upload: { ...upload, hasEnded: true } });
         return false;
       }
     }

@@ -47,3 +47,6 @@ export function uploadOf({ partition, sort }: RowRef, uploadId: string): RowRef 
 export function partRef(uploadId: string, number: number): RowRef {
   return { table: partTable, partition: uploadId, sort: String(number).padStart(5, '0') };
 }
+
+/** A process that claimed an upload's row and was not heard of for this long is not waited for. */
+export const claimLifeUs = 30_000_000;

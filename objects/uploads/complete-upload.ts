@@ -22,7 +22,7 @@ import { infoOf } from '../live-rows.ts';
 import type { PutOutcome } from '../object-service.ts';
 import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
-import { objectRef, partRef, uploadRef } from '../rows/tables.ts';
+import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { touchTop } from '../versions/current-row.ts';
 import { versionsOfUpload } from '../versions/version-rows.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
@@ -122,9 +122,7 @@ function objectOf(
   };
 }
 
-/** A process that claimed an upload and was not heard of for this long is not waited for. */
-const claimLifeUs = 30_000_000;
-/** It writes the object within this time or not at all; the rest allows for clocks that differ. */
+/** Who claimed an upload writes the object within this time or not at all; the rest of `claimLifeUs` allows for clocks that differ. */
 const claimUsedMs = 25_000;
 
 function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {

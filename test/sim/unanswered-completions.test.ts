@@ -6,10 +6,11 @@ import { createObjectService, type ObjectService, objectSettings, type UploadRef
 import { World } from '../../cluster/testing/world.ts';
 import { readAll } from '../../objects/object-service.contract.ts';
 
-const settings = { ...defaultsOf(objectSettings), partBytesMin: 1 };
+const usual = { ...defaultsOf(objectSettings), partBytesMin: 1 };
 /** The device that alone takes what is not answered. */
 const lone = 2;
 
+let settings = usual;
 let world: World;
 let at: UploadRef;
 let etags: string[];
@@ -56,13 +57,14 @@ async function completeAtOneDevice(numbers: number[], before = async () => {}): 
 
 /** What a reader who asks the lone device finds, after the garbage was collected without that device. */
 async function foundLater(): Promise<string> {
-  await world.run(world.clock.sleep(3 * settings.blobDeleteDelayMs));
+  await world.run(world.clock.sleep(3 * usual.blobDeleteDelayMs));
   away(0);
   const read = async () => (await readAll(await front().objects.get(at))).toString();
   return await world.run(read().catch((error: Failure) => error.code));
 }
 
 beforeEach(async () => {
+  settings = usual;
   world = new World();
   beforeWrite = undefined;
   const { containers, uploads } = front();
@@ -118,6 +120,18 @@ test('a second attempt that is under way when the bytes are due keeps them', asy
     await deleteObject();
     away();
     await world.clock.sleep(10_000);
+  };
+  expect(await world.run(complete(1))).toBe('fine');
+  expect(await foundLater()).toBe('one');
+});
+
+test('a second attempt keeps its bytes however short the delay of deletions is', async () => {
+  settings = { ...usual, blobDeleteDelayMs: 1000 };
+  beforeWrite = async () => {
+    await findEarlier();
+    await front().objects.delete(at);
+    away();
+    await world.clock.sleep(20_000);
   };
   expect(await world.run(complete(1))).toBe('fine');
   expect(await foundLater()).toBe('one');
