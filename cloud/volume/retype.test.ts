@@ -1,8 +1,11 @@
 /** Volumes that get another type or another key: what is refused, what becomes of them, and what when the process dies at any point of it. */
 import { expect, it } from 'vitest';
+import { roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import { examineWorkflow } from '../operations/testing/examine.ts';
+import type { VolumeTables } from './tables.ts';
 import { newRemains, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
+import { removeData } from './workflows/change-volume.ts';
 
 it('seals a volume, gives it another key, and unseals it', async () => {
   const cloud = await startVolumeCloud();
@@ -85,6 +88,27 @@ it('leaves the sealed volume alone when a controller wakes that was about to del
   expect([...engine.kept.values()]).toMatchObject([{ id, keyId }]);
   await second.close();
   await remains.database.remove();
+});
+
+it('leaves the snapshots of the sealed volume alone when a controller wakes that was about to empty the old one', async () => {
+  const cloud = await startVolumeCloud();
+  const { engine, state } = cloud;
+  const id = await volumeOf(cloud, '__DEFAULT__');
+  const old = await engine.get(id);
+  const action = { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } };
+  await cloud.call('member', 'POST', `/volumes/${id}/action`, action, '3.70');
+  await cloud.settled();
+  const { body } = await cloud.call('member', 'POST', '/snapshots', {
+    snapshot: { volume_id: id },
+  });
+  await cloud.settled();
+
+  await state.transaction((transaction) =>
+    removeData({ db: roomOf<VolumeTables>(transaction), engine }, id, old.createdUs),
+  );
+
+  expect([...(engine.kept.get(id)?.snapshots.keys() ?? [])]).toEqual([body.snapshot.id]);
+  await cloud.close();
 });
 
 it.each([

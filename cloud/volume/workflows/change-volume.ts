@@ -120,7 +120,10 @@ export async function emptyVolume(
 }
 
 /** Null when the engine has no such volume. */
-async function createdUsOf(core: VolumeCore, volumeId: string): Promise<number | null> {
+async function createdUsOf(
+  core: Pick<VolumeCore, 'engine'>,
+  volumeId: string,
+): Promise<number | null> {
   let createdUs: number | null = null;
   await missingIsDone(async () => {
     ({ createdUs } = await core.engine.get(volumeId));
@@ -133,7 +136,7 @@ async function createdUsOf(core: VolumeCore, volumeId: string): Promise<number |
  * volume that was made at another time.
  */
 export async function removeData(
-  core: VolumeCore,
+  core: Pick<VolumeCore, 'db' | 'engine'>,
   volumeId: string,
   createdUs?: number,
 ): Promise<void> {
