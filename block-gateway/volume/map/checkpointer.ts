@@ -12,7 +12,7 @@ import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef } from '../head/head.ts';
 import type { HeadKeeper } from '../head/head-keeper.ts';
 import { rebase, runsFrom } from '../points/past.ts';
-import { type PinSet, sameCheckpoint } from '../points/pin-set.ts';
+import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId } from '../segments/blob-names.ts';
 import type { SegmentListener, SegmentQueue } from '../segments/segment-queue.ts';
@@ -180,8 +180,9 @@ export class Checkpointer implements SegmentListener {
     const { retired = [] } = keeper.now;
     if (retired.length === 0) return;
     for (const checkpoint of retired) {
-      // The last pin that needs it deletes it.
-      if (!pins.needsCheckpoint(checkpoint)) await deleteCheckpoint(context, volumeId, checkpoint);
+      // The last pin that needs it deletes it. A revert to such a pin may have made it the head's again.
+      if (pins.needsCheckpoint(checkpoint) || headNeeds(keeper.now, checkpoint)) continue;
+      await deleteCheckpoint(context, volumeId, checkpoint);
     }
     await keeper.change(({ retired: _deleted, ...rest }) => rest);
   }
