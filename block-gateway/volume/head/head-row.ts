@@ -1,7 +1,7 @@
 /** Reading and changing the head row of a volume. */
 
 import type { Tables } from '#cluster';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import { decodeHead, encodeHead, headRef, type VolumeHead } from './head.ts';
 
 export function missingVolume(volumeId: string): Failure {
@@ -49,7 +49,15 @@ export function changeOwnHead(
   });
 }
 
-/** The same while it is this volume: another may have been made under its id since. */
+/** A blob that the holder misses is no damage when somebody has taken the volume and deleted what it no longer needs: then this says `denied`. */
+export async function checkNotTaken(tables: Tables, holder: Holder, error: unknown): Promise<void> {
+  if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) return;
+  const head = await findHead(tables, holder.id);
+  if (head === undefined) throw missingVolume(holder.id);
+  if (!isHeldBy(head, holder)) throw lostVolume(holder.id, holder.epoch, head.epoch);
+}
+
+/** Changes the head while it is this volume: another may have been made under its id since. */
 export function changeThisHead(
   tables: Tables,
   { id, createdUs }: Pick<VolumeHead, 'id' | 'createdUs'>,

@@ -14,7 +14,7 @@ import { Failure, isFailure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
-import { changeOwnHead, missingVolume, sealedVolume } from '../head/head-row.ts';
+import { changeOwnHead, checkNotTaken, missingVolume, sealedVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import type { EntryList } from '../map/entries.ts';
 import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
@@ -83,7 +83,12 @@ export async function openVolume(
   if (before === undefined) throw corruptFormat('head-unread');
   const ciphers = await Ciphers.open(context.keys, before.encryption);
   const pins = new PinSet(await listPins(context.tables, volumeId));
-  return new Recovery({ context, before, epoch, ciphers, pins }).run();
+  try {
+    return await new Recovery({ context, before, epoch, ciphers, pins }).run();
+  } catch (error) {
+    await checkNotTaken(context.tables, { ...before, epoch }, error);
+    throw error;
+  }
 }
 
 interface RecoveryOptions {
