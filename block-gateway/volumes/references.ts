@@ -95,7 +95,7 @@ interface Walk {
   readonly epoch: number;
   readonly manifest: Manifest;
   readonly found: Found;
-  /** A volume that is being deleted, or a pin that is ending or a draft: its own checkpoints may be gone already. */
+  /** A volume that is being deleted, or a pin that is ending or a draft: its checkpoints may be gone already, its parent's too, which that one's pin keeps while it is used. */
   readonly isGoing?: boolean;
 }
 
@@ -107,13 +107,12 @@ async function walkManifest(store: Store, walk: Walk): Promise<void> {
 
 async function walkCheckpoint(store: Store, walk: Walk, ref: CheckpointRef): Promise<void> {
   const volumeId = ref.volume ?? walk.volume;
-  const isGoing = walk.isGoing === true && ref.volume === undefined;
   const { epoch, serial } = ref;
   nameParts(volumeId, ref, ref.parts, walk.found);
   for (let part = 0; part < ref.parts; part++) {
     const id = checkpointBlobId(volumeId, ref, part);
     // A deletion that was cut off takes the parts last, and from the last on: what it left is for it to take.
-    if (isGoing && (await store.blobs.stat(id)) === undefined) return;
+    if (walk.isGoing === true && (await store.blobs.stat(id)) === undefined) return;
     const source = await readBlob(store.blobs, id, checkpointPartBytesMax);
     for (const blobId of segmentBlobsOf(source, { volumeId, epoch, serial }, part))
       walk.found(blobId);

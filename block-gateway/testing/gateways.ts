@@ -1,0 +1,85 @@
+/** Gateways over one store in memory, each of which can freeze at any of its calls to the store and wake later. */
+import {
+  createMetrics,
+  Failure,
+  MemoryDisk,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import type { BlockGatewaySettings } from '../settings.ts';
+import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
+import { MemoryStore } from './memory-store.ts';
+import { compressInTurn, untilEnded } from './world.ts';
+
+export interface FreezingGateway {
+  readonly volumes: VolumesOfGateway;
+  /** Freezes at the `steps`th step from now; a call to the store is two steps, before and after its effect. */
+  freezeIn(steps: number): void;
+  /** That step fails, as when too few devices answer. */
+  failIn(steps: number): void;
+  readonly frozen: Promise<'frozen'>;
+  /** Stays true after it woke. */
+  hasFrozen(): boolean;
+  wake(): void;
+}
+
+export class Gateways {
+  readonly store: MemoryStore;
+  readonly clock = new VirtualClock();
+  private readonly settings: BlockGatewaySettings;
+  private started = 0;
+
+  constructor(settings: BlockGatewaySettings, store = new MemoryStore()) {
+    this.settings = settings;
+    this.store = store;
+  }
+
+  /** The same rows and blobs at the same time, and no gateway. */
+  async copy(): Promise<Gateways> {
+    const copy = new Gateways(this.settings, this.store.survivors());
+    await copy.clock.advance(this.clock.monotonicMs());
+    copy.started = this.started;
+    return copy;
+  }
+
+  async start(): Promise<FreezingGateway> {
+    const { rows, contents, fences } = this.store;
+    const view = Object.assign(new MemoryStore(), { rows, contents, fences });
+    const volumes = await createVolumes({
+      ...{ tables: view.tables, blobs: view.blobs, gateway: `gateway-${++this.started}` },
+      ...{ disk: new MemoryDisk(), folder: '/log', settings: this.settings, log: silentLogger },
+      ...{ clock: this.clock, random: seededRandom(this.started), metrics: createMetrics() },
+      compress: compressInTurn,
+    });
+    const frozen = Promise.withResolvers<'frozen'>();
+    const woken = Promise.withResolvers<void>();
+    let left = Number.POSITIVE_INFINITY;
+    let untilFailure = 0;
+    view.hook = async () => {
+      if (--untilFailure === 0)
+        throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
+      if (--left > 0) return;
+      frozen.resolve('frozen');
+      await woken.promise;
+    };
+    const freezeIn = (steps: number) => {
+      left = steps;
+    };
+    return {
+      volumes,
+      freezeIn,
+      failIn: (steps) => {
+        untilFailure = steps;
+      },
+      frozen: frozen.promise,
+      hasFrozen: () => left <= 0,
+      wake: woken.resolve,
+    };
+  }
+
+  /** Lets time pass until the work has ended. */
+  ended<T>(work: Promise<T>): Promise<T> {
+    return untilEnded(this.clock, work);
+  }
+}

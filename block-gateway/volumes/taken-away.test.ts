@@ -1,0 +1,133 @@
+/** A gateway freezes at any of its calls to the store, and another takes its volume by force and goes on. What the first does when it wakes hurts nothing. */
+import { expect, it } from 'vitest';
+import type { Failure } from '#common';
+import { Gateways } from '../testing/gateways.ts';
+import { reclaim } from '../testing/reclaim.ts';
+import { smallSettings } from '../testing/world.ts';
+import { findHead } from '../volume/head/head-row.ts';
+import { attempt } from './points.ts';
+import type { OpenVolume } from './service.ts';
+import type { VolumesOfGateway } from './volumes.ts';
+
+const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
+const cloneId = '00000000-0000-4000-8000-00000000000c';
+const sizeBytes = 2 ** 15;
+
+type Request = (volumes: VolumesOfGateway) => Promise<unknown>;
+
+async function overwrite({ volume }: OpenVolume, byte: number): Promise<void> {
+  await volume.write(0, Buffer.alloc(sizeBytes, byte), 0, sizeBytes);
+  await volume.settle();
+}
+
+function fill(byte: number): Request {
+  return async (volumes) => overwrite(await volumes.open(id), byte);
+}
+
+function snapshot(name: string): Request {
+  return (volumes) => volumes.snapshot(id, { id: name });
+}
+
+/** This and the next two are refused where the first gateway had deleted the snapshot, or not yet made it. */
+function forget(name: string): Request {
+  return (volumes) => attempt(() => volumes.deleteSnapshot(id, name));
+}
+
+function revert(name: string): Request {
+  return (volumes) => attempt(() => volumes.revert(id, { snapshot: name }));
+}
+
+const wantedClone = { id: cloneId, name: 'c', project: 'p', from: { volume: id, snapshot: 's' } };
+const clone: Request = (volumes) => attempt(() => volumes.create(wantedClone));
+const create: Request = (volumes) => volumes.create({ id, name: 'now', project: 'p', sizeBytes });
+const takeAway: Request = (volumes) => volumes.detach(id, 'none', { force: true });
+const close: Request = (volumes) => volumes.close();
+
+/** At a new gateway, one after the other. */
+async function run(gateways: Gateways, ...requests: Request[]): Promise<void> {
+  const { volumes } = await gateways.start();
+  for (const request of requests) await gateways.ended(request(volumes));
+}
+
+/** Each different byte of the volume, its clone and its snapshots, as a gateway finds them that takes the volume now. */
+async function contents(gateways: Gateways): Promise<Record<string, number[]>> {
+  const found: Record<string, number[]> = {};
+  await run(await gateways.copy(), takeAway, async (volumes) => {
+    const read = async (name: string, volume: string, at?: { snapshot: string }) => {
+      const point = await volumes.openReadOnly(volume, at);
+      const content = Buffer.alloc(sizeBytes);
+      await point.volume.read(0, sizeBytes, content, 0);
+      found[name] = [...new Set(content)];
+    };
+    for (const one of (await volumes.list('p')).entries)
+      if ((await findHead(gateways.store.tables, one.id))?.state === 'ready')
+        await read(one.name, one.id);
+    for (const one of await volumes.listSnapshots(id)) await read(one.id, id, { snapshot: one.id });
+  });
+  return found;
+}
+
+/** The first gateway's work up to its `step`; undefined when it has fewer. Otherwise returns how to let it end the request that it is at, and close. */
+async function freeze(gateways: Gateways, step: number) {
+  const { volumes, freezeIn, frozen, hasFrozen, wake } = await gateways.start();
+  freezeIn(step);
+  const work = async () => {
+    const open = await volumes.open(id);
+    const [four, five, six] = [4, 5, 6].map((byte) => () => overwrite(open, byte));
+    for (const request of [four, snapshot('u'), five, six, forget('s'), forget('u'), close])
+      if (!hasFrozen()) await request?.(volumes);
+  };
+  const working = work();
+  if ((await gateways.ended(Promise.race([frozen, working]))) !== 'frozen') return undefined;
+  return async () => {
+    wake();
+    const outcome = await gateways.ended(working).catch((error: Failure) => error.kind);
+    expect([undefined, 'denied', 'conflict', 'missing'], `step ${step}`).toContain(outcome);
+    await gateways.ended(attempt(() => volumes.close()));
+  };
+}
+
+it.each<[string, Request[]]>([
+  ['reverts it', [revert('s')]],
+  ['reverts it and deletes the snapshots', [revert('s'), forget('s'), forget('t'), forget('u')]],
+  ['reverts it to the newest snapshot and deletes that', [revert('u'), forget('u')]],
+  ['clones it and overwrites it', [clone, fill(7), snapshot('v'), fill(8), fill(9), close]],
+])('nothing is lost when the next gateway %s', async (_what, next) => {
+  const made = new Gateways({ ...smallSettings, checkpointSegments: 2 });
+  await run(made, create, fill(1), snapshot('s'), close);
+  await run(made, fill(2), snapshot('t'), fill(3), close);
+  let step = 1;
+  for (; ; step++) {
+    const gateways = await made.copy();
+    const wake = await freeze(gateways, step);
+    if (wake === undefined) break;
+    await run(gateways, takeAway, ...next);
+    // The first gateway may still delete these two, and make the second.
+    const { s: _s, u: _u, ...before } = await contents(gateways);
+
+    await wake();
+
+    const { s = [1], u = [0], ...after } = await contents(gateways);
+    expect({ step, ...after, s, u: u.length }).toEqual({ step, ...before, s: [1], u: 1 });
+  }
+  expect(step).toBeGreaterThan(50);
+});
+
+it('a deletion of a clone that was cut off does not stop reclaim when its parent goes on', async () => {
+  const made = new Gateways(smallSettings);
+  await run(made, create, fill(1), close);
+  await run(made, snapshot('s'), clone, fill(2), forget('s'), close);
+  let step = 1;
+  for (; ; step++) {
+    const gateways = await made.copy();
+    const { volumes, freezeIn, frozen } = await gateways.start();
+    freezeIn(step);
+    if ((await gateways.ended(Promise.race([frozen, volumes.delete(cloneId)]))) !== 'frozen') break;
+    await run(gateways, takeAway, fill(3), close);
+
+    await reclaim(gateways.store);
+
+    expect(await contents(gateways), `step ${step}`).toMatchObject({ now: [3] });
+  }
+  expect(step).toBeGreaterThan(20);
+});
