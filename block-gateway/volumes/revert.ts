@@ -54,12 +54,11 @@ function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
   };
   // Whoever looked at the head before may not take it for the same.
   const epoch = head.epoch + 1;
-  const before = { ...head, epoch, abandoned: [...(head.abandoned ?? []), left] };
   const manifest = {
     ...(pin.checkpoint === undefined ? {} : { checkpoint: pin.checkpoint }),
     tail: [...pin.tail, { epoch, first: end }],
   };
   const isInstant = pin.tail.some(({ entries }) => entries !== undefined);
-  const reverted = rebase(before, { manifest, next: end, nowUs });
+  const reverted = rebase({ ...head, epoch }, { manifest, next: end, nowUs, abandons: left });
   return isInstant ? { ...reverted, revertedUs: nowUs } : reverted;
 }

@@ -152,7 +152,7 @@ export class Checkpointer implements SegmentListener {
       // Asked again after an answer was lost, the head may hold this checkpoint already.
       if (now !== undefined && sameCheckpoint(now, checkpoint)) return present;
       const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
-      return rebase(present, { manifest, next, nowUs, settled: true });
+      return rebase(present, { manifest, next, nowUs });
     });
   }
 

@@ -51,8 +51,8 @@ export interface NewBase {
   /** The first segment that `manifest` stands for in place of what the head was made of. */
   readonly next: number;
   readonly nowUs: number;
-  /** What was left behind by a revert is in the new base's table. */
-  readonly settled?: boolean;
+  /** What a revert leaves behind. Without it the new base is a checkpoint, whose table has what earlier reverts left. */
+  readonly abandons?: Manifest;
 }
 
 /**
@@ -61,15 +61,18 @@ export interface NewBase {
  */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   const { checkpoint: old, history: before = [], retired = [], abandoned = [], ...rest } = head;
-  const { nowUs, manifest } = base;
-  const left = base.settled === true ? [] : abandoned;
+  const { nowUs, manifest, abandons } = base;
+  const left = abandons === undefined ? [] : [...abandoned, abandons];
   const entry: HistoryEntry = {
     atUs: head.sinceUs ?? head.createdUs,
     ...(old === undefined ? {} : { checkpoint: old }),
     tail: closeRuns(head.tail, base.next),
   };
   const retention = (head.retentionS ?? 0) * 1e6;
-  const history = retention === 0 ? [] : prune([...before, entry], nowUs, nowUs - retention);
+  // After a revert the base is not what the runs before lead to, even where their numbers meet.
+  const all =
+    abandoned.length > 0 ? [...before, entry] : join(before, entry, retention / historyMax);
+  const history = retention === 0 ? [] : prune(all, nowUs, nowUs - retention);
   const fresh: VolumeHead = {
     ...rest,
     ...manifest,
@@ -89,29 +92,28 @@ function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: re
   return list.length === 0 ? {} : ({ [name]: list } as { [k in K]: readonly T[] });
 }
 
-/** Drops what ended before `oldestUs`, and of too many entries those in between: their runs go to the one before. */
-function prune(entries: readonly HistoryEntry[], nowUs: number, oldestUs: number): HistoryEntry[] {
-  const kept = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
-  const few: HistoryEntry[] = [];
-  const spacing = (nowUs - oldestUs) / historyMax;
-  for (const entry of kept) {
-    const last = few.at(-1);
-    const joins =
-      last !== undefined &&
-      entry.atUs - last.atUs < spacing &&
-      entry.checkpoint !== undefined &&
-      continues(last, entry.checkpoint);
-    if (joins) few[few.length - 1] = { ...last, tail: joinRuns([...last.tail, ...entry.tail]) };
-    else few.push(entry);
-  }
-  while (few.length > 2 * historyMax || runsOf(few) > runsMax) few.shift();
-  return few;
+/** An entry that follows soon after the last one gives its runs to that one. */
+function join(
+  before: readonly HistoryEntry[],
+  entry: HistoryEntry,
+  spacingUs: number,
+): HistoryEntry[] {
+  const last = before.at(-1);
+  if (last === undefined || entry.atUs - last.atUs >= spacingUs || !continues(last, entry))
+    return [...before, entry];
+  return [...before.slice(0, -1), { ...last, tail: joinRuns([...last.tail, ...entry.tail]) }];
 }
 
-/** After a revert the next base is not what the runs before lead to. */
-function continues(entry: HistoryEntry, checkpoint: CheckpointRef): boolean {
-  const end = entry.tail.at(-1)?.end ?? entry.checkpoint?.next ?? 1;
-  return end === checkpoint.next && checkpoint.volume === undefined;
+function continues(last: HistoryEntry, { checkpoint }: HistoryEntry): boolean {
+  const end = last.tail.at(-1)?.end ?? last.checkpoint?.next ?? 1;
+  return end === checkpoint?.next && checkpoint.volume === undefined;
+}
+
+/** Drops what ended before `oldestUs`, and the oldest of too many. */
+function prune(entries: readonly HistoryEntry[], nowUs: number, oldestUs: number): HistoryEntry[] {
+  const kept = entries.filter((_entry, at) => (entries[at + 1]?.atUs ?? nowUs) > oldestUs);
+  while (kept.length > 2 * historyMax || runsOf(kept) > runsMax) kept.shift();
+  return kept;
 }
 
 function runsOf(entries: readonly HistoryEntry[]): number {
