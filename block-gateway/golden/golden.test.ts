@@ -166,6 +166,13 @@ describe('stored formats', () => {
     expect(encodeHead(reverted).equals(bytes)).toBe(true);
   });
 
+  it('a head whose retention began later', () => {
+    const bytes = golden('volume-head-2-kept.bin');
+    const kept = { ...samples.head, keptSinceUs: 1_700_000_000_250_000 };
+    expect(decodeHead(bytes)).toEqual(kept);
+    expect(encodeHead(kept).equals(bytes)).toBe(true);
+  });
+
   it('a pin', () => {
     const bytes = golden('volume-pin-1.bin');
     expect(encodePin(samples.pin).equals(bytes)).toBe(true);

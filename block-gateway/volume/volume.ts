@@ -46,6 +46,8 @@ export class Volume {
   private readonly resized = new Set<() => void>();
   /** What its clients may ask of it. */
   limits: QosLimits;
+  /** The head whose limits and size were last put into force; a change that failed may be in the keeper's already. */
+  private inForce: VolumeHead;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
   private readonly lease: Lease;
@@ -75,6 +77,7 @@ export class Volume {
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
     this.keeper = new HeadKeeper(context.tables, pins, head);
     this.limits = this.limitsNow(context);
+    this.inForce = head;
     this.epoch = epoch;
     this.context = context;
     this.state = state;
@@ -285,18 +288,29 @@ export class Volume {
   /** Changes what the head says of the volume; a larger size, another durability and a retained past are in force at once. */
   async change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     this.check(0, 0);
-    const before = this.keeper.now;
-    const head = await this.keeper.change(change);
-    if (head.durability !== before.durability) {
-      // A segment's log lies in one place as a whole.
-      this.queue.replicated = head.durability === 'replicated';
-      await this.queue.drain();
-    }
-    this.queue.timed = (head.retentionS ?? 0) > 0;
+    const { keeper, queue } = this;
+    const head = await keeper.change((present) => {
+      const changed = change(present);
+      // From this moment, and whether or not the row's answer comes.
+      if ((changed.retentionS ?? 0) > 0) queue.timed = true;
+      return changed;
+    });
+    if (head.durability === 'local') queue.replicated = false;
+    else await this.replicate();
+    queue.timed = (head.retentionS ?? 0) > 0;
+    const before = this.inForce;
+    this.inForce = head;
     const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
     if (limited(head) !== limited(before)) this.limits = this.limitsNow(this.context);
     if (head.sizeBytes !== before.sizeBytes) for (const tell of this.resized) tell();
     return head;
+  }
+
+  /** FLUSH waits for storage nodes from now on. A segment's log lies in one place as a whole: those that began with a local one go to the store. */
+  async replicate(): Promise<void> {
+    const { queue } = this;
+    queue.replicated = true;
+    if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
   }
 
   /** Calls when the size has changed; returns how to end that. */

@@ -1,10 +1,11 @@
-/** The head of a new volume, still without content, and the checks of what is asked for. */
-import { Failure, type Random, randomUuid } from '#common';
+/** The head of a new volume, still without content, or of a changed one, and the checks of what is asked for. */
+import { type Clock, Failure, type Random, randomUuid } from '#common';
 import { type KeyStore, newEncryption } from '../volume/ciphers.ts';
 import { isVolumeId, type VolumeHead } from '../volume/head/head.ts';
 import { decodeQos } from '../volume/qos.ts';
 import { sectorBytes, volumeBytesMax } from '../volume/units.ts';
-import type { CreateVolume } from './service.ts';
+import { checkOurs } from './elsewhere.ts';
+import type { ChangeVolume, CreateVolume } from './service.ts';
 
 const nameLengthMax = 255;
 const retentionSMax = 366 * 86_400;
@@ -89,4 +90,21 @@ export function badVolume(message: string): Failure {
 export function checkSnapshot(id: string, name: string): void {
   if (/^[0-9a-zA-Z-]{1,64}$/.test(id) && name.length <= nameLengthMax) return;
   throw new Failure('invalid', 'bad-snapshot', 'A snapshot id has letters, digits and -');
+}
+
+/** The head with what a user wants changed. */
+export function changedHead(
+  present: VolumeHead,
+  change: ChangeVolume,
+  { clock, gateway }: { readonly clock: Clock; readonly gateway: string },
+): VolumeHead {
+  const { sealed, ...changed } = { ...present, ...change };
+  const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
+  // Who has it open would go on writing without times, or flushing to its own disk.
+  if (begins || changed.durability !== present.durability) checkOurs(present, gateway);
+  return {
+    ...changed,
+    ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
+    ...(begins ? { keptSinceUs: clock.nowUs() } : {}),
+  };
 }

@@ -166,6 +166,10 @@ export interface VolumePage {
   readonly next: string | undefined;
 }
 
+export type ChangeVolume = Partial<
+  Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'>
+>;
+
 export interface DeleteVolume {
   /** Whoever uses it. */
   readonly force?: boolean;
@@ -196,13 +200,8 @@ export interface VolumeService {
    * `reconnect-delay`, losing no request, and takes the new size by `block_resize`.
    */
   reconnect(id: string): void;
-  /** Changes name, project (a transfer), QoS, retention, durability; in force at once, attached or not. */
-  change(
-    id: string,
-    change: Partial<
-      Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'>
-    >,
-  ): Promise<VolumeInfo>;
+  /** Changes name, project (a transfer), QoS, retention, durability; in force at once, attached or not. Retention and durability only at the gateway that has it open. */
+  change(id: string, change: ChangeVolume): Promise<VolumeInfo>;
   /** Another key of the store for what is encrypted, in constant time: the volume's data keys are wrapped by it, and by the old one no more. */
   rekey(id: string, keyId: string): Promise<VolumeInfo>;
   usage(id: string): Promise<VolumeUsage>;

@@ -31,7 +31,7 @@ import { exposeVolumes } from './gauges.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import { LeftVolumes, leftHere } from './left-volumes.ts';
 import { newKey } from './new-key.ts';
-import { badVolume, checkSnapshot, checkWanted, wholeSize } from './new-volume.ts';
+import { badVolume, changedHead, checkSnapshot, checkWanted, wholeSize } from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
@@ -40,6 +40,7 @@ import type {
   Attachment,
   AttachmentCredentials,
   AttachRequest,
+  ChangeVolume,
   CreateVolume,
   DeleteVolume,
   OpenPoint,
@@ -231,21 +232,16 @@ export class VolumesOfGateway implements Volumes {
     return infoOf(head);
   }
 
-  async change(
-    id: string,
-    change: Partial<
-      Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'>
-    >,
-  ): Promise<VolumeInfo> {
+  async change(id: string, change: ChangeVolume): Promise<VolumeInfo> {
     checkWanted(change);
     const before = await this.head(id);
     if (change.sealed === true) {
       await this.atRest(before, async () => {});
     }
-    const head = await this.alter(id, (present) => {
-      const { sealed: _sealed, ...rest } = { ...present, ...change };
-      return (change.sealed ?? present.sealed) === true ? { ...rest, sealed: true } : rest;
-    });
+    // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
+    if (change.durability === 'replicated' && this.held.has(id))
+      await this.held.within(id, (volume) => volume.replicate());
+    const head = await this.alter(id, (present) => changedHead(present, change, this.options));
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return infoOf(head);
@@ -260,7 +256,10 @@ export class VolumesOfGateway implements Volumes {
   private async alter(id: string, change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     checkReady(await this.head(id));
     if (this.held.has(id)) return await this.held.within(id, (volume) => volume.change(change));
-    return await changeHead(this.options.tables, id, change);
+    const head = await changeHead(this.options.tables, id, change);
+    // An opening that began meanwhile may have read the row before.
+    if (head.gateway !== this.options.gateway || !this.held.has(id)) return head;
+    return await this.held.within(id, (volume) => volume.change((present) => present));
   }
 
   /** Does something while nobody has it open, and everything that was written is in the store. */

@@ -81,6 +81,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly qos?: VolumeQos;
   readonly encryption?: HeadEncryption;
   readonly retentionS?: number;
+  /** When the retention began, if later than the volume: what was written before carries no times. */
+  readonly keptSinceUs?: number;
   /** The same of volumes that were deleted under this id, as long as clones of them may need it. */
   readonly former?: readonly Lent[];
   /** Raised by each opening; the store refuses segments of an older one. */
@@ -158,6 +160,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const history = fields.maybeList('history');
   const abandoned = fields.maybeList('abandoned');
   const retentionS = fields.maybeWhole('retentionS');
+  const keptSinceUs = fields.maybeWhole('keptSinceUs');
   const sinceUs = fields.maybeWhole('sinceUs');
   const revertedUs = fields.maybeWhole('revertedUs');
   const revertedBy = fields.maybeText('revertedBy');
@@ -172,6 +175,7 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
       ? {}
       : { abandoned: abandoned.map((one) => decodeManifest(new Fields(one))) }),
     ...(retentionS === undefined ? {} : { retentionS }),
+    ...(keptSinceUs === undefined ? {} : { keptSinceUs }),
     ...(sinceUs === undefined ? {} : { sinceUs }),
     ...(revertedUs === undefined ? {} : { revertedUs }),
     ...(revertedBy === undefined ? {} : { revertedBy }),

@@ -13,7 +13,11 @@ import { closeRuns } from './past.ts';
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {
   if ((head.retentionS ?? 0) === 0) return undefined;
   const base = head.history?.[0]?.atUs ?? head.sinceUs ?? head.createdUs;
-  return Math.max(base / 1000, nowMs - (head.retentionS ?? 0) * 1000);
+  return Math.max(
+    base / 1000,
+    (head.keptSinceUs ?? 0) / 1000,
+    nowMs - (head.retentionS ?? 0) * 1000,
+  );
 }
 
 /** `end`: the first segment that is not in the store, and thus not looked at. */
