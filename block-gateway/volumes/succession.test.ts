@@ -1,0 +1,326 @@
+/**
+ * One gateway after the other takes a few volumes by force, does random things with them, and freezes at a random call to the store; earlier ones wake
+ * meanwhile and go on, and some calls fail. After each, a gateway that has only the store reads every volume and snapshot. `PILEUS_SUCCESSION_SEEDS=FIRST-LAST` runs other seeds.
+ */
+import { expect, it } from 'vitest';
+import { isFailure, type Random, randomUuid, seededRandom } from '#common';
+import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
+import { MemoryBackups } from '../testing/memory-backups.ts';
+import { reclaim } from '../testing/reclaim.ts';
+import { smallSettings } from '../testing/world.ts';
+import { draftLifeMs } from '../volume/points/pinning.ts';
+import type { BackupRecord } from './backups/backup-types.ts';
+import type { VolumesOfGateway } from './volumes.ts';
+
+const blockBytes = 4096;
+const blocks = 3;
+const sizeBytes = blocks * blockBytes;
+const lives = 12;
+/** Opening a volume that was taken by force takes about a hundred. */
+const stepsMax = [150, 600];
+const volumesMax = 3;
+const snapshotsMax = 3;
+
+/** A volume's id, or `VOLUME@SNAPSHOT`. */
+type Name = string;
+/** A letter for each block; `.` for zeros. */
+type Content = string;
+
+interface Request {
+  readonly what: string;
+  readonly run: (gateway: FreezingGateway) => Promise<unknown>;
+  /** What is different afterwards; undefined for what has gone. */
+  readonly changes: ReadonlyMap<Name, Content | undefined>;
+  /** One that was never answered may rightly take effect at any time. */
+  readonly mustNotWake?: boolean;
+}
+
+interface Backup {
+  readonly record: BackupRecord;
+  readonly content: Content;
+}
+
+function refusal(error: unknown): 'refused' {
+  const isRefusal = isFailure(error) && error.kind !== 'bug' && error.kind !== 'corrupt';
+  if (!isRefusal || error.code === 'blob-missing') throw error;
+  return 'refused';
+}
+
+async function takeAll(volumes: VolumesOfGateway, ids: Iterable<string>): Promise<void> {
+  for (const id of ids) await volumes.detach(id, 'none', { force: true }).catch(refusal);
+}
+
+async function contentOf(volumes: VolumesOfGateway, name: Name): Promise<Content | undefined> {
+  const [id = '', snapshot] = name.split('@');
+  if (snapshot !== undefined && (await volumes.findSnapshot(id, snapshot)) === undefined)
+    return undefined;
+  const at = snapshot === undefined ? undefined : { snapshot };
+  const point = await volumes.openReadOnly(id, at).catch(refusal);
+  if (point === 'refused') return undefined;
+  const bytes = Buffer.alloc(sizeBytes);
+  await point.volume.read(0, sizeBytes, bytes, 0);
+  const letters = Array.from({ length: blocks }, (_, block) => bytes[block * blockBytes] || 0x2e);
+  return String.fromCharCode(...letters);
+}
+
+class Succession {
+  readonly story: string[] = [];
+  private readonly random: Random;
+  private readonly gateways: Gateways;
+  private readonly known = new Map<Name, Content>();
+  /** Every name that was asked for, with what else than `known` a request without an answer may make of it; `any` for a snapshot that is taken late. */
+  private readonly maybe = new Map<Name, Set<Content | 'any' | undefined>>();
+  private readonly instants: { id: string; atMs: number; content: Content }[] = [];
+  private readonly sleepers: (() => Promise<void>)[] = [];
+  private readonly backups: Backup[] = [];
+  private readonly backupStore = new MemoryBackups();
+  private turn = 0;
+
+  constructor(seed: number) {
+    this.random = seededRandom(seed);
+    const checkpointSegments = 1 + this.random.below(4);
+    this.gateways = new Gateways({ ...smallSettings, checkpointSegments, instantMs: 1 });
+  }
+
+  async live(): Promise<void> {
+    const { gateways, random } = this;
+    const gateway = await gateways.start();
+    this.story.push('a new gateway');
+    await gateways.ended(takeAll(gateway.volumes, this.volumeIds(this.maybe)));
+    await reclaim(gateways.store);
+    gateway.freezeIn(1 + random.below(this.one(stepsMax) ?? 1));
+    while (!gateway.hasFrozen()) {
+      if (random.below(4) === 0) await this.sleepers.splice(random.below(3), 1)[0]?.();
+      if (random.below(4) === 0) gateway.failIn(1 + random.below(40));
+      await this.ask(gateway, this.request());
+    }
+    await this.check();
+  }
+
+  private async ask(gateway: FreezingGateway, request: Request): Promise<void> {
+    const { gateways } = this;
+    const running = request.run(gateway).then(() => 'done', refusal);
+    const outcome = await gateways.ended(Promise.race([running, gateway.frozen]));
+    this.story.push(`${request.what}: ${outcome}`);
+    for (const [name, content] of request.changes) {
+      const maybe = this.maybe.get(name) ?? new Set();
+      this.maybe.set(name, maybe);
+      // A deletion of the volume that was not answered may still take a new snapshot along.
+      if (this.maybe.get(name.split('@')[0] ?? '')?.has(undefined) === true) maybe.add(undefined);
+      if (outcome !== 'done')
+        maybe.add(this.known.has(name) || content === undefined ? content : 'any');
+      else if (content === undefined) this.known.delete(name);
+      else this.known.set(name, content);
+    }
+    if (outcome === 'refused') await this.check();
+    if (outcome === 'done') await this.noteInstants();
+    if (outcome !== 'frozen' || request.mustNotWake === true) return;
+    this.sleepers.push(async () => {
+      gateway.wake();
+      this.story.push(`  wakes: ${request.what}: ${await gateways.ended(running)}`);
+      // It may not know yet that its volumes were taken.
+      const awake = { ...gateway, frozen: new Promise<never>(() => {}), hasFrozen: () => false };
+      for (let more = this.random.below(4); more > 0; more--) await this.ask(awake, this.request());
+      await gateways.ended(gateway.volumes.close().catch(refusal));
+    });
+  }
+
+  private async noteInstants(): Promise<void> {
+    const { clock } = this.gateways;
+    await clock.advance(10);
+    for (const id of this.volumeIds(this.known))
+      this.instants.push({ id, atMs: clock.nowUs() / 1000, content: this.known.get(id) ?? '' });
+    await clock.advance(10);
+  }
+
+  /** A write or revert without an answer is decided by now; a snapshot, clone or deletion may still happen. */
+  private async check(): Promise<void> {
+    const copy = await this.gateways.copy();
+    const { volumes } = await copy.start();
+    await copy.ended(takeAll(volumes, this.volumeIds(this.maybe)));
+    for (const [name, maybe] of this.maybe) {
+      const found = await copy.ended(contentOf(volumes, name));
+      if (!maybe.has('any')) expect([this.known.get(name), ...maybe], name).toContain(found);
+      if (found === undefined) this.known.delete(name);
+      else this.known.set(name, found);
+      const mayGo = maybe.has(undefined);
+      if (found !== undefined) maybe.clear();
+      if (mayGo) maybe.add(undefined);
+    }
+  }
+
+  private volumeIds(names: ReadonlyMap<Name, unknown>): string[] {
+    return [...names.keys()].filter((name) => !name.includes('@'));
+  }
+
+  private one<T>(from: readonly T[]): T | undefined {
+    return from[this.random.below(Math.max(1, from.length))];
+  }
+
+  private request(): Request {
+    const ids = this.volumeIds(this.known);
+    const id = this.one(ids);
+    if (id === undefined) return this.create('.'.repeat(blocks));
+    const snapshots = [...this.known.keys()].filter((name) => name.startsWith(`${id}@`));
+    const name = this.one(snapshots);
+    const instant = this.one(this.instants.filter((one) => one.id === id).slice(-8));
+    const now = this.known.get(id) ?? '';
+    const snapshot = name?.split('@')[1] ?? '';
+    const then = this.known.get(name ?? '');
+    const left = this.one(this.volumeIds(this.maybe).filter((one) => !this.known.has(one)));
+    const backup = this.backups.at(-1);
+    const hasRoom = ids.length < volumesMax;
+    const requests = [
+      ...Array.from({ length: 4 }, () => () => this.write(id, now)),
+      snapshots.length < snapshotsMax && (() => this.snapshot(id, now)),
+      snapshots.length < snapshotsMax && (() => this.snapshot(id, now)),
+      instant && (() => this.snapshot(id, instant.content, { atMs: instant.atMs })),
+      instant && (() => this.revert(id, instant.content, { atMs: instant.atMs })),
+      then && (() => this.revert(id, then, { snapshot })),
+      then && (() => this.revert(id, then, { snapshot })),
+      then && (() => this.forget(id, snapshot)),
+      then && (() => this.forget(id, snapshot)),
+      then && hasRoom && (() => this.create(then, { volume: id, snapshot })),
+      hasRoom && (() => this.create(now, { volume: id })),
+      !hasRoom && (() => this.delete(id)),
+      // Mostly what is left of a creation or deletion that was cut off.
+      left && (() => this.delete(left)),
+      () => this.other(id),
+      () => this.other(id),
+      then && (() => this.backup(id, snapshot, then)),
+      then && (() => this.backup(id, snapshot, then)),
+      backup && hasRoom && (() => this.restore(backup)),
+    ];
+    const make = this.one(requests.filter((one) => typeof one === 'function'));
+    return make?.() ?? this.write(id, now);
+  }
+
+  private create(content: Content, from?: { volume: string; snapshot?: string }): Request {
+    const id = randomUuid(this.random);
+    const durability = this.random.below(3) === 0 ? 'replicated' : 'local';
+    const retentionS = this.random.below(2) * 3600;
+    const wanted = { id, name: id, project: 'p', durability, retentionS } as const;
+    return {
+      what: `create ${JSON.stringify({ id, durability, retentionS, from })}`,
+      run: ({ volumes }) => volumes.create({ ...wanted, ...(from ? { from } : { sizeBytes }) }),
+      changes: new Map([[id, content]]),
+    };
+  }
+
+  /** Of what changed since an earlier one, where there is one whose snapshot is still there. */
+  private backup(volume: string, snapshot: string, content: Content): Request {
+    const id = `b${this.turn++}`;
+    const earlier = this.backups.filter(
+      ({ record }) => record.volume === volume && this.known.has(`${volume}@${record.snapshot}`),
+    );
+    const parent = this.one(earlier)?.record;
+    const wanted = { id, volume, snapshot, prefix: id, store: this.backupStore };
+    return {
+      what: `backup ${id} ${volume}@${snapshot} ${content} after ${parent?.id}`,
+      run: async ({ volumes }) => {
+        const record = await volumes.backup({ ...wanted, ...(parent && { parent }) });
+        this.backups.push({ record, content });
+      },
+      changes: new Map(),
+    };
+  }
+
+  private restore({ record, content }: Backup): Request {
+    const id = randomUuid(this.random);
+    const wanted = { id, name: id, project: 'p', record, store: this.backupStore };
+    return {
+      what: `restore ${record.id} as ${id}`,
+      run: ({ volumes }) => volumes.restore(wanted),
+      changes: new Map([[id, content]]),
+    };
+  }
+
+  /** What changes no content. */
+  private other(id: string): Request {
+    const retentionS = this.random.below(3) * 30;
+    const durability = this.random.below(2) === 0 ? 'replicated' : 'local';
+    const runs: Record<string, Request['run']> = {
+      [`keep ${retentionS} s of`]: ({ volumes }) => volumes.change(id, { retentionS }),
+      [`make ${durability}`]: ({ volumes }) => volumes.change(id, { durability }),
+      extend: ({ volumes }) => volumes.extend(id, sizeBytes + this.turn++ * blockBytes),
+      'wait beside': () => this.gateways.clock.sleep(draftLifeMs),
+    };
+    const [what, run] = this.one(Object.entries(runs)) ?? [];
+    return { what: `${what} ${id}`, run: async (gateway) => run?.(gateway), changes: new Map() };
+  }
+
+  private write(id: string, now: Content): Request {
+    const block = this.random.below(blocks);
+    const letter =
+      this.random.below(5) === 0 ? '.' : String.fromCharCode(0x61 + (this.turn++ % 26));
+    const content = now.slice(0, block) + letter + now.slice(block + 1);
+    const run = async ({ volumes, hasFrozen }: FreezingGateway) => {
+      const { volume, release } = await volumes.open(id);
+      try {
+        if (hasFrozen()) return;
+        if (letter === '.') await volume.zero(block * blockBytes, blockBytes);
+        else
+          await volume.write(block * blockBytes, Buffer.alloc(blockBytes, letter), 0, blockBytes);
+        await (volume.head.durability === 'replicated' ? volume.flush() : volume.settle());
+      } finally {
+        release();
+      }
+    };
+    return { what: `write ${id} ${content}`, run, changes: new Map([[id, content]]) };
+  }
+
+  private snapshot(id: string, content: Content, when?: { atMs: number }): Request {
+    const snapshot = `s${this.turn++}`;
+    return {
+      what: `snapshot ${id}@${snapshot} ${content} ${when?.atMs ?? 'now'}`,
+      run: ({ volumes }) => volumes.snapshot(id, { id: snapshot, ...when }),
+      changes: new Map([[`${id}@${snapshot}`, content]]),
+    };
+  }
+
+  private revert(
+    id: string,
+    content: Content,
+    to: { snapshot: string } | { atMs: number },
+  ): Request {
+    return {
+      what: `revert ${id} ${content} ${JSON.stringify(to)}`,
+      run: ({ volumes }) => volumes.revert(id, to),
+      changes: new Map([[id, content]]),
+      mustNotWake: true,
+    };
+  }
+
+  private forget(id: string, snapshot: string): Request {
+    return {
+      what: `delete ${id}@${snapshot}`,
+      run: ({ volumes }) => volumes.deleteSnapshot(id, snapshot),
+      changes: new Map([[`${id}@${snapshot}`, undefined]]),
+    };
+  }
+
+  private delete(id: string): Request {
+    const names = [...this.maybe.keys()].filter((name) => name.startsWith(id));
+    return {
+      what: `delete ${id}`,
+      run: ({ volumes }) => volumes.delete(id, { force: true, cascade: true }),
+      changes: new Map(names.map((name) => [name, undefined])),
+    };
+  }
+}
+
+const [first = 1, last = first] = (process.env.PILEUS_SUCCESSION_SEEDS ?? '1-20')
+  .split('-')
+  .map(Number);
+
+it.each(Array.from({ length: last - first + 1 }, (_, at) => first + at))(
+  'volumes and snapshots are what was answered (seed %i)',
+  async (seed) => {
+    const succession = new Succession(seed);
+    try {
+      for (let life = 0; life < lives; life++) await succession.live();
+    } catch (error) {
+      throw new Error(`${succession.story.join('\n')}\n`, { cause: error });
+    }
+  },
+);
