@@ -35,7 +35,7 @@ objectServiceContract('over a cluster of memory devices', async () => {
     coordinator: 1,
     settings: defaultsOf(clusterSettings),
   });
-  const service = createObjectService({ ...shared, ...cluster, settings });
+  const service = createObjectService({ ...shared, ...cluster, settings, soleCoordinator: true });
   const countBlobs = async () => {
     const [first] = devices;
     return (await first?.listBlobs({ limit: 1_000 }))?.length ?? 0;

@@ -23,6 +23,7 @@ objectServiceContract('over memory', async () => {
     random: seededRandom(2),
     log: silentLogger,
     settings: contractSettings,
+    soleCoordinator: true,
   });
   return {
     service,

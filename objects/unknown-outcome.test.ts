@@ -15,6 +15,9 @@ import { createMemoryCluster, type MemoryCluster } from './testing/memory-cluste
 import type { UploadRef } from './uploads/upload-service.ts';
 import { withVersioning } from './versions/versioning.ts';
 
+/** By then the garbage has deleted what it may, the bytes of uploads included. */
+const garbageMs = 60_000;
+
 let clock: VirtualClock;
 let cluster: MemoryCluster;
 let one: ObjectService;
@@ -94,7 +97,7 @@ test('an object that moved to another class keeps its bytes', async () => {
     system: { ...present.system, [storageClassField]: 'GLACIER_IR' },
   }));
   expect(await codeOf(moved)).toBe('update-contended');
-  await clock.advance(10_000);
+  await clock.advance(garbageMs);
   expect(await bytesOf(container)).toBe(body.toString());
 });
 
@@ -120,7 +123,7 @@ test.each(['enabled', 'suspended'] as const)(
     const change = one.containers.update('a', 'box', ({ system }) => ({
       system: withVersioning(system, state),
     }));
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
     container = await change;
     const second = await put('second');
     await breakOff();
@@ -164,7 +167,7 @@ describe('an upload that was completed, perhaps', () => {
     };
     expect(await complete()).toBe('update-contended');
     expect(await codeOf(one.uploads.abort(at))).toBe('upload-missing');
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
     expect(await bytesOf(container, await oldest())).toBe('part');
     expect(await uploads()).toBe(0);
   });
@@ -175,7 +178,7 @@ describe('an upload that was completed, perhaps', () => {
     };
     expect(await complete()).toBe('update-contended');
     expect(await complete()).toBe('fine');
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
     const { entries } = await one.containers.listVersions(container, { limit: 10 });
     expect(entries.length).toBe(2);
     expect(await bytesOf(container, await oldest())).toBe('part');
@@ -184,7 +187,7 @@ describe('an upload that was completed, perhaps', () => {
 
   const deleteForGood = async () => {
     await other.objects.delete(at, { versionId: (await oldest()) ?? '' });
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
   };
 
   test('is whole when it is completed again after its object was deleted', async () => {
@@ -222,7 +225,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(await codeOf(other.uploads.abort(at))).toBe('upload-completing');
     await clock.advance(31_000);
     expect(await codeOf(other.uploads.abort(at))).toBe('fine');
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
     expect(await uploads()).toBe(0);
     expect(cluster.stored.size).toBe(1);
   });
@@ -251,7 +254,7 @@ describe('an upload that was completed, perhaps', () => {
     expect(await complete()).toBe('row-too-large');
     instead = undefined;
     expect(await codeOf(one.uploads.abort(at))).toBe('fine');
-    await clock.advance(10_000);
+    await clock.advance(garbageMs);
     expect(cluster.stored.size).toBe(0);
   });
 });
