@@ -88,6 +88,7 @@ async function freeze(gateways: Gateways, step: number) {
 }
 
 it.each<[string, Request[]]>([
+  ['overwrites it', [fill(7), close]],
   ['reverts it', [revert('s')]],
   ['reverts it and deletes the snapshots', [revert('s'), forget('s'), forget('t'), forget('u')]],
   ['reverts it to the newest snapshot and deletes that', [revert('u'), forget('u')]],
