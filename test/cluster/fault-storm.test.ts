@@ -6,7 +6,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
-import { type Random, seededRandom } from '#common';
+import { messageOf, type Random, seededRandom } from '#common';
 import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
 import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
@@ -27,6 +27,8 @@ const seed = numberOf('PILEUS_STORM_SEED', 1);
 /** After each, all is checked. */
 const stretchMs = 900_000;
 const restMs = numberOf('PILEUS_STORM_REST_MS', 300);
+/** Blobs whose deletion a fault or a ring change got in the way of stay for a day, and one disk may have to hold a whole copy. */
+const diskMib = 2048 + Math.round((10_240 * stormMs) / 3_600_000);
 
 const settings = (stateUrl: string) => `
 image: { guest: false }
@@ -44,7 +46,7 @@ let guest: DatabaseGuest | undefined;
 beforeAll(async () => {
   folder = scratchFolder('storm-database');
   state = TestPostgres.start();
-  machines = await StormMachines.start('fault-storm', settings(state.database()));
+  machines = await StormMachines.start('fault-storm', settings(state.database()), diskMib);
 });
 
 afterAll(async () => {
@@ -72,6 +74,10 @@ async function weather(parts: Parts, random: Random, forMs: number): Promise<voi
     const isOver = () => clients.wrong.length > 0 || !database.isRunning;
     const { kept } = clients;
     await storm({ machines, figures, kept, random, everyMs, forMs, isOver, say });
+  } catch (error) {
+    // A ring change that is stuck for the same reason would hide it.
+    say(`the storm ends early: ${messageOf(error)}`);
+    throw error;
   } finally {
     stop.abort();
     await running;
@@ -84,6 +90,9 @@ async function weather(parts: Parts, random: Random, forMs: number): Promise<voi
   expect(copies.wrong).toEqual([]);
   await database.commitsMore(1);
   say(`nothing lost, nothing wrong; ${copies.records} records are the same on all their devices`);
+  const { devices } = await machines.status();
+  const used = devices.map(({ usedBytes }) => Math.round(usedBytes / 2 ** 20));
+  say(`the devices hold ${used.join(', ')} MiB; a disk has ${diskMib}`);
 }
 
 /** On a volume that the first front serves. */

@@ -21,7 +21,6 @@ export interface StormMachine extends Machine {
   readonly disk: Disk;
 }
 
-const diskMib = 2048;
 /** On a busy host. */
 const startMsMax = 580_000;
 
@@ -31,8 +30,10 @@ export class StormMachines {
   readonly front: Machine;
   readonly fronts: readonly Machine[];
   readonly storage: readonly StormMachine[];
+  private readonly diskMib: number;
 
-  private constructor(folder: string, second: Machine) {
+  private constructor(folder: string, second: Machine, diskMib: number) {
+    this.diskMib = diskMib;
     this.folder = folder;
     const { machines } = readCluster(folder);
     this.front = machines.find(({ name }) => name === 'front') as Machine;
@@ -44,7 +45,7 @@ export class StormMachines {
   }
 
   /** Two fronts share the state that the settings name. */
-  static async start(name: string, settings: string): Promise<StormMachines> {
+  static async start(name: string, settings: string, diskMib: number): Promise<StormMachines> {
     const scratch = scratchFolder(name);
     const file = join(scratch, 'settings.yaml');
     fs.writeFileSync(file, settings);
@@ -52,7 +53,7 @@ export class StormMachines {
     const shape = ['--zones', '3', '--nodes', '2', '--part-power', '6'];
     const how = [...shape, '--disk-mib', String(diskMib), '--settings', file];
     await runOk(launcher, ['cluster', 'up', folder, ...how], { timeoutMs: startMsMax });
-    const machines = new StormMachines(folder, await makeSecondFront(folder));
+    const machines = new StormMachines(folder, await makeSecondFront(folder), diskMib);
     for (const front of machines.fronts) await machines.start(front);
     return machines;
   }
@@ -85,7 +86,7 @@ export class StormMachines {
   /** While its machine is down. */
   async replaceDisk({ disk }: StormMachine): Promise<void> {
     await unmountDisk(disk);
-    makeDisk(disk, diskMib);
+    makeDisk(disk, this.diskMib);
   }
 
   async remove(): Promise<void> {
