@@ -66,12 +66,13 @@ export class Volume {
   private closing: Promise<void> | undefined;
 
   static async open(context: EngineContext, volumeId: string, mayOpen?: MayOpen): Promise<Volume> {
-    const volume = new Volume(context, await openVolume(context, volumeId, mayOpen));
+    const sinceMs = context.clock.monotonicMs();
+    const volume = new Volume(context, await openVolume(context, volumeId, mayOpen), sinceMs);
     volume.bootSet.start();
     return volume;
   }
 
-  private constructor(context: EngineContext, opened: Opened) {
+  private constructor(context: EngineContext, opened: Opened, sinceMs: number) {
     const { head, epoch, state, next, pins, ciphers } = opened;
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
@@ -114,6 +115,7 @@ export class Volume {
       tables: context.tables,
       clock: context.clock,
       holder: head,
+      sinceMs,
       leaseMs: context.settings.leaseMs,
       retryMs: context.settings.retryMsMax,
       lost: (failure) => queue.lose(failure),

@@ -132,3 +132,30 @@ it('a deletion of a clone that was cut off does not stop reclaim when its parent
   }
   expect(step).toBeGreaterThan(20);
 });
+
+it('a gateway that froze while it opened the volume acknowledges no write after it was taken', async () => {
+  const made = new Gateways(smallSettings);
+  await run(made, create, fill(1), close);
+  let refused = 0;
+  for (let step = 1; ; step++) {
+    const gateways = await made.copy();
+    const { volumes, freezeIn, frozen, wake } = await gateways.start();
+    freezeIn(step);
+    const opening = volumes.open(id);
+    if ((await gateways.ended(Promise.race([frozen, opening]))) !== 'frozen') break;
+    await run(gateways, takeAway, fill(2), close);
+    wake();
+    const write = async () => {
+      const { volume } = await opening;
+      await volume.write(0, Buffer.alloc(sizeBytes, 3), 0, sizeBytes);
+      return 3;
+    };
+
+    const told = await gateways.ended(write()).catch(() => 2);
+
+    if (told === 2) refused++;
+    await gateways.ended(attempt(() => volumes.close()));
+    expect(await contents(gateways), `step ${step}`).toEqual({ now: [told] });
+  }
+  expect(refused).toBeGreaterThan(0);
+});

@@ -11,6 +11,8 @@ export interface LeaseOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly holder: Holder;
+  /** When the opening began, on the monotonic clock: the volume may have been taken at any moment since. */
+  readonly sinceMs: number;
   readonly leaseMs: number;
   readonly retryMs: number;
   /** Someone else has the volume. */
@@ -24,7 +26,7 @@ export class Lease {
 
   constructor(options: LeaseOptions) {
     this.options = options;
-    this.confirmedMs = options.clock.monotonicMs();
+    this.confirmedMs = options.sinceMs;
   }
 
   /** Something succeeded that only the holder can do, begun at `sinceMs`. */
