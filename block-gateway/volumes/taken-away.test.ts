@@ -159,3 +159,22 @@ it('a gateway that froze while it opened the volume acknowledges no write after 
   }
   expect(refused).toBeGreaterThan(0);
 });
+
+it('a deletion that another has overtaken reports no damage', async () => {
+  const made = new Gateways(smallSettings);
+  await run(made, create, fill(1), close);
+  let step = 1;
+  for (; ; step++) {
+    const gateways = await made.copy();
+    const { volumes, freezeIn, frozen, wake } = await gateways.start();
+    freezeIn(step);
+    const deleting = volumes.delete(id).catch((error: Failure) => error.code);
+    if ((await gateways.ended(Promise.race([frozen, deleting]))) !== 'frozen') break;
+    await run(gateways, (next) => attempt(() => next.delete(id)));
+
+    wake();
+
+    expect([undefined, 'volume-missing'], `step ${step}`).toContain(await gateways.ended(deleting));
+  }
+  expect(step).toBeGreaterThan(20);
+});

@@ -7,6 +7,7 @@
  *   4. The checkpoints, each from its last part on, since the first ones name the segments.
  */
 
+import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { CheckpointRef, Manifest, Run, VolumeHead } from '../head/head.ts';
 import { missingVolume } from '../head/head-row.ts';
@@ -59,13 +60,25 @@ async function deleteNamed(
       const id = checkpointBlobId(head.id, checkpoint, part);
       // Parts go last to first, and after all segments: from a missing one on there is nothing to find.
       if ((await context.blobs.stat(id)) === undefined) break;
-      const source = await readBlob(context.blobs, id, checkpointPartBytesMax);
+      const source = await readPart(context, id);
+      if (source === undefined) break;
       decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
     }
     for (const segment of state.segments.all())
       if (segment.owner === undefined) await context.blobs.delete(segment.blobId);
   } finally {
     dropState(context, state);
+  }
+}
+
+/** Undefined when another attempt has deleted it since it was looked for. */
+async function readPart({ blobs }: EngineContext, id: string): Promise<Buffer | undefined> {
+  try {
+    return await readBlob(blobs, id, checkpointPartBytesMax);
+  } catch (error) {
+    const isAway = isFailure(error, 'corrupt') || isFailure(error, 'missing');
+    if (isAway && (await blobs.stat(id)) === undefined) return undefined;
+    throw error;
   }
 }
 
