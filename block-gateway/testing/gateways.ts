@@ -18,6 +18,8 @@ export interface FreezingGateway {
   freezeIn(steps: number): void;
   /** That step fails, as when too few devices answer. */
   failIn(steps: number): void;
+  /** That step waits for the work, whose own steps go on. */
+  waitIn(steps: number, work: () => Promise<void>): void;
   readonly frozen: Promise<'frozen'>;
   /** Stays true after it woke. */
   hasFrozen(): boolean;
@@ -56,7 +58,9 @@ export class Gateways {
     const woken = Promise.withResolvers<void>();
     let left = Number.POSITIVE_INFINITY;
     let untilFailure = 0;
+    let wait = { steps: 0, work: async () => {} };
     view.hook = async () => {
+      if (--wait.steps === 0) return await wait.work();
       if (--untilFailure === 0)
         throw new Failure('unreachable', 'no-quorum', 'Too few devices answered');
       if (--left > 0) return;
@@ -71,6 +75,9 @@ export class Gateways {
       freezeIn,
       failIn: (steps) => {
         untilFailure = steps;
+      },
+      waitIn: (steps, work) => {
+        wait = { steps, work };
       },
       frozen: frozen.promise,
       hasFrozen: () => left <= 0,

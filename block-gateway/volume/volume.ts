@@ -2,11 +2,11 @@
  * An open volume: a disk of sectors with the promises of NBD. A write is acknowledged when it is in memory; what a FLUSH (or FUA) answered
  * survives the loss of this process and of the machine's power; after a crash the content is that of a prefix of the writes.
  */
-import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
+import { Failure, Gate, isFailure, type RunningWorker, startWorker } from '#common';
 import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
-import type { VolumeHead } from './head/head.ts';
+import type { Durability, VolumeHead } from './head/head.ts';
 import { HeadKeeper } from './head/head-keeper.ts';
 import { Lease } from './head/lease.ts';
 import { type MayOpen, type Opened, openVolume } from './log/recovery.ts';
@@ -42,6 +42,8 @@ export class Volume {
   readonly leftPins: readonly Pin[];
   readonly epoch: number;
   private readonly keeper: HeadKeeper;
+  /** One at a time: the end of a change puts its head into force, and would undo what the next has begun. */
+  private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
   private readonly pinning: Pinning;
   private readonly resized = new Set<() => void>();
   /** What its clients may ask of it. */
@@ -287,9 +289,17 @@ export class Volume {
     return this.pinning.dropDrafts();
   }
 
-  /** Changes what the head says of the volume; a larger size, another durability and a retained past are in force at once. */
-  async change(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
-    this.check(0, 0);
+  /** Changes what the head says of the volume; a larger size, a retained past and the `durability` that it sets are in force at once. */
+  change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
+    return this.changes.within(async () => {
+      this.check(0, 0);
+      // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
+      if (durability === 'replicated') await this.replicate();
+      return await this.changeNow(change);
+    });
+  }
+
+  private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
     const { keeper, queue } = this;
     const head = await keeper.change((present) => {
       const changed = change(present);
@@ -309,7 +319,7 @@ export class Volume {
   }
 
   /** FLUSH waits for storage nodes from now on. A segment's log lies in one place as a whole: those that began with a local one go to the store. */
-  async replicate(): Promise<void> {
+  private async replicate(): Promise<void> {
     const { queue } = this;
     queue.replicated = true;
     if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();

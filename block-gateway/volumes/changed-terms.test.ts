@@ -75,25 +75,50 @@ it('an instant after a revert is not taken for one before it', async () => {
   expect(await read(atMs)).toBe(1);
 });
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'a change that fails at its step %i is in force when the head shows it',
-  async (step) => {
-    const { gateways, gateway, volumes, write, read } = await sceneOf();
-    await write(1);
-    gateway.failIn(step);
-    const terms = { retentionS: 3600, durability: 'replicated' } as const;
-    await gateways.ended(attempt(() => volumes.change(id, terms)));
-    gateway.failIn(0);
-    if ((await volumes.get(id)).retentionS === 0) await volumes.change(id, terms);
-    const atMs = await write(2);
-    await write(3);
+type Scene = Awaited<ReturnType<typeof sceneOf>>;
 
-    const after = await gateways.copy();
-    const next = await after.start();
-    await after.ended(next.volumes.detach(id, 'none', { force: true }));
-    expect([await read(undefined, next), await read(atMs, next)]).toEqual([3, 2]);
+const steps = (count: number) => Array.from({ length: count }, (_, at) => at + 1);
+
+/** Asks for a retention and the higher durability, again if the head shows neither, and reads what the store alone has. */
+async function keptAfterChange(scene: Scene, beside?: Promise<unknown>) {
+  const { gateways, gateway, volumes, write, read } = scene;
+  const terms = { retentionS: 3600, durability: 'replicated' } as const;
+  await gateways.ended(Promise.all([beside, attempt(() => volumes.change(id, terms))]));
+  gateway.failIn(0);
+  if ((await volumes.get(id)).retentionS === 0) await gateways.ended(volumes.change(id, terms));
+  const atMs = await write(2);
+  await write(3);
+
+  const after = await gateways.copy();
+  const next = await after.start();
+  await after.ended(next.volumes.detach(id, 'none', { force: true }));
+  return [await read(undefined, next), await read(atMs, next)];
+}
+
+it.each([false, true])(
+  'a change that fails at any step is in force when the head shows it (beside another: %s)',
+  async (isBeside) => {
+    for (const step of steps(24)) {
+      const scene = await sceneOf();
+      await scene.write(1);
+      scene.gateway.failIn(step);
+      const rename = () => scene.volumes.change(id, { name: 'new' });
+      const kept = await keptAfterChange(scene, isBeside ? attempt(rename) : undefined);
+      expect(kept, `step ${step}`).toEqual([3, 2]);
+    }
   },
 );
+
+it.each(steps(6))('so is one that an opening overtakes at its step %i', async (overtaken) => {
+  for (const step of steps(16)) {
+    const scene = await sceneOf();
+    scene.gateway.waitIn(overtaken, async () => {
+      (await scene.volumes.open(id)).release();
+      scene.gateway.failIn(step);
+    });
+    expect(await keptAfterChange(scene), `step ${step}`).toEqual([3, 2]);
+  }
+});
 
 it.each<ChangeVolume>([{ retentionS: 60 }, { durability: 'replicated' }])(
   '%o is refused while another gateway has the volume open',

@@ -15,7 +15,7 @@ import {
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from '../volume/ciphers.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
-import { isVolumeId, nobody, type VolumeHead } from '../volume/head/head.ts';
+import { type Durability, isVolumeId, nobody, type VolumeHead } from '../volume/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../volume/head/head-row.ts';
 import { raiseEpoch } from '../volume/head/raise-epoch.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
@@ -238,10 +238,8 @@ export class VolumesOfGateway implements Volumes {
     if (change.sealed === true) {
       await this.atRest(before, async () => {});
     }
-    // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
-    if (change.durability === 'replicated' && this.held.has(id))
-      await this.held.within(id, (volume) => volume.replicate());
-    const head = await this.alter(id, (present) => changedHead(present, change, this.options));
+    const changed = (present: VolumeHead) => changedHead(present, change, this.options);
+    const head = await this.alter(id, changed, change.durability);
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return infoOf(head);
@@ -253,13 +251,22 @@ export class VolumesOfGateway implements Volumes {
   }
 
   /** Changes the head: through the open volume, so that it takes effect at once, or else the row. */
-  private async alter(id: string, change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
+  private async alter(
+    id: string,
+    change: (head: VolumeHead) => VolumeHead,
+    durability?: Durability,
+  ): Promise<VolumeHead> {
     checkReady(await this.head(id));
-    if (this.held.has(id)) return await this.held.within(id, (volume) => volume.change(change));
-    const head = await changeHead(this.options.tables, id, change);
-    // An opening that began meanwhile may have read the row before.
-    if (head.gateway !== this.options.gateway || !this.held.has(id)) return head;
-    return await this.held.within(id, (volume) => volume.change((present) => present));
+    let isOpen = this.held.has(id);
+    if (!isOpen) {
+      const head = await changeHead(this.options.tables, id, (present) => {
+        // An opening that began meanwhile has read the row, and would not know of the change.
+        isOpen = present.gateway === this.options.gateway && this.held.has(id);
+        return isOpen ? present : change(present);
+      });
+      if (!isOpen) return head;
+    }
+    return await this.held.within(id, (volume) => volume.change(change, durability));
   }
 
   /** Does something while nobody has it open, and everything that was written is in the store. */
