@@ -15,6 +15,7 @@ import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
 import type { ChangeFile, KeptChange } from './change-file.ts';
 import type { ClusterMap } from './cluster-map.ts';
+import { deviceName } from './device-ids.ts';
 import type { Membership } from './membership.ts';
 
 export interface RingChangeParts {
@@ -121,7 +122,7 @@ export class RingChange {
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
     const { change } = this;
-    const { moves } = replicator.status();
+    const { moves, movesWaitFor } = replicator.status();
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
       state,
@@ -133,7 +134,7 @@ export class RingChange {
       planned_bytes: change?.plannedBytes ?? 0,
       started_at: change?.startedAt ?? null,
       ended_at: change?.endedAt ?? null,
-      waits_for: [...membership.waitsFor, ...this.leaving],
+      waits_for: [...membership.waitsFor, ...movesWaitFor.map(deviceName), ...this.leaving],
       last_error: this.lastError ?? null,
     };
   }

@@ -61,6 +61,8 @@ export interface ReplicatorStatus extends RepairProgress {
   readonly forgottenRows: number;
   /** Partitions of which a replica moves, and how many of them need their old owner no more. */
   readonly moves: MoveProgress;
+  /** Devices that keep the others from being settled. */
+  readonly movesWaitFor: readonly number[];
   /** Bytes brought to devices that are being given partitions. */
   readonly movedBytes: number;
   readonly fragments: RebuildProgress & { readonly rebuilt: number };
@@ -131,6 +133,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     ...{ freedBlobs: tally.freedBlobs, freedBytes: tally.freedBytes },
     forgottenRows: tally.forgottenRows,
     moves: moves.progress,
+    movesWaitFor: moves.waitsFor,
     movedBytes: tally.movedBytes,
     fragments: { ...rebuild.progress(), rebuilt: tally.rebuilt },
   });

@@ -157,10 +157,25 @@ describe('a ring change', () => {
     world.away.add(1);
     await replicator.repairOnce();
     expect(replicator.status().moves).toEqual({ settled: 0, partitions: 16 });
+    expect(replicator.status().movesWaitFor).toEqual([1]);
     // The one that leaves need not be there.
     world.away.clear();
     world.away.add(2);
     await replicator.repairOnce();
     expect(replicator.status().moves).toEqual({ settled: 16, partitions: 16 });
+    expect(replicator.status().movesWaitFor).toEqual([]);
+  });
+
+  test('a device without room for its copies is named', async () => {
+    const first = ringOf([100, 100, 100, 0]);
+    const target = ringOf([100, 100, 100, 100], 3, first);
+    const world = new World({ devices: 4, ring: first });
+    await new Written(world.cluster(), world.random).more(50);
+    world.memory(3).setState('full');
+    const replicator = world.replicator();
+    const joint = new JointRing(first, nextWave(first, target, { partitionsMax: 16 }) ?? target);
+    await replicator.follow(joint, world.devices);
+    await replicator.repairOnce();
+    expect(replicator.status().movesWaitFor).toEqual([3]);
   });
 });

@@ -17,6 +17,8 @@ export interface MoveProgress {
 export class Moves {
   private readonly layout: Layout;
   private readonly settled = new Set<number>();
+  /** Of partitions that are not settled: who did not take part in the last look. */
+  private readonly missed = new Map<number, readonly number[]>();
   private generation = 0;
 
   constructor(layout: Layout) {
@@ -26,6 +28,12 @@ export class Moves {
   get progress(): MoveProgress {
     this.forgetOthers();
     return { settled: this.settled.size, partitions: this.layout.moves.size };
+  }
+
+  /** Devices that keep partitions from being settled: away, being refilled, or unable to take a copy. */
+  get waitsFor(): readonly number[] {
+    this.forgetOthers();
+    return [...new Set([...this.missed.values()].flat())].sort((one, other) => one - other);
   }
 
   /** What a look at a partition showed: who took part, and who may still lack something. */
@@ -43,9 +51,11 @@ export class Moves {
     if (move === undefined || look.generation !== this.generation) return;
     const tookPart = (device: number) =>
       look.reachable.has(device) && !look.refilling.has(device) && !look.behind.has(device);
-    const old = move.before.filter(tookPart).length;
-    const isWhole = move.after.every(tookPart) && old >= majorityOf(move.before);
-    if (isWhole) this.settled.add(partition);
+    const hasOld = move.before.filter(tookPart).length >= majorityOf(move.before);
+    if (hasOld && move.after.every(tookPart)) this.settled.add(partition);
+    const needed = hasOld ? move.after : [...move.before, ...move.after];
+    const missed = this.settled.has(partition) ? [] : needed.filter((one) => !tookPart(one));
+    this.missed.set(partition, missed);
   }
 
   /** The last step before the old owners are let go: new ones know every fence that may be in force. */
@@ -86,6 +96,7 @@ export class Moves {
     if (this.generation === this.layout.generation) return;
     this.generation = this.layout.generation;
     this.settled.clear();
+    this.missed.clear();
   }
 }
 
