@@ -153,7 +153,10 @@ export class Compaction {
       if (next.value.kind === 'gap') continue;
       bytes += next.value.head.length;
       const copy = this.copyIfLive(walk, next.value);
-      if (copy !== undefined) copies.push(copy);
+      if (copy === undefined) continue;
+      // Its failure is met below, unless the step has failed by then; it may come before anybody waits for it.
+      copy.catch(() => {});
+      copies.push(copy);
     }
     await Promise.all(copies);
     return atEnd;

@@ -2,8 +2,10 @@
  * A disk that is full or fails for a while, in any call, also while the device is looked after: it says so, loses nothing, and when the disk is well takes
  * writes again.
  */
-import { expect, test } from 'vitest';
-import { isFailure, seededRandom } from '#common';
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { isFailure, type Random, seededRandom } from '#common';
+import type { RowKey } from '#wire';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { DeviceWorld } from '../testing/device-world.ts';
 import { act, check, Model } from '../testing/history.ts';
@@ -19,6 +21,32 @@ async function writesAgain(device: DeviceStore, timeUs: number): Promise<void> {
   expect(await device.acceptRow(write)).toMatchObject({ outcome: 'ok' });
 }
 
+const guests = Array.from({ length: 40 }, (_, at) => ({
+  ...{ table: 'guests', partition: 'p', sort: `row-${at}`, hash: 2 },
+}));
+
+async function giveBack(device: DeviceStore, keys: readonly RowKey[]): Promise<void> {
+  for (const key of keys) {
+    const row = await device.readRow(key, { body: false });
+    if (row !== undefined)
+      await device.survey({ what: 'forget', rows: [{ key, version: row.version }] });
+  }
+}
+
+/** Rows that the model does not know come and go, as on a device that stands in for another. */
+async function standIn(device: DeviceStore, random: Random): Promise<void> {
+  const keys = guests.filter(() => random.below(8) === 0);
+  const row = { deleted: false, meta: Buffer.alloc(500), bytes: 0, body: Buffer.alloc(0) };
+  for (const key of keys)
+    await device.acceptRow({ key, version: { timeUs: 1, coordinator: 0 }, ...row, copied: true });
+  await giveBack(device, keys);
+}
+
+async function checkAlone(device: DeviceStore, model: Model): Promise<void> {
+  await giveBack(device, guests);
+  await check(device, model);
+}
+
 async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const model = new Model();
@@ -26,12 +54,12 @@ async function story(seed: number): Promise<void> {
   let spells = 0;
   for (let life = 0; life < 3; life++) {
     const device = await world.open(random);
-    await check(device, model);
+    await checkAlone(device, model);
     for (let spell = 0; spell < 4; spell++) {
       await world.trouble(random);
       for (let round = random.below(8); round >= 0; round--) {
         const acts = Array.from({ length: 1 + random.below(8) }, () => act(device, model, random));
-        for (const result of await Promise.allSettled(acts)) {
+        for (const result of await Promise.allSettled([...acts, standIn(device, random)])) {
           if (result.status === 'fulfilled') continue;
           const isTold = kinds.some((kind) => isFailure(result.reason, kind));
           if (!isTold) throw result.reason;
@@ -43,17 +71,52 @@ async function story(seed: number): Promise<void> {
       world.calm();
       await world.clock.advance(2000);
       await writesAgain(device, ++spells);
-      await check(device, model);
+      await checkAlone(device, model);
     }
     if (random.below(2) === 0) world.crash(random);
     await device.close().catch((error: unknown) => expect(isFailure(error, 'bug')).toBe(false));
     world = world.next();
   }
   const device = await world.open(random);
-  await check(device, model);
+  await checkAlone(device, model);
   await world.expectCountedRight(device, random);
 }
 
 test.each(seedsOf({ usual: 15, all: 60 }))('trouble with the disk loses nothing, seed %i', (seed) =>
   story(seed),
+);
+
+test.each([0, 1, 2, 3, 5, 8])(
+  'an index that fails after %i reads of a compaction fails that, and not the process',
+  async (reads) => {
+    const unhandled = vi.fn();
+    process.on('unhandledRejection', unhandled);
+    onTestFinished(() => void process.off('unhandledRejection', unhandled));
+    const world = new DeviceWorld();
+    const device = await world.open(seededRandom(1), { logFileBytes: 8192, rowCacheBytes: 0 });
+    const write = async (at: number) => {
+      const key = { table: 't', partition: 'p', sort: `row-${at}`, hash: 1 };
+      const version = { timeUs: at + 1, coordinator: 0 };
+      const content = { deleted: false, meta: Buffer.alloc(300), bytes: 0, body: Buffer.alloc(0) };
+      await device.acceptRow({ key, version, ...content });
+      return { key, version };
+    };
+    // Rows that stay keep the first file, so that records of forgotten rows are carried along.
+    for (let at = 0; at < 100; at++) {
+      const row = await write(at);
+      if (at >= 30 && at % 5 > 0) await device.survey({ what: 'forget', rows: [row] });
+    }
+    await world.clock.advance(0);
+
+    world.closeIndexAfter(reads);
+    await expect(device.compactNow()).rejects.toMatchObject({ code: 'disk-error' });
+    await turn();
+    expect(unhandled).not.toHaveBeenCalled();
+
+    world.calm();
+    await world.clock.advance(2000);
+    await device.compactNow();
+    expect((await device.status()).rows).toBe(44);
+    await device.close();
+  },
 );

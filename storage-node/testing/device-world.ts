@@ -124,6 +124,14 @@ export class DeviceWorld {
     index.onGet = () => fail();
   }
 
+  /** After so many more reads the index answers none, as while it is opened again. */
+  closeIndexAfter(reads: number): void {
+    let left = reads;
+    this.index.onGet = () => {
+      if (left-- <= 0) throw new Failure('unreachable', 'disk-error', 'The disk failed');
+    };
+  }
+
   calm(): void {
     this.disk.faults.before = () => {};
     delete this.disk.faults.capacityBytes;
