@@ -14,6 +14,7 @@ import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
 import { faultsOfDatabase } from './database/whole-database.ts';
 import { Clients } from './storm/clients.ts';
 import { compareCopies } from './storm/copies.ts';
+import { faults } from './storm/faults.ts';
 import { Figures } from './storm/figures.ts';
 import { RingChanges } from './storm/ring-changes.ts';
 import { storm, untilWhole } from './storm/storm.ts';
@@ -24,6 +25,7 @@ const numberOf = (name: string, otherwise: number) => Number(process.env[name] ?
 const stormMs = 1000 * numberOf('PILEUS_STORM_SECONDS', 45);
 const everyMs = 1000 * numberOf('PILEUS_STORM_FAULT_SECONDS', 4);
 const seed = numberOf('PILEUS_STORM_SEED', 1);
+const kinds = process.env.PILEUS_STORM_FAULTS?.split(',') ?? Object.keys(faults);
 /** After each, all is checked. */
 const stretchMs = 900_000;
 const restMs = numberOf('PILEUS_STORM_REST_MS', 300);
@@ -73,9 +75,10 @@ async function weather(parts: Parts, random: Random, forMs: number): Promise<voi
   try {
     const isOver = () => clients.wrong.length > 0 || !database.isRunning;
     const { kept } = clients;
-    await storm({ machines, figures, kept, random, everyMs, forMs, isOver, say });
+    await storm({ machines, figures, kept, random, kinds, everyMs, forMs, isOver, say });
   } catch (error) {
     // A ring change that is stuck for the same reason would hide it.
+    ring.giveUp(error);
     say(`the storm ends early: ${messageOf(error)}`);
     throw error;
   } finally {

@@ -36,6 +36,7 @@ export class RingChanges {
   private readonly machines: StormMachines;
   private readonly say: (line: string) => void;
   private readonly spare: Machine;
+  private readonly givenUp = new AbortController();
   private readonly steps: AsyncGenerator<void>;
 
   constructor(machines: StormMachines, random: Random, say: (line: string) => void) {
@@ -50,6 +51,11 @@ export class RingChanges {
   /** Ends between two changes, and goes on there the next time. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) await this.steps.next();
+  }
+
+  /** `run` fails for that reason, in the midst of its change. */
+  giveUp(reason: unknown): void {
+    this.givenUp.abort(reason);
   }
 
   private async *changes(random: Random): AsyncGenerator<void> {
@@ -68,7 +74,7 @@ export class RingChanges {
   private async join(zone: number): Promise<string> {
     const { folder } = this.machines;
     const data = dataOf(folder, this.spare).root;
-    const device = await insist(async () => {
+    const device = await this.insist(async () => {
       const listed = await this.spareNode();
       if (listed !== undefined) return listed.devices[0];
       fs.rmSync(data, { recursive: true, force: true });
@@ -82,7 +88,7 @@ export class RingChanges {
   }
 
   private async leave(): Promise<void> {
-    await insist(async () => {
+    await this.insist(async () => {
       if ((await this.spareNode()) !== undefined)
         await this.ask('node-remove', { name: spareName });
     });
@@ -96,7 +102,7 @@ export class RingChanges {
 
   private async change(wish: Wish, what: string): Promise<void> {
     const beganMs = performance.now();
-    await insist(async () => {
+    await this.insist(async () => {
       const { state, waits_for: waitsFor } = (await this.ask('ring-status')) as RingProgress;
       if (state !== 'running') {
         if (this.isRingAs(wish)) return;
@@ -120,17 +126,18 @@ export class RingChanges {
   private ask(what: string, args = {}): Promise<unknown> {
     return call(dataOf(this.machines.folder, this.machines.front), what, args);
   }
-}
 
-/** The controller may be away, or busy with a change that it had begun. */
-async function insist<T>(work: () => Promise<T>): Promise<T> {
-  const giveUpAt = performance.now() + changeMsMax;
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (performance.now() > giveUpAt) throw error;
+  /** The controller may be away, or busy with a change that it had begun. */
+  private async insist<T>(work: () => Promise<T>): Promise<T> {
+    const giveUpAt = performance.now() + changeMsMax;
+    for (;;) {
+      this.givenUp.signal.throwIfAborted();
+      try {
+        return await work();
+      } catch (error) {
+        if (performance.now() > giveUpAt) throw error;
+      }
+      await sleep(askAgainMs);
     }
-    await sleep(askAgainMs);
   }
 }

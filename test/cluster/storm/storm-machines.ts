@@ -67,6 +67,15 @@ export class StormMachines {
     return (await call(dataOf(this.folder, this.front), 'status')) as CloudStatus;
   }
 
+  /** Throws the last words of a machine whose process has ended by itself. */
+  checkRunning(): void {
+    for (const machine of [...this.storage, ...this.fronts]) {
+      if (findRunning(dataOf(this.folder, machine)) !== undefined) continue;
+      const said = fs.readFileSync(join(this.folder, `${machine.name}.log`), 'utf8');
+      throw new Error(`${machine.name} has died:\n${said.slice(-4000)}`);
+    }
+  }
+
   signal(machine: Machine, signal: NodeJS.Signals): void {
     const pid = findRunning(dataOf(this.folder, machine));
     if (pid === undefined) throw new Error(`${machine.name} does not run`);

@@ -16,6 +16,8 @@ export interface StormOptions {
   readonly figures: Figures;
   readonly kept: KeptObjects;
   readonly random: Random;
+  /** Of `faults`. */
+  readonly kinds: readonly string[];
   /** From the beginning of one fault to that of the next. */
   readonly everyMs: number;
   readonly forMs: number;
@@ -30,7 +32,7 @@ const wholeMsMax = 600_000;
 export async function storm(options: StormOptions): Promise<void> {
   const { machines, figures, kept, random, everyMs, say } = options;
   const endMs = performance.now() + options.forMs;
-  for (const kind of kindsInTurn(random)) {
+  for (const kind of kindsInTurn(options.kinds, random)) {
     const beganMs = performance.now();
     if (beganMs > endMs || options.isOver()) break;
     const machine = machines.storage[random.below(machines.storage.length)];
@@ -51,9 +53,11 @@ export async function storm(options: StormOptions): Promise<void> {
   }
 }
 
-function* kindsInTurn(random: Random): Generator<string> {
+function* kindsInTurn(wanted: readonly string[], random: Random): Generator<string> {
+  const unknown = wanted.find((kind) => faults[kind] === undefined);
+  if (unknown !== undefined) throw new Error(`no fault "${unknown}" among: ${Object.keys(faults)}`);
   for (;;) {
-    const kinds = Object.keys(faults).map((kind) => ({ kind, at: random.unit() }));
+    const kinds = wanted.map((kind) => ({ kind, at: random.unit() }));
     for (const { kind } of kinds.sort((a, b) => a.at - b.at)) yield kind;
   }
 }
@@ -75,6 +79,7 @@ async function until(
   const beganMs = performance.now();
   let last = '';
   while (performance.now() - beganMs < wholeMsMax) {
+    machines.checkRunning();
     try {
       const status = await machines.status();
       const bad = status.devices.filter(({ quarantined }) => quarantined > 0);
