@@ -46,17 +46,34 @@ test('zeroes that are on their way do not land on a later group', async () => {
 test('a group that a killed process left unsynced is safe once the log goes on', async () => {
   const disk = new MemoryDisk();
   const group = Buffer.alloc(64, 'left');
+  const log = await openLog(disk);
   let [isBegun, isWritten] = [false, false];
   disk.faults.before = (operation) => {
     if (operation === 'sync' && isWritten) throw new Error('killed');
     if (operation === 'syncDirectory') isBegun = true;
     if (operation === 'write') isWritten = isBegun;
   };
-  await expect((await openLog(disk)).append(group)).rejects.toThrow('killed');
+  await expect(log.append(group)).rejects.toThrow('killed');
   const left = disk.survivors();
   await (await openLog(left)).resume(logHeaderBytes + group.length);
   for (let seed = 0; seed < 10; seed++) {
     const found = await readWhole(left.crash(seededRandom(seed)), '/log/00000001.log', 65_536);
     expect(found.subarray(logHeaderBytes).equals(group)).toBe(true);
   }
+});
+
+test('a file whose name a killed process left unsynced is safe once the log goes on', async () => {
+  const disk = new MemoryDisk();
+  let left: MemoryDisk | undefined;
+  disk.faults.before = (operation) => {
+    if (operation === 'syncDirectory') left = disk.survivors();
+  };
+  await (await openLog(disk)).append(Buffer.alloc(64, 'first'));
+  if (left === undefined) throw new Error('no name was synced');
+  const log = await openLog(left);
+  await log.resume(logHeaderBytes);
+  await log.append(Buffer.alloc(64, 'second'));
+
+  for (let seed = 1; seed <= 10; seed++)
+    expect((await openLog(left.crash(seededRandom(seed)))).numbers()).toEqual([1]);
 });

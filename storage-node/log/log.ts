@@ -72,6 +72,8 @@ export class Log {
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options);
     await options.disk.makeDirectory(options.folder);
+    // A process that was killed may have begun or removed a file and not synced its name.
+    await options.disk.syncDirectory(options.folder);
     for (const entry of await options.disk.list(options.folder)) {
       if (/^\d{8}\.log$/.test(entry.name)) await log.adopt(Number.parseInt(entry.name, 10));
     }

@@ -1,4 +1,5 @@
 /** Which blob files are free: from a clean close, or by looking at all files and all blobs. */
+import { dirname } from 'node:path';
 import type { Disk } from '#common';
 import { type FreeSlot, listSlots, Slots, type SlotsOptions } from '../blobs/slots.ts';
 import type { IndexStore } from '../index/index-store.ts';
@@ -59,14 +60,18 @@ async function usedSlots(index: IndexStore): Promise<Set<number>> {
 /** Keeps as many as are worth keeping and removes the other files. */
 async function freeOf(options: SlotsOptions, files: Map<number, string>): Promise<FreeSlot[]> {
   const free: FreeSlot[] = [];
+  const folders = new Set<string>();
   let bytes = 0;
   for (const [slot, path] of files) {
     const size = await sizeOf(options.disk, path);
     if (free.length < options.freeMax && bytes + size <= options.freeBytesMax) {
       free.push({ slot, bytes: size });
+      folders.add(dirname(path));
       bytes += size;
     } else await options.disk.remove(path);
   }
+  // The process that made them may have ended before it synced their names.
+  for (const folder of folders) await options.disk.syncDirectory(folder);
   return free;
 }
 

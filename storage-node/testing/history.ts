@@ -58,7 +58,8 @@ function contentOf(name: string): Buffer {
   return seededRandom(seed).bytes(length);
 }
 
-let clockUs = 1;
+/** Writes are dated a little before it. */
+let clockUs = 10;
 
 export async function act(device: DeviceStore, model: Model, random: Random): Promise<void> {
   const choice = random.below(100);

@@ -41,6 +41,8 @@ export class LogFiles {
   static async open(options: LogFilesOptions): Promise<LogFiles> {
     const files = new LogFiles(options);
     await options.disk.makeDirectory(options.folder);
+    // A process that was killed may have made a file and not synced its name.
+    await options.disk.syncDirectory(options.folder);
     for (const entry of await options.disk.list(options.folder)) {
       if (namePattern.test(entry.name)) await files.adopt(entry.name);
     }

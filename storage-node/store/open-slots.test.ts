@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { MemoryDisk, seededRandom } from '#common';
+import { MemoryIndex } from '../index/memory-index.ts';
+import { openSlots } from './open-slots.ts';
+
+const slotsOn = (disk: MemoryDisk) =>
+  openSlots(
+    { disk, folder: '/blobs', freeMax: 8, freeBytesMax: 2 ** 20, batch: 8, openMax: 8 },
+    new MemoryIndex(),
+    { clean: undefined, batch: 0 },
+  );
+
+test('a slot that a killed process was making outlives a power loss once it is taken', async () => {
+  const disk = new MemoryDisk();
+  let left: MemoryDisk | undefined;
+  disk.faults.before = (operation) => {
+    if (operation === 'syncDirectory') left = disk.survivors();
+  };
+  await (await slotsOn(disk)).take(100);
+  if (left === undefined) throw new Error('no name was synced');
+  const slots = await slotsOn(left);
+  const path = slots.pathOf((await slots.take(100)).slot);
+
+  for (let seed = 1; seed <= 10; seed++)
+    expect(await left.crash(seededRandom(seed)).exists(path)).toBe(true);
+});
