@@ -1,4 +1,4 @@
-/** A power loss at any write or sync, several times over. */
+/** A power loss or a kill at any write or sync, several times over. */
 import { expect, test } from 'vitest';
 import { isFailure, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';

@@ -36,7 +36,7 @@ interface Left {
 }
 
 export class DeviceWorld {
-  /** What the power loss left, once there was one. */
+  /** What the power loss or the kill left, once there was one. */
   left: Left | undefined;
   readonly clock = new VirtualClock();
   private readonly disk: MemoryDisk;
@@ -84,13 +84,14 @@ export class DeviceWorld {
     return entries.filter(([name]) => /^[afpq]/.test(name));
   }
 
-  /** The power goes off at that call of disk or index. */
+  /** At that call of disk or index the power goes off, or the process is killed. */
   crashAfter(calls: number, random: Random): void {
     let count = 0;
     const tick = (): void => {
       if (this.left !== undefined) throw new Error('the power is off');
       if (++count < calls) return;
-      this.crash(random);
+      if (random.below(2) === 0) this.crash(random);
+      else this.kill();
       throw new Error('the power went off');
     };
     this.disk.faults.before = (operation) => {
@@ -102,6 +103,14 @@ export class DeviceWorld {
   crash(random: Random): void {
     const index = Object.assign(new FaultyIndex(), this.index.crash(random));
     this.left = { disk: this.disk.crash(random), index };
+  }
+
+  /** All that was written is there for the next process, and what was not synced still is not. */
+  private kill(): void {
+    this.left = {
+      disk: this.disk.survivors(),
+      index: Object.assign(new FaultyIndex(), this.index),
+    };
   }
 
   /** Until it is calm again, the disk is about full, or does not sync the log, or one call in a few fails. */
