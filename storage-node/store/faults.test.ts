@@ -120,3 +120,39 @@ test.each([0, 1, 2, 3, 5, 8])(
     await device.close();
   },
 );
+
+test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'the log goes on at the end of a whole record when the disk had no room for its last %i bytes',
+  async (lacking) => {
+    const random = seededRandom(1);
+    const more = { logAheadBytes: 0 };
+    const write = (device: DeviceStore, sort: string) =>
+      device.acceptRow({
+        ...{ key: { table: 't', partition: 'p', sort, hash: 1 }, deleted: false, bytes: 0 },
+        ...{
+          version: { timeUs: 1, coordinator: 0 },
+          meta: Buffer.from('m'),
+          body: Buffer.alloc(0),
+        },
+      });
+    const first = new DeviceWorld();
+    const full = await first.open(random, more);
+    await write(full, 'a');
+    const before = await first.usedBytes();
+    await write(full, 'b');
+    const usedBytes = await first.usedBytes();
+    first.fillAt(usedBytes + (usedBytes - before) - lacking);
+    await expect(write(full, 'c')).rejects.toMatchObject({ kind: 'busy' });
+    await full.close();
+    const second = first.next();
+    const device = await second.open(random, more);
+    for (const sort of ['d', 'e']) await write(device, sort);
+
+    await device.close();
+    await second.loseIndex();
+    const again = await second.open(random, more);
+    const { rows } = await again.scanRows({ table: 't', partition: 'p', hash: 1, limit: 10 });
+    expect(rows.map(({ sort }) => sort)).toEqual(['a', 'b', 'd', 'e']);
+    await again.close();
+  },
+);

@@ -112,8 +112,9 @@ async function endOfLast(
     } else if (gapAt !== undefined) failedAt ??= gapAt;
     gapAt = undefined;
     const { meta, body } = partsOf(found);
-    if (meta === undefined || body === undefined) failedAt ??= offset;
-    end = Math.min(offset + head.length, file.size);
+    end = offset + head.length;
+    // Also when only its padding is missing: the next record would begin where no walk looks for one.
+    if (meta === undefined || body === undefined || end > file.size) failedAt ??= offset;
   }
   return failedAt ?? end;
 }

@@ -118,8 +118,7 @@ export class DeviceWorld {
     const { disk, index } = this;
     const kind = random.below(4);
     if (kind === 0) {
-      const { totalBytes, freeBytes } = await disk.space();
-      disk.faults.capacityBytes = totalBytes - freeBytes + random.below(40_000);
+      this.fillAt((await this.usedBytes()) + random.below(40_000));
       return;
     }
     const oneIn = 2 + random.below(12);
@@ -131,6 +130,20 @@ export class DeviceWorld {
     disk.faults.before = fail;
     index.onApply = () => fail();
     index.onGet = () => fail();
+  }
+
+  async usedBytes(): Promise<number> {
+    const { totalBytes, freeBytes } = await this.disk.space();
+    return totalBytes - freeBytes;
+  }
+
+  /** The disk is full when it holds so much. */
+  fillAt(usedBytes: number): void {
+    this.disk.faults.capacityBytes = usedBytes;
+  }
+
+  loseIndex(): Promise<void> {
+    return this.index.wipe();
   }
 
   /** After so many more reads the index answers none, as while it is opened again. */

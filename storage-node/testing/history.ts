@@ -93,6 +93,8 @@ async function accept(
     bytes: deleted ? 0 : random.below(1000),
     body: random.bytes(deleted ? 0 : random.below(3) * random.below(3000)),
   };
+  // No coordinator gives one version to two contents.
+  if (model.issued.has(nameOf(key, version))) return;
   model.issued.set(nameOf(key, version), write);
   const outcome = await device.acceptRow(write);
   if (outcome.outcome === 'ok') {
