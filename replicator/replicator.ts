@@ -61,7 +61,7 @@ export interface ReplicatorStatus extends RepairProgress {
   readonly forgottenRows: number;
   /** Partitions of which a replica moves, and how many of them need their old owner no more. */
   readonly moves: MoveProgress;
-  /** Devices that keep the others from being settled. */
+  /** Devices that keep moving partitions from being settled. */
   readonly movesWaitFor: readonly number[];
   /** Bytes brought to devices that are being given partitions. */
   readonly movedBytes: number;
