@@ -1,4 +1,5 @@
 /** The first start: the default domain, the projects and roles everybody expects, and one administrator. */
+import { dirname } from 'node:path';
 import { type Disk, Failure, isFailure, type Random, readWhole, replaceWhole } from '#common';
 import type { IdentityCore, Tx } from './core.ts';
 import { insertUser } from './resources/actors/users.ts';
@@ -45,7 +46,11 @@ export async function ensureAdminCredentials(
   path: string,
   random: Random,
 ): Promise<AdminCredentials> {
-  if (await disk.exists(path)) return parseAdmin(await readWhole(disk, path, 65_536), path);
+  if (await disk.exists(path)) {
+    // The start that wrote it may have been killed before its name was durable.
+    await disk.syncDirectory(dirname(path));
+    return parseAdmin(await readWhole(disk, path, 65_536), path);
+  }
   const pair = newKeyPair(random);
   const admin: AdminCredentials = {
     username: 'admin',

@@ -14,6 +14,8 @@ const prefix = 'v1.';
 /** Reads the sealing key, or makes it at the first start. A file of another length is refused, never replaced. */
 export async function ensureSealingKey(disk: Disk, path: string, random: Random): Promise<Buffer> {
   if (await disk.exists(path)) {
+    // The start that wrote it may have been killed before its name was durable.
+    await disk.syncDirectory(dirname(path));
     const key = await readWhole(disk, path, 1024);
     if (key.length === keyBytes) return key;
     throw new Failure(
