@@ -1,9 +1,10 @@
 /**
  * One gateway after the other takes a few volumes by force, does random things with them, and freezes at a random call to the store; earlier ones wake
- * meanwhile and go on, and some calls fail. After each, a gateway that has only the store reads every volume and snapshot. `PILEUS_SUCCESSION_SEEDS=FIRST-LAST` runs other seeds.
+ * meanwhile and go on, and some calls fail. After each, a gateway that has only the store reads every volume and snapshot.
  */
 import { expect, it } from 'vitest';
 import { isFailure, type Random, randomUuid, seededRandom } from '#common';
+import { seedsOf } from '../../common/testing/cases.ts';
 import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { reclaim } from '../testing/reclaim.ts';
@@ -309,11 +310,7 @@ class Succession {
   }
 }
 
-const [first = 1, last = first] = (process.env.PILEUS_SUCCESSION_SEEDS ?? '1-20')
-  .split('-')
-  .map(Number);
-
-it.each(Array.from({ length: last - first + 1 }, (_, at) => first + at))(
+it.each(seedsOf({ usual: 20, all: 100 }))(
   'volumes and snapshots are what was answered (seed %i)',
   async (seed) => {
     const succession = new Succession(seed);
