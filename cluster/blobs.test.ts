@@ -122,6 +122,19 @@ describe('blobs over three devices', () => {
     expect(refused).toMatchObject({ kind: 'corrupt', code: 'blob-corrupt' });
   });
 
+  it('does not say corrupt while a device that may hold a good copy is away', async () => {
+    const world = new World();
+    const { blobs } = world.cluster();
+    const data = patterned(100);
+    const { id } = await blobs.put([data]);
+    for (const at of [0, 1]) world.device(at).memory.damageBlob({ id, hash: hasher.ofBlob(id) });
+    world.device(2).faults.down = true;
+    const refused = await thrownBy(world.run(blobs.read(id, 0, 100)));
+    expect(refused).toMatchObject({ kind: 'unreachable', code: 'no-quorum' });
+    world.device(2).faults.down = false;
+    expect((await world.run(blobs.read(id, 0, 100))).equals(data)).toBe(true);
+  });
+
   it('is not held up by a device that hangs, and holds the writer back before one that is slow', async () => {
     const world = new World({ settings: { blobTimeoutMs: 400, blobLagBytesMax: mebibyte } });
     const { blobs } = world.cluster();

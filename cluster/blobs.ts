@@ -44,7 +44,7 @@ export interface ClusterBlobWriter {
   abort(): Promise<void>;
 }
 
-/** Failures: `unreachable` no-quorum, `missing` blob-missing, `corrupt` blob-corrupt (no good copy was found), `denied` fenced. */
+/** Failures: `unreachable` no-quorum, `missing` blob-missing, `corrupt` blob-corrupt (every device answered, none with a good copy), `denied` fenced. */
 export interface Blobs {
   put(chunks: readonly Buffer[], options?: BlobOptions): Promise<BlobRef>;
   open(options?: BlobOptions): Promise<ClusterBlobWriter>;

@@ -89,7 +89,7 @@ function lackingNeeded(primaries: ReplicaSet): number {
 
 /**
  * An acknowledged blob is on a majority, so enough primaries that lack it show that there is none, unless a device
- * that may have stood in for them cannot be asked.
+ * that may have stood in for them cannot be asked. A bad copy says nothing about the copies that could not be read.
  */
 function verdictOf(
   key: BlobKey,
@@ -99,11 +99,16 @@ function verdictOf(
 ): Failure {
   const all = near.concat(far);
   const bad = all.find(({ error }) => isFailure(error, 'corrupt'));
-  if (bad !== undefined)
+  if (bad !== undefined) {
+    const allTold = all.every(
+      ({ error }) => isFailure(error, 'corrupt') || isFailure(error, 'missing'),
+    );
+    if (!allTold) return quorumFailure('blob', all);
     return new Failure('corrupt', 'blob-corrupt', 'No good copy of this blob was found', {
       facts: { id: key.id },
       cause: bad.error,
     });
+  }
   const lacking = near.filter(({ error }) => isFailure(error, 'missing')).length;
   const farLacks = far.every(({ error }) => isFailure(error, 'missing'));
   if (lacking >= lackingMin && farLacks) return missing(key);
