@@ -211,6 +211,31 @@ describe('update', () => {
     expect(nothing).toMatchObject({ changed: false, version: undefined, previous: undefined });
   });
 
+  it('does not say done when an earlier decision than its last took effect', async () => {
+    const world = new World();
+    const { tables } = world.cluster();
+    const reach = (...devices: number[]) => {
+      for (const [at, { faults }] of world.devices.entries()) faults.down = !devices.includes(at);
+    };
+    let decisions = 0;
+    const change = () => {
+      decisions += 1;
+      // The first follows a read. The second reaches one device, which the third does not hear; the third reaches none.
+      if (decisions === 2) {
+        reach(0);
+        world.clock.after(0, () => reach(1, 2));
+      } else if (decisions === 3) {
+        reach();
+        world.clock.after(0, () => reach(0, 1));
+      }
+      return value(`decision ${decisions}`);
+    };
+    const thrown = await thrownBy(world.run(tables.update(ref('a'), change)));
+    expect(decisions).toBe(3);
+    expect(bodyOf(await world.run(tables.get(ref('a'), { body: true })))).toBe('decision 2');
+    expect(thrown).toMatchObject({ code: 'update-contended' });
+  });
+
   it('counts right when many count at once, from several processes', async () => {
     const world = new World({ settings: { updateAttemptsMax: 200 } });
     for (const { faults } of world.devices) faults.delayMsMax = 3;

@@ -76,7 +76,7 @@ export interface WriteOutcome {
 
 /**
  * Decides, from the present row, what is to be there: a value, `delete`, or `keep` (no change). May be called again with a newer row;
- * throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
+ * an update that succeeds has done what the last call said, and throwing ends the update with nothing changed. Where the row was deleted, `deletedAs` is the version of its tombstone for as long as that is kept;
  * `delete` leaves it as it is, and `delete-anew` writes another.
  */
 export type RowChange = (

@@ -14,6 +14,8 @@
  *   finish it: this update took effect), or is older than ours (then decide anew; whatever is chosen now buries ours, so even
  *   a "no" must first be made to stick by an accept), or is newer and somebody else's. In the last case it cannot be known
  *   whether that was built on ours, so the answer is `conflict` update-contended and never a "no".
+ * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided anew,
+ *   the row holds something else than that, so the answer is update-contended too.
  */
 import { Failure } from '#common';
 import type { RowWrite } from '#wire';
@@ -37,6 +39,14 @@ import { copyOf, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
 export interface OpenAttempt {
   readonly ballot: Version;
   readonly previous: StoredRow | undefined;
+  /** Which call of the change it carries; none for a plain write, which is the same every time. */
+  readonly decision?: number;
+}
+
+/** What an update remembers from one attempt to the next. */
+interface Past {
+  readonly open: OpenAttempt[];
+  decisions: number;
 }
 
 /** What a promised majority holds. */
@@ -62,14 +72,14 @@ export class RowRegister {
 
   /** `sent`: an accept of the same change that was sent before, outside the register, and is open. */
   async update(key: RowKey, change: RowChange, sent?: OpenAttempt): Promise<UpdateOutcome> {
-    const open = sent === undefined ? [] : [sent];
+    const past: Past = { open: sent === undefined ? [] : [sent], decisions: 0 };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
       const promised = await this.prepare(key);
       if (promised === undefined) continue;
-      const attempted = await this.proceed(key, change, promised, open);
+      const attempted = await this.proceed(key, change, promised, past);
       if (attempted.outcome !== undefined) return attempted.outcome;
-      if (attempted.open !== undefined) open.push(attempted.open);
+      if (attempted.open !== undefined) past.open.push(attempted.open);
     }
     throw contended('It lost too often against other changes', key);
   }
@@ -136,19 +146,23 @@ export class RowRegister {
     key: RowKey,
     change: RowChange,
     promised: Promised,
-    open: readonly OpenAttempt[],
+    past: Past,
   ): Promise<Attempted> {
+    const { open } = past;
     const ours = open.find(({ ballot }) => sameVersion(ballot, promised.present?.version));
+    if (ours?.decision !== undefined && ours.decision < past.decisions)
+      throw contended('An earlier decision of this change may have taken effect', key);
     if (ours !== undefined) return this.finish(key, promised, ours);
     if (open.some(({ ballot }) => isNewer(promised.present?.version, ballot)))
       throw contended('It cannot be known whether this change took effect', key);
 
+    past.decisions += 1;
     const present = liveRow(promised.present);
     const decided = isMoved(promised.present)
       ? { error: { thrown: rowMoved(key) } }
       : decide(change, promised.present);
     if (decided.error === undefined && decided.value !== 'keep')
-      return this.write(key, promised, decided.value);
+      return this.write(key, promised, decided.value, past.decisions);
     const buried = open.length > 0;
     const verdict = buried
       ? await this.accept(againOf(key, promised))
@@ -164,6 +178,7 @@ export class RowRegister {
     key: RowKey,
     promised: Promised,
     value: RowValue | undefined,
+    decision: number,
   ): Promise<Attempted> {
     const { ballot } = promised;
     const previous = liveRow(promised.present);
@@ -172,14 +187,14 @@ export class RowRegister {
       const version = value === undefined ? undefined : ballot;
       return { outcome: { version, changed: true, previous } };
     }
-    return verdict === 'refused' ? {} : { open: { ballot, previous } };
+    return verdict === 'refused' ? {} : { open: { ballot, previous, decision } };
   }
 
   /** An open attempt is the newest row: make it chosen under the new ballot. */
   private async finish(key: RowKey, promised: Promised, ours: OpenAttempt): Promise<Attempted> {
     const { previous } = ours;
     const verdict = await this.stabilize(key, promised);
-    if (verdict !== 'enough') return { open: { ballot: promised.ballot, previous } };
+    if (verdict !== 'enough') return { open: { ...ours, ballot: promised.ballot } };
     const written = promised.settled ? promised.present?.version : promised.ballot;
     const version = promised.present?.deleted === true ? undefined : written;
     return { outcome: { version, changed: true, previous } };
