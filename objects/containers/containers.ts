@@ -7,6 +7,7 @@ import { noFields } from '../fields.ts';
 import { listObjects } from '../object-listing.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
+import { untilKnown } from '../rows/until-known.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import { createNames, type NameRegistry } from './bucket-names.ts';
 import { changeContainer, containerMissing } from './change-container.ts';
@@ -109,6 +110,19 @@ async function createContainer(
     throw objectFailure('container-name-taken', 'Another account has this name', {
       facts: { container: request.name },
     });
+  // Each try has an id of its own: what an earlier one made may have been deleted since.
+  const ours = new Set<string>();
+  const container = await untilKnown(() => insertContainer(context, request, ours));
+  context.cache.forget(request.account, request.name);
+  return { container, created: ours.has(container.id) };
+}
+
+/** Returns the container that is there afterwards. */
+async function insertContainer(
+  context: ObjectContext,
+  request: CreateContainer,
+  ours: Set<string>,
+): Promise<Container> {
   const nowUs = context.clock.nowUs();
   const fresh: Container = {
     account: request.account,
@@ -121,17 +135,17 @@ async function createContainer(
     metadata: request.metadata ?? noFields,
     system: request.system ?? noFields,
   };
+  ours.add(fresh.id);
   let container = fresh;
   await context.tables.update(containerRef(request.account, request.name), (present) => {
     container = fresh;
     if (present === undefined) return encodeContainer(fresh, false);
     container = decodeContainer(request.account, present);
-    if (request.exclusive === true)
+    if (request.exclusive === true && !ours.has(container.id))
       throw objectFailure('container-exists', 'There is such a container already', {
         facts: { container: request.name },
       });
     return 'keep';
   });
-  context.cache.forget(request.account, request.name);
-  return { container, created: container === fresh };
+  return container;
 }

@@ -8,6 +8,7 @@ import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import type { Clock, Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { untilKnown } from '../rows/until-known.ts';
 
 const table = 'object-key';
 export const defaultKeyName = 'default';
@@ -122,8 +123,10 @@ export class KeyStore {
     const sealed = seal(this.root, fresh, this.options.random);
     const meta = encodeJsonRow('k', { createdUs: this.options.clock.nowUs(), sealed });
     const value: RowValue = { meta, bytes: 0, body: Buffer.alloc(0) };
-    await this.options.tables.update(refOf(name, version), (present) =>
-      present === undefined ? value : 'keep',
+    await untilKnown(() =>
+      this.options.tables.update(refOf(name, version), (present) =>
+        present === undefined ? value : 'keep',
+      ),
     );
     return await this.versionOf(name, version);
   }

@@ -1,0 +1,13 @@
+/** Repeats an update whose outcome cannot be known. Only for changes that keep what they find: making one twice changes nothing. */
+import { isFailure } from '#common';
+
+const triesMax = 10;
+
+export async function untilKnown<T>(update: () => Promise<T>): Promise<T> {
+  for (let tries = 1; ; tries++)
+    try {
+      return await update();
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'update-contended' || tries === triesMax) throw error;
+    }
+}

@@ -1,0 +1,46 @@
+/** Several processes create one container at the same time, over the real cluster client and devices that answer out of order. */
+import { expect, test } from 'vitest';
+import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
+import { createObjectService, objectSettings } from '#objects';
+import { World } from '../../cluster/testing/world.ts';
+
+const rounds = 200;
+
+/** What the three creators were told, in all the ways that the rounds ended. */
+async function race(exclusive: boolean) {
+  const world = new World();
+  for (const { faults } of world.devices) faults.delayMsMax = 3;
+  const services = [1, 2, 3].map((seed) =>
+    createObjectService({
+      ...world.cluster(),
+      ...{ clock: world.clock, log: silentLogger, random: seededRandom(seed) },
+      settings: defaultsOf(objectSettings),
+    }),
+  );
+  const told = new Set<string>();
+  for (let round = 0; round < rounds; round++) {
+    const request = { account: 'a', name: `box-${round}`, exclusive };
+    const ids = new Set<string>();
+    const answers = services.map(async ({ containers }) => {
+      try {
+        const { container, created } = await containers.create(request);
+        ids.add(container.id);
+        return created ? 'created' : 'found';
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        return error.code;
+      }
+    });
+    told.add((await world.run(Promise.all(answers))).sort().join(' '));
+    expect(ids.size).toBe(1);
+  }
+  return [...told];
+}
+
+test('one of them creates it, and the others find it', async () => {
+  expect(await race(false)).toEqual(['created found found']);
+});
+
+test('one of them creates it, and those who want it new are refused', async () => {
+  expect(await race(true)).toEqual(['container-exists container-exists created']);
+});
