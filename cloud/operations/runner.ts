@@ -407,7 +407,8 @@ function stopFailure(signal: AbortSignal): Failure {
 
 /** What waiting may cure: others are busy or out of reach. A library's plain error may be either, so it is tried again too. */
 function isCurable(error: unknown): boolean {
-  return !isFailure(error) || ['busy', 'unreachable', 'closed'].includes(error.kind);
+  if (!isFailure(error) || error.code === 'update-contended') return true;
+  return ['busy', 'unreachable', 'closed'].includes(error.kind);
 }
 
 function describe(step: Step<unknown>, error: unknown): OperationError {
