@@ -1,8 +1,11 @@
 /** A process that dies in the midst of giving an image its data: the image is never stuck, and nothing is left behind. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { Failure } from '#common';
 import { examineWorkflow } from '../operations/testing/examine.ts';
 import { newImage, patch, textOf } from './testing/client.ts';
 import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
@@ -116,7 +119,40 @@ async function until(good: () => boolean | Promise<boolean>): Promise<void> {
   }
 }
 
+/** As when its process stood still for longer than the lease. */
+async function outliveTransfer({ folder }: Remains): Promise<void> {
+  const database = new DatabaseSync(join(folder, 'state.sqlite'), { timeout: 10_000 });
+  database.exec('update image_transfer set lease_until_us = 0');
+  await until(() => database.prepare('select 1 from image_transfer').get() === undefined);
+  database.close();
+}
+
 describe('an import', () => {
+  it.each([
+    { trouble: 'its transfer was taken for dead', make: outliveTransfer },
+    {
+      trouble: 'another process wrote the same row',
+      make: () => Promise.reject(new Failure('conflict', 'update-contended', 'Nobody knows')),
+    },
+  ])('begins anew when $trouble', async ({ make }) => {
+    const remains = await newRemains();
+    let puts = 0;
+    const world = await openWorld(remains, {
+      settings,
+      hook: async (what) => {
+        if (what === 'put' && puts++ === 0) await make(remains);
+      },
+    });
+    const id = await newImage(world, owner);
+    const method = { name: 'web-download', uri };
+    await world.call(owner, 'POST', `/v2/images/${id}/import`, { body: { method } });
+    await world.settled();
+    const { json } = await world.call(owner, 'GET', `/v2/images/${id}`);
+    await world.close();
+    await removeRemains(remains);
+    expect([json.status, json.os_glance_failed_reason]).toEqual(['active', undefined]);
+  });
+
   it.each([
     { source: 'the web', status: 'active' },
     { source: 'staged bytes', status: 'active' },

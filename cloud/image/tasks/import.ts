@@ -7,6 +7,7 @@
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
+import { Failure, isFailure } from '#common';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, startsPacked } from '../content/decompress.ts';
 import { checkDeclared, takeIn } from '../content/intake.ts';
@@ -84,9 +85,15 @@ async function importData(core: ImageCore, input: Input, progress: ImportProgres
   // Done already, by a process that was killed before it could say so.
   if (image.content_id !== null) return;
   const { object: source, sha512 } = input;
-  if (source !== undefined) await fromObject(core, image, { source, sha512, ...progress });
-  else if (input.method === 'web-download') await fromWeb(core, image, input.uri ?? '', progress);
-  else await fromStaged(core, image, progress);
+  try {
+    if (source !== undefined) await fromObject(core, image, { source, sha512, ...progress });
+    else if (input.method === 'web-download') await fromWeb(core, image, input.uri ?? '', progress);
+    else await fromStaged(core, image, progress);
+  } catch (error) {
+    if (!isFailure(error) || error.code !== 'gone') throw error;
+    // The sweeper or an attempt that woke late ended the transfer. Whether the image is gone too, the next attempt finds out.
+    throw new Failure('busy', 'transfer-ended', 'The import was interrupted.', { cause: error });
+  }
 }
 
 async function fromStaged(
