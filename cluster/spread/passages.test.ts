@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { seedsOf } from '../../common/testing/cases.ts';
 import type { Cluster } from '../cluster.ts';
 import { KeyHasher } from '../key-hash.ts';
 import { keyOf } from '../rows/row-key.ts';
@@ -103,11 +104,8 @@ async function play(seed: number) {
   return recorder.history;
 }
 
-// By hand: PASSAGE_SEEDS=5000.
-const seeds = Number(process.env.PASSAGE_SEEDS ?? 60);
-
 test('a row is linearizable while it moves, for whoever has heard of which step', async () => {
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seedsOf({ usual: 60, all: 1000 })) {
     const history = await play(seed);
     if (isLinearizable(history)) continue;
     const told = [...history].sort((a, b) => a.start - b.start);

@@ -8,6 +8,7 @@ import { defaultsOf, Failure, silentLogger } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { proxySettings } from '#proxy';
 import { World } from '../../cluster/testing/world.ts';
+import { seedsOf } from '../../common/testing/cases.ts';
 import { NameBook } from './name-book.ts';
 
 const mapLifeMs = 80;
@@ -182,11 +183,8 @@ async function play(seed: number): Promise<void> {
   await world.run(first.containers.delete(place.account, place.name));
 }
 
-// By hand: SHARD_SEEDS=500.
-const seeds = Number(process.env.SHARD_SEEDS ?? 2);
-
 test('a container is spread and drawn together under its users, and nobody notices', async () => {
-  for (let seed = 1; seed <= seeds; seed++)
+  for (const seed of seedsOf({ usual: 2, all: 10 }))
     try {
       await play(seed);
     } catch (error) {

@@ -1,11 +1,12 @@
 /**
  * Two processes change the versions of one name, and many changes fail before or after one of their calls for rows. Without devices and networks
- * this gets through far more such histories than the whole simulation. `PILEUS_SEEDS` says how many seeds.
+ * this gets through far more such histories than the whole simulation.
  */
 import { expect, test } from 'vitest';
 import type { Tables } from '#cluster';
 import { Failure, type Random, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { ObjectRef, ObjectService } from '#objects';
+import { seedsOf } from '../../../common/testing/cases.ts';
 import { createObjectService } from '../../../objects/create-service.ts';
 import { containerTable } from '../../../objects/rows/tables.ts';
 import {
@@ -190,7 +191,7 @@ class World {
 
 test('changes that fail leave versions that some order of them explains', async () => {
   const wrong: string[] = [];
-  for (let seed = 1; seed <= Number(process.env.PILEUS_SEEDS ?? 300); seed++) {
+  for (const seed of seedsOf({ usual: 300, all: 1000 })) {
     const world = new World(seed);
     await drive(world.time, { failure: undefined }, world.run());
     wrong.push(...world.violations.map((violation) => `seed ${seed}: ${violation}`));
