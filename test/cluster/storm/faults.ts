@@ -58,9 +58,9 @@ async function jumpClock(
   return { where: machine.name, end: async () => turn('+0') };
 }
 
-function flipStored({ machine, kept }: Victim, folder: 'log' | 'blobs'): Fault {
+async function flipStored({ machine, kept }: Victim, folder: 'log' | 'blobs'): Promise<Fault> {
   for (const marker of kept.markersFor(`${machine.name} ${folder}`)) {
-    const flip = flipWithin(join(machine.disk.place, folder), marker);
+    const flip = await flipWithin(join(machine.disk.place, folder), marker);
     if (flip !== undefined) return { where: flip.file, end: nothing };
   }
   return { where: 'nothing left to turn over', end: nothing };
@@ -126,6 +126,6 @@ export const faults: Readonly<Record<string, Strike>> = {
   // S3 refuses requests that were signed 15 minutes ago or hence.
   "front's clock jumps": ({ machines, random }) =>
     jumpClock(machines, oneOf(machines.fronts, random), 600),
-  'byte in the log': async (victim) => flipStored(victim, 'log'),
-  'byte in a blob': async (victim) => flipStored(victim, 'blobs'),
+  'byte in the log': (victim) => flipStored(victim, 'log'),
+  'byte in a blob': (victim) => flipStored(victim, 'blobs'),
 };

@@ -1,6 +1,7 @@
 /** Single bytes that go bad on disks, amid the stored bytes of an object. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ifThere } from '#common';
 
 export interface Flip {
@@ -9,8 +10,10 @@ export interface Flip {
 }
 
 /** Turns a byte over within what `marker` begins, in the file that got it last, since that copy is the one in use; undefined when none has it. */
-export function flipWithin(folder: string, marker: string): Flip | undefined {
+export async function flipWithin(folder: string, marker: string): Promise<Flip | undefined> {
   for (const file of filesIn(folder).reverse()) {
+    // The clients run in this process, and their requests are timed.
+    await nextTurn();
     // The device may remove it meanwhile.
     const flip = ifThere(() => {
       const at = fs.readFileSync(file).lastIndexOf(marker, undefined, 'latin1');
