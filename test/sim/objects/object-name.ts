@@ -13,6 +13,7 @@ import {
   stateText,
   withoutMarker,
   writtenUnder,
+  writtenWithoutVersions,
 } from './versions-model.ts';
 
 const operationsMax = 30;
@@ -102,7 +103,11 @@ export class ObjectName {
   /** What else a change may have done of which nobody was told. */
   private otherOutcomes({ apply }: Operation): readonly Operation['apply'][] {
     const mode = this.begunUnder.get(apply);
-    return [...(mode === undefined ? [] : [writtenUnder(mode, apply)]), withoutMarker(apply)];
+    return [
+      ...(mode === undefined ? [] : [writtenUnder(mode, apply)]),
+      ...(mode === 'off' ? [writtenWithoutVersions(apply)] : []),
+      withoutMarker(apply),
+    ];
   }
 
   noteMode(operation: Pick<Operation, 'startMs' | 'endMs' | 'mayVanish'>): void {

@@ -111,6 +111,17 @@ export function writtenUnder(mode: Mode, apply: Apply): Apply {
   };
 }
 
+/** The same for a deletion that was written before versions were kept, of a name that has got none since: the `null` version goes and no marker stands for it. */
+export function writtenWithoutVersions(apply: Apply): Apply {
+  return (text) => {
+    const { mode, entries } = parseState(text);
+    if (entries.some(({ kind }) => kind !== 'n')) return 'impossible';
+    const outcome = apply(stateText({ mode: 'off', entries }));
+    if (outcome === 'impossible') return outcome;
+    return { next: stateText({ ...parseState(outcome.next), mode }) };
+  };
+}
+
 /** A deletion of a name that was hidden already may fail halfway: the `null` version is gone, and no marker stands for it. */
 export function withoutMarker(apply: Apply): Apply {
   return (text) => {
