@@ -149,7 +149,8 @@ it('an image is imported once, whichever of them dies in the midst of it', async
   for (const response of waiting) response.end(bytes.subarray(100_000));
   for (const id of ids) {
     const status = async () => (await ask(`${images}/${id}`, token)).json.status;
-    await expect.poll(status, { interval: 250 }).not.toBe('importing');
+    // An import that failed leaves its image queued.
+    await expect.poll(status, { interval: 250 }).toBeOneOf(['active', 'queued']);
     const { json: image } = await ask(`${images}/${id}`, token);
     expect([image.status, image.os_glance_failed_reason]).toEqual(['active', undefined]);
     const tasks = await ask(`${images}/${id}/tasks`, token);
