@@ -8,6 +8,7 @@ import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
 import { createVolumeWorkflow } from './workflows/create-volume.ts';
 import { groupWorkflows } from './workflows/groups.ts';
+import { rekeyWorkflow } from './workflows/rekey.ts';
 import { retypeWorkflows } from './workflows/retype.ts';
 import { snapshotWorkflows } from './workflows/snapshots.ts';
 import { uploadImageWorkflow } from './workflows/upload-image.ts';
@@ -31,6 +32,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     createVolumeWorkflow(core),
     ...volumeWorkflows(core),
     ...retypeWorkflows(core),
+    rekeyWorkflow(core),
     ...snapshotWorkflows(core),
     ...backupWorkflows(core),
     ...groupWorkflows(core),

@@ -1,5 +1,5 @@
 /**
- * Another type for a volume that is there, and another key. Limits and keys change in place. Between types of which one is encrypted the bytes are written again:
+ * Another type for a volume that is there. Limits change in place. Between types of which one is encrypted the bytes are written again:
  *   1. A copy of the volume is made, sealed with a key of its own, or no longer sealed.
  *   2. The volume goes, with the key it had; what was cloned from it stays.
  *   3. The volume is made anew of the copy, under the id it has, and shares its bytes.
@@ -27,7 +27,7 @@ const types = {
 };
 
 export function retypeWorkflows(core: VolumeCore): readonly Workflow[] {
-  return [retypeWorkflow(core), convertWorkflow(core), rekeyWorkflow(core)];
+  return [retypeWorkflow(core), convertWorkflow(core)];
 }
 
 function retypeWorkflow(core: VolumeCore): Workflow {
@@ -132,54 +132,6 @@ function convertWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
-  });
-}
-
-/** The old key goes, unless backups or images still need it: from then on nobody who has it opens the volume. */
-function rekeyWorkflow(core: VolumeCore): Workflow {
-  return declareWorkflow({
-    name: 'volume.rekey',
-    input: Type.Object({
-      volumeId: Type.String(),
-      fromKeyId: Type.String(),
-      toKeyId: Type.String(),
-    }),
-    pointOfNoReturn: 'release',
-    steps: [
-      {
-        name: 'key',
-        timeoutMs: minuteMs,
-        retriesMax: 5,
-        run: async ({ input: { volumeId, toKeyId } }) => {
-          const row = await theRow(core, volumeId);
-          await ensureVolumeKey(core, { ...row, encryption_key_id: toKeyId });
-          await core.engine.rekey(volumeId, toKeyId);
-          return {
-            commit: (transaction) =>
-              setVolume(core, transaction, volumeId, { encryption_key_id: toKeyId }),
-          };
-        },
-        undo: async ({ input: { volumeId, fromKeyId, toKeyId } }) => {
-          await missingIsDone(() => core.engine.rekey(volumeId, fromKeyId));
-          await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
-          return {
-            commit: (transaction) =>
-              setVolume(core, transaction, volumeId, { encryption_key_id: fromKeyId }),
-          };
-        },
-      },
-      {
-        name: 'release',
-        timeoutMs: minuteMs,
-        retriesMax: 10,
-        run: async ({ input: { volumeId, fromKeyId } }) => {
-          await releaseKey(core, fromKeyId, { kind: 'volumes', id: volumeId });
-          return undefined;
-        },
-      },
-    ],
-    ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 

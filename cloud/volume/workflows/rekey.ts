@@ -1,0 +1,74 @@
+/** Key rotation: the volume's data key is wrapped by a new key, and the data stays as it is. */
+import Type from 'typebox';
+import { declareWorkflow, type Workflow } from '#cloud/operations';
+import { type AnyTransaction, roomOf } from '#cloud/state';
+import type { VolumeCore } from '../core.ts';
+import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
+import { finish } from '../status/operations.ts';
+import { follow } from '../status/usage.ts';
+import type { VolumeTables } from '../tables.ts';
+import { theRow } from './create-volume.ts';
+import { missingIsDone } from './missing.ts';
+
+const minuteMs = 60_000;
+
+/** The old key goes, unless backups or images still need it: from then on nobody who has it opens the volume. */
+export function rekeyWorkflow(core: VolumeCore): Workflow {
+  return declareWorkflow({
+    name: 'volume.rekey',
+    input: Type.Object({
+      volumeId: Type.String(),
+      fromKeyId: Type.String(),
+      toKeyId: Type.String(),
+    }),
+    pointOfNoReturn: 'release',
+    steps: [
+      {
+        name: 'key',
+        timeoutMs: minuteMs,
+        retriesMax: 5,
+        run: async ({ input: { volumeId, toKeyId } }) => {
+          const row = await theRow(core, volumeId);
+          await ensureVolumeKey(core, { ...row, encryption_key_id: toKeyId });
+          await core.engine.rekey(volumeId, toKeyId);
+          return {
+            commit: (transaction) => setKey(core, transaction, volumeId, toKeyId),
+          };
+        },
+        undo: async ({ input: { volumeId, fromKeyId, toKeyId } }) => {
+          await missingIsDone(() => core.engine.rekey(volumeId, fromKeyId));
+          await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
+          return {
+            commit: (transaction) => setKey(core, transaction, volumeId, fromKeyId),
+          };
+        },
+      },
+      {
+        name: 'release',
+        timeoutMs: minuteMs,
+        retriesMax: 10,
+        run: async ({ input: { volumeId, fromKeyId } }) => {
+          await releaseKey(core, fromKeyId, { kind: 'volumes', id: volumeId });
+          return undefined;
+        },
+      },
+    ],
+    ended: (transaction, operation, { volumeId }) =>
+      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+  });
+}
+
+async function setKey(
+  core: VolumeCore,
+  untyped: AnyTransaction,
+  volumeId: string,
+  keyId: string,
+): Promise<void> {
+  const transaction = roomOf<VolumeTables>(untyped);
+  await transaction
+    .updateTable('volume')
+    .set({ encryption_key_id: keyId })
+    .where('id', '=', volumeId)
+    .execute();
+  await follow(core, transaction, 'volume', volumeId);
+}
