@@ -1,15 +1,14 @@
 /** Rings as files, apart from any cloud: built from a specification, and summarised. */
 import * as fs from 'node:fs';
-import { Failure, messageOf, replaceWhole, systemCodeOf, systemDisk } from '#common';
+import { decodeText, Failure, messageOf, replaceWhole, systemCodeOf, systemDisk } from '#common';
 import { buildRing, decodeRingFile, encodeRingFile, parseRingSpec, summarizeRing } from '#ring';
-import { decodeTyped } from '#server/typed-file';
 
 const ringBytesMax = 256 * 1024 * 1024;
 const specBytesMax = 64 * 1024 * 1024;
 
 /** Writes the ring that a specification asks for; with an old ring, as little as possible moves. */
 export async function buildRingFile(specPath: string, outPath: string, oldPath?: string) {
-  const spec = parseSpec(decodeTyped(readBounded(specPath, specBytesMax), specPath), specPath);
+  const spec = parseSpec(decodeText(readBounded(specPath, specBytesMax), specPath), specPath);
   const old =
     oldPath === undefined ? undefined : decodeRingFile(readBounded(oldPath, ringBytesMax));
   const built = buildRing(parseRingSpec(spec), old);

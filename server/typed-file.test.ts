@@ -20,12 +20,11 @@ test('settings are read with any ends of lines, and with a byte order mark', () 
   expect(settings(text.replaceAll('\n', '\r\n'))).toBe(7);
   expect(settings(text.replaceAll('\n', '\r'))).toBe(7);
   expect(settings(`\ufeff${text}`)).toBe(7);
+  expect(settings(Buffer.from(`\ufeff${text}`, 'utf16le'))).toBe(7);
 });
 
 test('what is not UTF-8, or far too large, is refused by its name', () => {
   expect(() => settings(Buffer.from(text, 'latin1'))).toThrow('settings.yaml is not UTF-8');
-  expect(() => settings(Buffer.from(`\ufeff${text}`, 'utf16le'))).toThrow('is UTF-16');
-  expect(() => settings(Buffer.from(text, 'utf16le'))).toThrow('is UTF-16');
   expect(() => settings(Buffer.alloc(2 ** 21, '#'))).toThrow('is larger than 1 MiB');
   expect(() => settings('cloud: {}\n---\ns3: {}\n')).toThrow('holds several documents');
   const policy = folder.path('policy.yaml');
