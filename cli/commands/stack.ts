@@ -1,9 +1,8 @@
 /** `pileus stack …`: what a change of a stack would do, and what one waits for. */
-import * as fs from 'node:fs';
-import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { StackExplanation, StackPlanLine, StackReplay } from '#server/control/answers';
 import { call } from '#server/control/client';
+import { type StackFileOptions, wantedBy } from '../stack-files.ts';
 import {
   type DataOptions,
   dataOption,
@@ -14,10 +13,7 @@ import {
 } from './options.ts';
 import { renderTable } from './table.ts';
 
-interface PlanOptions extends DataOptions {
-  readonly template?: string;
-  readonly environment: readonly string[];
-  readonly parameter: readonly string[];
+interface PlanOptions extends DataOptions, StackFileOptions {
   readonly json?: boolean;
 }
 
@@ -79,23 +75,6 @@ function daysOf(text: string): number {
   const days = Number(text);
   if (Number.isInteger(days) && days >= 1 && days <= 30) return days;
   throw new InvalidArgumentError('It must be a whole number from 1 to 30.');
-}
-
-function wantedBy({ template, environment, parameter }: PlanOptions) {
-  const files = environment.map(
-    (file) => [`file://${resolve(file)}`, fs.readFileSync(file, 'utf8')] as const,
-  );
-  const parameters = parameter.map((one) => {
-    const at = one.indexOf('=');
-    return at < 0 ? [one, ''] : [one.slice(0, at), one.slice(at + 1)];
-  });
-  return {
-    ...(template === undefined ? {} : { template: fs.readFileSync(template, 'utf8') }),
-    ...(files.length === 0
-      ? {}
-      : { files: Object.fromEntries(files), environment_files: files.map(([name]) => name) }),
-    parameters: Object.fromEntries(parameters) as Record<string, string>,
-  };
 }
 
 const signs = { create: '+', update: '~', replace: '±', delete: '-', none: ' ' } as const;
