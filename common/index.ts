@@ -4,6 +4,7 @@ export * from './bounds.ts';
 export * from './clock.ts';
 export * from './crc/crc.ts';
 export * from './disk.ts';
+export * from './doubtful-document.ts';
 export * from './failure.ts';
 export * from './if-there.ts';
 export * from './kept-memory.ts';

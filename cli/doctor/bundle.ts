@@ -22,7 +22,7 @@ export async function writeBundle(
 ): Promise<void> {
   const redact = redactorOf(folder);
   const texts = new Map<string, string>([
-    ['findings.json', json(findings)],
+    ['findings.json', json(findings.filter(({ resource }) => resource === undefined))],
     ['machine.json', json(machine())],
     ['files.txt', listing(folder)],
   ]);

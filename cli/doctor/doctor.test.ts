@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
+import { documentFindings } from './documents.ts';
 import { findings } from './findings.ts';
 import { redactorOf } from './redactor.ts';
 
@@ -43,6 +44,24 @@ test('what must be right first is said first, with what to do', async () => {
   expect(last?.do).toContain(`up --data ${folder.root}`);
   expect(await ofCloud(dataFolder(join(scratch, 'none')))).toMatchObject([
     { what: expect.stringContaining('There is no cloud') },
+  ]);
+});
+
+test('doubtful documents are listed as plain text, and an incomplete scan says so', () => {
+  const document = {
+    resource: 'Bucket a\x1b[2J',
+    cause: 'x\n2. \u202eü',
+    remedy: 'y'.repeat(2_000),
+  };
+  expect(
+    documentFindings([{ kind: 'policies', documents: [document], incomplete: 'no quorum' }]),
+  ).toEqual([
+    {
+      what: 'Bucket a\\u{1b}[2J: x\\u{a}2. \\u{202e}ü',
+      do: `${'y'.repeat(1_000)}…`,
+      resource: 'Bucket a\\u{1b}[2J',
+    },
+    { what: 'Not all policies were checked: no quorum', do: expect.stringContaining('doctor') },
   ]);
 });
 

@@ -6,15 +6,19 @@ import { version } from '#membership/version';
 import type { CloudStatus } from '#server/cloud-types';
 import { findCluster } from '#server/cluster-file';
 import { self } from '#server/command-name';
+import type { DoubtfulDocuments } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
+import { documentFindings } from './documents.ts';
 
 export interface Finding {
   readonly what: string;
   /** What to type, or else to do. */
   readonly do: string;
+  /** Set when the finding is about a stored document, which it may quote. */
+  readonly resource?: string;
 }
 
 const memoryBytesMin = 300 * 1024 * 1024;
@@ -114,7 +118,15 @@ async function runningFindings(folder: DataFolder): Promise<Finding[]> {
       what: `Version ${status.version} runs, and ${version} is installed`,
       do: `${self} down --data ${folder.root} && ${self} up --data ${folder.root}`,
     });
-  return found;
+  return [...found, ...documentFindings(await scanDocuments(folder))];
+}
+
+async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocuments[]> {
+  try {
+    return (await call(folder, 'doubtful-documents')) as readonly DoubtfulDocuments[];
+  } catch (error) {
+    return [{ kind: 'stored documents', documents: [], incomplete: sentenceOf(error) }];
+  }
 }
 
 /** By the words of `status`; docs/troubleshooting.md has the long answers. */

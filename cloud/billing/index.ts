@@ -1,6 +1,7 @@
 /** What usage costs: price books, CloudKitty's reports, invoices. */
 export { budgetWatch } from './budgets.ts';
 export { BillingCore, type BillingCoreOptions } from './core.ts';
+export { doubtfulPriceBooks } from './doubtful-price-books.ts';
 export { hourlyPrice } from './hourly.ts';
 export { billingMigrations } from './migrations/index.ts';
 export { billingService } from './service.ts';

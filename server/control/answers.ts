@@ -1,5 +1,14 @@
 /** What answers on the control socket look like, to the roles that give them and the commands that print them. */
+import type { DoubtfulDocument } from '#common';
 import type { ShardState } from '#objects';
+
+/** What `doctor` learns about one kind of stored document. */
+export interface DoubtfulDocuments {
+  readonly kind: string;
+  readonly documents: readonly DoubtfulDocument[];
+  /** Why there may be more. */
+  readonly incomplete?: string;
+}
 
 /** What `volume create`, `show` and `list` print. */
 export interface VolumeLine {

@@ -10,7 +10,7 @@ import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Operations } from '#cloud/operations';
 import { createCluster } from '#cluster';
-import { systemClock, type Undo } from '#common';
+import { type DoubtfulSource, systemClock, type Undo } from '#common';
 import { nbdCertificates } from '#membership/certificates';
 import { changeIn } from '#membership/change-file';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
@@ -35,6 +35,7 @@ import { watchStatus } from '../status.ts';
 import { listenAdmin } from './admin-listener.ts';
 import { adaptIdentity } from './authenticator.ts';
 import { containerCalls, startContainerWork } from './calls/container-calls.ts';
+import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { imageCalls } from './calls/image-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
@@ -260,9 +261,13 @@ export async function openFront(
   opened.add(async () => await fronts?.close());
   // Before commands hear that the cloud is there: the next thing that people type reads them.
   await access.write();
+  const doubtful: Readonly<Record<string, DoubtfulSource>> = {
+    'price books': billing.doubtfulPriceBooks,
+  };
   const calls: Readonly<Record<string, ControlHandler>> = {
     info: () => access.info(),
     status: () => status(),
+    ...doctorCalls(doubtful, systemClock),
     ...userCalls(controller.identity, access),
     ...containerCalls(objects),
     ...keyCalls(objects),

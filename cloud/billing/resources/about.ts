@@ -3,23 +3,11 @@ import type { Route } from '#cloud/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, missing } from '../failures.ts';
+import { factNames } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
 
-/** Kind → the facts that price books may ask for. */
-const facts: Readonly<Record<(typeof chargedKinds)[number], readonly string[]>> = {
-  server: ['flavor', 'vcpus', 'memory_mib', 'disk_gib', 'ephemeral_gib', 'state'],
-  volume: ['size_gib', 'type'],
-  snapshot: ['size_gib', 'type'],
-  backup: ['size_gib'],
-  image: ['size_bytes'],
-  'floating-ip': ['network'],
-  'object-storage': ['containers', 'objects', 'bytes'],
-  'object-traffic': ['requests', 'incoming_bytes', 'outgoing_bytes'],
-  'network-traffic': ['incoming_bytes', 'outgoing_bytes'],
-};
-
 const metric = (name: (typeof chargedKinds)[number]) => ({
-  ...{ metric_id: name, metadata: facts[name], unit: name },
+  ...{ metric_id: name, metadata: factNames(name), unit: name },
 });
 
 const priceModule = {

@@ -4,6 +4,7 @@ import type { Route } from '#cloud/api';
 import { type BillingCaller, parameter, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
+import { acceptPriceBook } from '../money/check-price-book.ts';
 import { parsePriceBook } from '../money/price-book.ts';
 import type { PriceBookRow } from '../tables.ts';
 
@@ -43,8 +44,9 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
         { text: Type.String({ maxLength: textMax }) },
         { additionalProperties: false },
       ),
-      handle: async ({ body: { text } }) => {
-        const { validFromUs } = parsePriceBook(text);
+      handle: async ({ body }) => {
+        const { book, text } = acceptPriceBook(body.text);
+        const { validFromUs } = book;
         const row = await core.change(async (tx) => {
           const last = await tx
             .selectFrom('billing_price_book')

@@ -5,8 +5,8 @@ import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { monthOf } from '../invoices/content.ts';
 import type { Charge } from '../money/charge.ts';
+import { acceptPriceBook } from '../money/check-price-book.ts';
 import { decimalText } from '../money/exact.ts';
-import { parsePriceBook } from '../money/price-book.ts';
 
 const textMax = 100_000;
 
@@ -26,7 +26,7 @@ export function whatIfRoutes(core: BillingCore): Route<BillingCaller>[] {
       ),
       handle: async ({ body: { text, month } }) => {
         const period = monthOf(month);
-        const book = { ...parsePriceBook(text), validFromUs: period.fromUs };
+        const book = { ...acceptPriceBook(text).book, validFromUs: period.fromUs };
         const [was, would] = await Promise.all([
           core.costs({ projectId: undefined, ...period }),
           core.costs({ projectId: undefined, ...period, books: [book] }),

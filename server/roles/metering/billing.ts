@@ -1,9 +1,15 @@
 /** What usage costs, for callers of identity. */
 import type { MountableService } from '#cloud/api';
-import { BillingCore, billingService, budgetWatch, hourlyPrice } from '#cloud/billing';
+import {
+  BillingCore,
+  billingService,
+  budgetWatch,
+  doubtfulPriceBooks,
+  hourlyPrice,
+} from '#cloud/billing';
 import { authenticatorFor } from '#cloud/identity';
 import type { HourlyPrice } from '#cloud/orchestration';
-import { startWorker, systemClock, type Undo } from '#common';
+import { type DoubtfulSource, startWorker, systemClock, type Undo } from '#common';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 
@@ -12,6 +18,7 @@ const lookAtBudgetsEveryMs = 900_000;
 export interface Billing {
   readonly service: MountableService;
   readonly hourlyPrice: HourlyPrice;
+  readonly doubtfulPriceBooks: DoubtfulSource;
 }
 
 export function openBilling(
@@ -27,5 +34,6 @@ export function openBilling(
   return {
     service: billingService(core, authenticatorFor(identity, 'rating')),
     hourlyPrice: (ids) => hourlyPrice(core, ids),
+    doubtfulPriceBooks: (signal) => doubtfulPriceBooks(core, signal),
   };
 }

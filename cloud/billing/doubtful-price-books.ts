@@ -1,0 +1,24 @@
+/** Stored price books that this version would refuse. One that a later book has replaced is past correcting, and is not listed. */
+import type { DoubtfulDocument } from '#common';
+import type { BillingCore } from './core.ts';
+import { priceBookProblems } from './money/check-price-book.ts';
+import { parsePriceBook } from './money/price-book.ts';
+
+export async function* doubtfulPriceBooks(
+  core: BillingCore,
+  signal: AbortSignal,
+): AsyncIterable<DoubtfulDocument> {
+  const books = core.db.selectFrom('billing_price_book').selectAll().orderBy('version', 'desc');
+  let row = await books.limit(1).executeTakeFirst();
+  while (row !== undefined && !signal.aborted) {
+    const problems = priceBookProblems(row.text, parsePriceBook(row.text));
+    if (problems.length > 0)
+      yield {
+        resource: `Price book ${row.version}`,
+        cause: problems.join('. '),
+        remedy: 'add a corrected price book that begins on a later day: docs/billing.md',
+      };
+    if (row.valid_from_us <= core.nowUs()) return;
+    row = await books.where('version', '<', row.version).limit(1).executeTakeFirst();
+  }
+}

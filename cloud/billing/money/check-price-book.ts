@@ -1,0 +1,55 @@
+/**
+ * What a new price book must satisfy beyond being readable. Stored price books are read without these checks: their invoices must stay the same.
+ */
+import { isScalar, parseDocument, visit } from 'yaml';
+import { invalid } from '../failures.ts';
+import { factProblem, quantityProblem } from './facts.ts';
+import { type PriceBook, type PriceLine, parsePriceBook } from './price-book.ts';
+
+/** A double holds so many significant digits exactly. */
+const digitsMax = 15;
+
+/** The price book, and its text as it is to be stored. */
+export function acceptPriceBook(given: string): { book: PriceBook; text: string } {
+  const text = given.replace(/\r(?!\n)/g, '\n');
+  const book = parsePriceBook(text);
+  const [problem] = priceBookProblems(text, book);
+  if (problem !== undefined) throw invalid(`The price book is invalid: ${problem}`);
+  return { book, text };
+}
+
+/** The places where a price book charges something other than what its author meant. */
+export function priceBookProblems(text: string, book: PriceBook): string[] {
+  return [...textProblems(text, book), ...book.lines.flatMap(lineProblems)];
+}
+
+function textProblems(text: string, book: PriceBook): string[] {
+  const document = parseDocument(text, { schema: 'core' });
+  const problems = document.warnings.map(({ message }) => message.replace(/:\n.*/s, ''));
+  if (/\r(?!\n)/.test(text))
+    problems.push('it has carriage returns as line ends, so a comment hides the lines after it');
+  const day = document.get('valid_from');
+  if (new Date(book.validFromUs / 1_000).toISOString().slice(0, 10) !== day)
+    problems.push(`valid_from ${day} is not a day of the calendar`);
+  visit(document, (_, node) => {
+    if (!isScalar(node)) return;
+    const { value, source = '' } = node;
+    if (typeof value === 'string' && value.includes('\ufffd'))
+      problems.push(`"${value}" has characters that were not UTF-8; save the file as UTF-8`);
+    const significant = source.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '');
+    if (typeof value === 'number' && significant.length > digitsMax)
+      problems.push(`${source} has more than ${digitsMax} digits and is rounded; put it in quotes`);
+  });
+  return problems;
+}
+
+function lineProblems({ name, kind, quantity, when }: PriceLine): string[] {
+  const conditions = Object.entries(when).flatMap(([fact, values]) =>
+    values.length === 0
+      ? [`the condition on ${fact} has no values, so it never holds`]
+      : values.map((value) => factProblem(kind, fact, value)),
+  );
+  return [quantity && quantityProblem(kind, quantity.fact), ...conditions].flatMap((problem) =>
+    problem === undefined ? [] : [`line "${name}": ${problem}`],
+  );
+}

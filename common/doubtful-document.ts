@@ -1,0 +1,16 @@
+/** Documents that an earlier version stored and this version would refuse. They still open; `pileus doctor` lists them. */
+
+export interface DoubtfulDocument {
+  /** For example `lifecycle configuration of bucket logs`. */
+  readonly resource: string;
+  /** What is wrong, and what effect that has. */
+  readonly cause: string;
+  /** A command to run, or what to do. */
+  readonly remedy: string;
+}
+
+/**
+ * Scans the stored documents of one kind, a page at a time. The caller stops iterating when it has enough, and aborts `signal` when time is
+ * up: check it between pages. Users' text needs no escaping here.
+ */
+export type DoubtfulSource = (signal: AbortSignal) => AsyncIterable<DoubtfulDocument>;

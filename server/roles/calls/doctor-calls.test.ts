@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { type DoubtfulSource, VirtualClock } from '#common';
+import { doctorCalls, doubtfulDocumentsMax, scanMsMax } from './doctor-calls.ts';
+
+const document = { resource: 'price book 1', cause: 'unknown fact', remedy: 'replace it' };
+
+test('each source is bounded in count and time, and one that fails hides no other', async () => {
+  const clock = new VirtualClock();
+  const sources: Record<string, DoubtfulSource> = {
+    whole: async function* () {
+      yield document;
+    },
+    endless: async function* () {
+      for (;;) yield document;
+    },
+    failing: async function* () {
+      yield document;
+      throw new Error('no quorum');
+    },
+    hanging: async function* (signal) {
+      yield document;
+      await clock.sleep(10 * scanMsMax, signal);
+    },
+  };
+  const answer = doctorCalls(sources, clock)['doubtful-documents']?.({}, () => undefined);
+  await clock.advance(scanMsMax);
+  expect(await answer).toEqual([
+    { kind: 'whole', documents: [document] },
+    {
+      kind: 'endless',
+      documents: Array(doubtfulDocumentsMax).fill(document),
+      incomplete: 'only the first 100 are listed',
+    },
+    { kind: 'failing', documents: [document], incomplete: 'no quorum' },
+    { kind: 'hanging', documents: [document], incomplete: 'the scan took more than 60 seconds' },
+  ]);
+});
