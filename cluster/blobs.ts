@@ -20,6 +20,8 @@ export interface BlobOptions {
   /** Stored in fragments instead of copies; such a blob has no id given and no fence. */
   readonly code?: Code | undefined;
   readonly lengthHint?: number;
+  /** The blob is part of a deletion or trim, so a full device accepts it from its reserve. */
+  readonly frees?: boolean;
   /**
    * `put` only: called once, when every replica that was given the chunks has ended, those that a majority did not wait for included; it
    * may be long after `put` has ended, or never while a device hangs. Whoever uses their memory again must wait for it.

@@ -102,13 +102,21 @@ export class Quorum<T> {
     return this.total - this.answers.length - this.refusals - this.lost;
   }
 
+  /** Every replica that has answered refused for lack of space. */
+  get isFull(): boolean {
+    if (this.answers.length + this.refusals > 0 || this.failures.length === 0) return false;
+    return this.failures.every(
+      ({ error }) => error instanceof Failure && error.code === 'device-full',
+    );
+  }
+
   verdict(): Verdict {
     const { open, refusals } = this;
     const yes = this.answers.length;
     const { majority } = this.thresholds;
     if (yes >= majority) return 'enough';
     if (yes + open >= majority && open > 0) return 'wait';
-    if (refusals === 0) return 'hopeless';
+    if (refusals === 0) return this.patient && open > 0 && this.isFull ? 'wait' : 'hopeless';
     if (!this.patient) return this.lost + open < majority ? 'refused' : 'hopeless';
     if (open > 0) return 'wait';
     return yes === 0 && this.uncertain === 0 ? 'refused' : 'hopeless';

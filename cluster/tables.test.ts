@@ -138,6 +138,37 @@ describe('rows over three devices', () => {
 });
 
 describe('full devices', () => {
+  const full = { kind: 'busy', code: 'device-full' };
+
+  it('accept the writes that are marked `frees`, and refuse the others at once', async () => {
+    const world = new World();
+    const { tables, blobs } = world.cluster();
+    await tables.put(ref('moving'), value('x'));
+    for (const { memory } of world.devices) memory.setState('full');
+    expect(await thrownBy(tables.update(ref('a'), () => value('x')))).toMatchObject(full);
+    expect(await thrownBy(blobs.put([Buffer.from('x')]))).toMatchObject(full);
+    await tables.update(ref('a'), () => value('updated'), { frees: true });
+    await tables.put(ref('b'), value('put'), { frees: true });
+    const { id } = await blobs.put([Buffer.from('blob')], { frees: true });
+    expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('updated');
+    expect(bodyOf(await tables.get(ref('b'), { body: true }))).toBe('put');
+    expect(String(await blobs.read(id, 0, 4))).toBe('blob');
+    const moving = { ...ref('moving'), passage: { to: 'other', step: 'seal' } } as const;
+    await tables.delete(moving);
+    expect(await tables.get(moving)).toBeUndefined();
+  });
+
+  it('lend their reserve to a read that finds no majority for any version', async () => {
+    const world = new World();
+    const { tables } = world.cluster();
+    world.device(0).faults.down = true;
+    await tables.put(ref('a'), value('acknowledged'));
+    for (const { memory } of world.devices) memory.setState('full');
+    world.device(0).faults.down = false;
+    world.device(1).faults.down = true;
+    expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('acknowledged');
+  });
+
   it('get no stand-in for rows: what is acknowledged is read and listed, what is refused says why', async () => {
     const world = new World({ devices: 4 });
     const { tables } = world.cluster();

@@ -66,6 +66,15 @@ export interface WriteOptions {
   readonly mode?: WriteMode;
   /** Asked whenever the write takes a version; what it throws ends the write with nothing changed. */
   readonly allow?: () => void;
+  /** The write is part of a deletion or trim, so a full device accepts it from its reserve. Tombstones need not say so. */
+  readonly frees?: boolean;
+}
+
+export interface UpdateOptions {
+  /** The present row is passed to the change with its body. */
+  readonly body?: boolean;
+  /** As in `WriteOptions`. */
+  readonly frees?: boolean;
 }
 
 export interface WriteOutcome {
@@ -145,6 +154,7 @@ export interface PartitionTotals {
 /**
  * Failures: `unreachable` no-quorum (carries what each replica said), `conflict` update-contended (a compare-and-set lost
  * too often, or it cannot be known whether it took effect), `invalid` row-too-large, and whatever a `RowChange` throws.
+ * `busy` device-full: from `update` nothing has changed; from `put` a device with room may have taken the row.
  */
 export interface Tables {
   /** The newest row a majority knows of; undefined when there is none. Bodies only with `body`. */
@@ -155,12 +165,8 @@ export interface Tables {
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome>;
   /** Leaves a tombstone; deleting what is not there is fine. */
   delete(ref: RowRef, options?: WriteOptions): Promise<WriteOutcome>;
-  /** Linearizable compare-and-set over the primaries (always `strict`). `body`: the present row is handed over with its body. */
-  update(
-    ref: RowRef,
-    change: RowChange,
-    want?: { readonly body?: boolean },
-  ): Promise<UpdateOutcome>;
+  /** Linearizable compare-and-set over the primaries (always `strict`). */
+  update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;
   /** Exact totals of one partition key. */
   totals(table: string, partition: string): Promise<PartitionTotals>;

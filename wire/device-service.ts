@@ -57,6 +57,8 @@ export interface RowWrite {
    * forget. A write of a coordinator's own is refused then (`superseded`), since it may be one that a forgotten tombstone came after.
    */
   readonly copied?: boolean;
+  /** Part of a deletion or trim, or needed to read stored data: a full device accepts it from its reserve. */
+  readonly frees?: boolean;
 }
 
 /**
@@ -134,6 +136,8 @@ export interface BlobWriteOptions {
   readonly fence?: Fence;
   /** What is known of the length beforehand, to choose where to put it and to preallocate. */
   readonly lengthHint?: number;
+  /** As `RowWrite.frees`. */
+  readonly frees?: boolean;
 }
 
 /** A blob being streamed in. Nothing of it can be seen until `commit` returns, and then all of it is on disk. */

@@ -141,6 +141,7 @@ function writeOptions(options: BlobOptions): BlobWriteOptions {
   return {
     ...(options.fence === undefined ? {} : { fence: options.fence }),
     ...(options.lengthHint === undefined ? {} : { lengthHint: options.lengthHint }),
+    ...(options.frees === true ? { frees: true } : {}),
   };
 }
 

@@ -46,13 +46,13 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
     for (const [index, pieces] of fragments.entries())
       pieces.push(encodeTrailer({ blobId, code, index, blobLength: length, blobSum }));
     await this.core.epochs.within(() =>
-      putFragments(this.core, this.places, key, fragments, options.onReleased),
+      putFragments(this.core, this.places, key, fragments, options),
     );
     return { id: key.id, length };
   }
 
   async open(options: BlobOptions = {}): Promise<ClusterBlobWriter> {
-    const writer = new ErasureBlobWriter(this, this.newKey(options), options.lengthHint);
+    const writer = new ErasureBlobWriter(this, this.newKey(options), options);
     try {
       await writer.opened();
       return writer;

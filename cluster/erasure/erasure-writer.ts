@@ -5,7 +5,7 @@
 import { crc32c, Failure } from '#common';
 import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
-import type { BlobRef, ClusterBlobWriter } from '../blobs.ts';
+import type { BlobOptions, BlobRef, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { spareOf } from '../handoff.ts';
 import { afterCalls, Lanes } from '../lanes.ts';
@@ -37,15 +37,17 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   private sum = 0;
   private over = false;
 
-  constructor(parts: ErasureWriterParts, key: CodedKey, lengthHint: number | undefined) {
+  constructor(parts: ErasureWriterParts, key: CodedKey, { lengthHint, frees }: BlobOptions) {
     const { core, places } = parts;
     this.parts = parts;
     this.generation = places.generation;
     this.id = key.id;
     this.key = key;
     const spare = spareOf(core, 'blob', () => places.handoffs(key));
-    const options =
-      lengthHint === undefined ? {} : { lengthHint: fragmentBytes(key.code, lengthHint) };
+    const options = {
+      ...(lengthHint === undefined ? {} : { lengthHint: fragmentBytes(key.code, lengthHint) }),
+      ...(frees === true ? { frees } : {}),
+    };
     this.lanes = new Lanes(
       places
         .owners(key)

@@ -1,7 +1,7 @@
 /** Stores all fragments of a blob, each with one call, and waits for enough of them. */
 import { isFailure } from '#common';
 import { bytesOf } from '../blobs/blob-key.ts';
-import type { Release } from '../blobs.ts';
+import type { BlobOptions, Release } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { putAside, spareOf } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
@@ -15,7 +15,7 @@ export function putFragments(
   places: FragmentPlaces,
   key: CodedKey,
   fragments: readonly Pieces[],
-  onReleased?: (how: Release) => void,
+  { onReleased, frees }: BlobOptions,
 ): Promise<void> {
   const needed = fragmentsToWrite(key.code);
   const quorum = new Quorum<void>(fragments.length, { patient: false, needed });
@@ -31,7 +31,11 @@ export function putFragments(
     };
     const store = async (replica: Replica, index: number, mayWait: boolean): Promise<void> => {
       try {
-        await storeOne(replica, key, index, fragments[index] ?? [], mayWait);
+        if (replica.aside && !mayWait) throw putAside(replica.device);
+        const pieces = fragments[index] ?? [];
+        await replica.call('blob', bytesOf(pieces), (device) =>
+          device.putBlob(fragmentKey(key, index), pieces, frees === true ? { frees } : {}),
+        );
         quorum.yes(replica.device, undefined);
       } catch (error) {
         // A call that was given up does not take back what waits in a socket.
@@ -48,17 +52,4 @@ export function putFragments(
     };
     for (const [index, owner] of places.owners(key).entries()) void store(owner, index, false);
   });
-}
-
-async function storeOne(
-  replica: Replica,
-  key: CodedKey,
-  index: number,
-  pieces: Pieces,
-  mayWait: boolean,
-): Promise<void> {
-  if (replica.aside && !mayWait) throw putAside(replica.device);
-  await replica.call('blob', bytesOf(pieces), (device) =>
-    device.putBlob(fragmentKey(key, index), pieces, {}),
-  );
 }

@@ -19,6 +19,7 @@ import type {
   RowValue,
   StoredRow,
   Tables,
+  UpdateOptions,
   UpdateOutcome,
   WriteOptions,
   WriteOutcome,
@@ -56,7 +57,7 @@ export class ReplicatedTables implements Tables {
     const { register, reader, writer, locks } = this;
     this.passages = new Passages({
       ...{ core, register, reader, writer, locks },
-      change: (key, change, body) => this.change(key, change, body),
+      change: (key, change, options) => this.change(key, change, options),
     });
   }
 
@@ -100,29 +101,32 @@ export class ReplicatedTables implements Tables {
   async update(
     ref: RowRef,
     change: RowChange,
-    want?: { readonly body?: boolean },
+    options: UpdateOptions = {},
   ): Promise<UpdateOutcome> {
-    const body = want?.body === true;
     if (ref.passage !== undefined) {
       const way = this.wayOf(ref, ref.passage);
-      return this.core.epochs.within(() => this.passages.update(way, change, body));
+      return this.core.epochs.within(() => this.passages.update(way, change, options));
     }
     const key = keyOf(this.core.hasher, ref);
-    return this.locks.within(nameOf(key), () => this.change(key, change, body));
+    return this.locks.within(nameOf(key), () => this.change(key, change, options));
   }
 
   /**
    * A read comes first: where nothing is to change (a lease that is held, a condition that fails), it is all that is needed,
    * and no ballot disturbs the row.
    */
-  private async change(key: RowKey, change: RowChange, body: boolean): Promise<UpdateOutcome> {
+  private async change(
+    key: RowKey,
+    change: RowChange,
+    { body = false, frees }: UpdateOptions,
+  ): Promise<UpdateOutcome> {
     const present = await this.read(key, body);
     if (isMoved(present)) throw rowMoved(key);
     const previous = liveRow(present);
     const decided = decide(change, present);
     if (decided.error !== undefined) throw decided.error.thrown;
     if (decided.value === 'keep') return { version: previous?.version, changed: false, previous };
-    return this.core.epochs.within(() => this.register.update(key, change));
+    return this.core.epochs.within(() => this.register.update(key, change, { frees }));
   }
 
   /** See `Cluster.renew`. */

@@ -59,6 +59,11 @@ export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
   return { key, version, deleted: row.deleted, meta: row.meta, bytes: row.bytes, body };
 }
 
+/** The write, marked so that a full device accepts it from its reserve if `frees` is set. */
+export function freeing(write: RowWrite, frees: boolean | undefined): RowWrite {
+  return frees === true ? { ...write, frees } : write;
+}
+
 export function payloadBytes(write: RowWrite): number {
   return write.meta.length + write.body.length;
 }

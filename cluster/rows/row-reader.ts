@@ -6,7 +6,8 @@
  * 3. Otherwise the remaining primaries are asked: a write in flight has mostly reached them by then.
  * 4. When it still is on a minority only, it is written to the others, same version and same content, until a majority
  *    holds it. Only then is it returned: else a later reader might ask others and see the past.
- *    Where it cannot be written, because devices are full: what a majority agrees on, when there is such a thing.
+ *    Where it cannot be written, because devices are full: what a majority agrees on, if there is such a row.
+ *    Otherwise it is written from their reserve.
  * 5. A replica that refuses has met something newer: start over. When that does not end (somebody promised a ballot and
  *    died), the row is settled with a ballot of our own.
  *
@@ -18,7 +19,7 @@ import type { Core } from '../core.ts';
 import { askHedged, gather, type ReplicaSet, readOrder, shortestLimitMs } from '../gather.ts';
 import { type Answer, Quorum, quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { copyOf, newestOf, payloadBytes } from './row-key.ts';
+import { copyOf, freeing, newestOf, payloadBytes } from './row-key.ts';
 import type { RowRegister } from './row-register.ts';
 import type { RowRepair } from './row-repair.ts';
 
@@ -27,6 +28,12 @@ interface Seen {
   readonly answers: readonly Answer<Row | undefined>[];
   readonly failures: readonly ReplicaFailure[];
   readonly holders: number;
+}
+
+interface WriteBack {
+  readonly seen: Seen;
+  readonly primaries: readonly Replica[];
+  readonly frees: boolean;
 }
 
 export class RowReader {
@@ -73,7 +80,7 @@ export class RowReader {
     // So that a write that follows this read is newer, however far behind this process's clock is.
     if (seen.newest !== undefined) this.core.versions.observe(seen.newest.version);
     if (seen.holders >= majority) return this.complete(key, body, seen);
-    return this.writeBack(key, body, { seen, primaries });
+    return this.writeBack(key, body, { seen, primaries, frees: false });
   }
 
   private async widen(key: RowKey, seen: Seen, unasked: readonly Replica[]): Promise<Seen> {
@@ -121,11 +128,11 @@ export class RowReader {
   private async writeBack(
     key: RowKey,
     body: boolean,
-    { seen, primaries }: { readonly seen: Seen; readonly primaries: readonly Replica[] },
+    { seen, primaries, frees }: WriteBack,
   ): Promise<Row | undefined | 'again'> {
     const row = await this.fetchBody(key, seen);
     if (row === undefined) return 'again';
-    const write = { ...copyOf(key, row, row.version), copied: true };
+    const write = freeing({ ...copyOf(key, row, row.version), copied: true }, frees);
     const quorum = new Quorum<void>(primaries.length);
     const behind: Replica[] = [];
     for (const replica of primaries) {
@@ -150,6 +157,10 @@ export class RowReader {
     if (verdict !== 'hopeless') return 'again';
     const agreed = agreedOf(seen, quorum.thresholds.majority);
     if (agreed !== undefined) return this.complete(key, body, agreed);
+    const lacksSpace = quorum.failures.some(
+      ({ error }) => isFailure(error) && error.code === 'device-full',
+    );
+    if (lacksSpace && !frees) return this.writeBack(key, body, { seen, primaries, frees: true });
     throw quorumFailure('read', quorum.failures.concat(seen.failures));
   }
 

@@ -33,7 +33,7 @@ import { awakeFirst, gather } from '../gather.ts';
 import { Quorum, quorumFailure, type Verdict } from '../quorum.ts';
 import { againVersion, isMoved, movedBallot, rowMoved } from '../spread/moved-mark.ts';
 import type { RowChange, RowValue, StoredRow, UpdateOutcome } from '../tables.ts';
-import { copyOf, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
+import { copyOf, freeing, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
 
 /** An accept of ours that may or may not come to light. */
 export interface OpenAttempt {
@@ -41,6 +41,12 @@ export interface OpenAttempt {
   readonly previous: StoredRow | undefined;
   /** Which call of the change it carries; none for a plain write, which is the same every time. */
   readonly decision?: number;
+}
+
+interface RegisterUpdate {
+  /** An accept of the same change that was sent before, outside the register, and is open. */
+  readonly sent?: OpenAttempt;
+  readonly frees?: boolean | undefined;
 }
 
 /** What an update remembers from one attempt to the next. */
@@ -55,12 +61,19 @@ interface Promised {
   readonly present: Row | undefined;
   /** The present row is on a majority already. */
   readonly settled: boolean;
+  /** Accepts under this ballot may use the reserve of full devices. */
+  readonly frees: boolean;
 }
 
 /** What one attempt came to: an outcome, or one more that is open, or nothing (start over). */
 interface Attempted {
   readonly outcome?: UpdateOutcome;
   readonly open?: OpenAttempt;
+}
+
+export interface Sent {
+  readonly verdict: Verdict;
+  readonly quorum: Quorum<AcceptOutcome>;
 }
 
 export class RowRegister {
@@ -70,12 +83,15 @@ export class RowRegister {
     this.core = core;
   }
 
-  /** `sent`: an accept of the same change that was sent before, outside the register, and is open. */
-  async update(key: RowKey, change: RowChange, sent?: OpenAttempt): Promise<UpdateOutcome> {
+  async update(
+    key: RowKey,
+    change: RowChange,
+    { sent, frees = false }: RegisterUpdate = {},
+  ): Promise<UpdateOutcome> {
     const past: Past = { open: sent === undefined ? [] : [sent], decisions: 0 };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
-      const promised = await this.prepare(key);
+      const promised = await this.prepare(key, frees);
       if (promised === undefined) continue;
       const attempted = await this.proceed(key, change, promised, past);
       if (attempted.outcome !== undefined) return attempted.outcome;
@@ -84,11 +100,11 @@ export class RowRegister {
     throw contended('It lost too often against other changes', key);
   }
 
-  /** Makes sure that a majority holds the newest row, and returns it. */
+  /** Makes sure that a majority holds the newest row, and returns it. A read waits for this, so it may use the reserve. */
   async settle(key: RowKey): Promise<Row | undefined> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
-      const promised = await this.prepare(key);
+      const promised = await this.prepare(key, true);
       if (promised === undefined) continue;
       const verdict = await this.stabilize(key, promised);
       if (verdict !== 'enough') continue;
@@ -106,14 +122,14 @@ export class RowRegister {
    * Says again, under a ballot of its own, the newest of what a majority holds and of what one more device does. A replica that promised to accept
    * nothing older than a ballot that never came takes no copy of the row any more, and takes this.
    */
-  async renew(key: RowKey, held: Row): Promise<void> {
+  async renew(key: RowKey, held: Row, frees = false): Promise<void> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
-      const promised = await this.prepare(key);
+      const promised = await this.prepare(key, frees);
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
       const again = copyOf(key, newest, againVersion(newest, promised.ballot));
-      if ((await this.accept(again)) === 'enough') return;
+      if ((await this.accept(again, promised)).verdict === 'enough') return;
     }
     throw contended('It lost too often against other changes', key);
   }
@@ -123,13 +139,13 @@ export class RowRegister {
    * repeated for ever, unless it is the `last` time.
    */
   async leave(key: RowKey, copied: Version | undefined, last: boolean): Promise<boolean> {
-    const promised = await this.prepare(key, movedBallot(this.core.versions.next()));
+    const promised = await this.prepare(key, false, movedBallot(this.core.versions.next()));
     if (promised !== undefined) {
       const { present, ballot } = promised;
       if (isMoved(present)) return (await this.stabilize(key, promised)) === 'enough';
       if (
         sameVersion(present?.version, copied) &&
-        (await this.accept(writeOf(key, ballot, undefined))) === 'enough'
+        (await this.accept(writeOf(key, ballot, undefined), promised)).verdict === 'enough'
       )
         return true;
     }
@@ -162,10 +178,10 @@ export class RowRegister {
       ? { error: { thrown: rowMoved(key) } }
       : decide(change, promised.present);
     if (decided.error === undefined && decided.value !== 'keep')
-      return this.write(key, promised, decided.value, past.decisions);
+      return this.write(key, promised, decided.value, past);
     const buried = open.length > 0;
     const verdict = buried
-      ? await this.accept(againOf(key, promised))
+      ? (await this.accept(againOf(key, promised), promised)).verdict
       : await this.stabilize(key, promised);
     if (verdict !== 'enough') return {};
     if (decided.error !== undefined) throw decided.error.thrown;
@@ -178,16 +194,17 @@ export class RowRegister {
     key: RowKey,
     promised: Promised,
     value: RowValue | undefined,
-    decision: number,
+    past: Past,
   ): Promise<Attempted> {
     const { ballot } = promised;
     const previous = liveRow(promised.present);
-    const verdict = await this.accept(writeOf(key, ballot, value));
+    const { verdict, quorum } = await this.accept(writeOf(key, ballot, value), promised);
     if (verdict === 'enough') {
       const version = value === undefined ? undefined : ballot;
       return { outcome: { version, changed: true, previous } };
     }
-    return verdict === 'refused' ? {} : { open: { ballot, previous, decision } };
+    if (quorum.isFull && past.open.length === 0) throw quorumFailure('update', quorum.failures);
+    return verdict === 'refused' ? {} : { open: { ballot, previous, decision: past.decisions } };
   }
 
   /** An open attempt is the newest row: make it chosen under the new ballot. */
@@ -202,6 +219,7 @@ export class RowRegister {
 
   private async prepare(
     key: RowKey,
+    frees: boolean,
     ballot: Version = this.core.versions.next(),
   ): Promise<Promised | undefined> {
     const primaries = this.core.primariesOf(key.hash);
@@ -221,16 +239,17 @@ export class RowRegister {
     const rows = quorum.answers.map(({ value }) => value);
     const present = newestOf(rows);
     const holders = rows.filter((row) => sameVersion(row?.version, present?.version)).length;
-    return { ballot, present, settled: holders >= quorum.thresholds.majority };
+    return { ballot, present, settled: holders >= quorum.thresholds.majority, frees };
   }
 
   private async stabilize(key: RowKey, promised: Promised): Promise<Verdict> {
     const { present, settled } = promised;
     if (present === undefined || settled) return 'enough';
-    return this.accept(againOf(key, promised));
+    return (await this.accept(againOf(key, promised), promised)).verdict;
   }
 
-  private async accept(write: RowWrite): Promise<Verdict> {
+  private async accept(row: RowWrite, { frees }: Promised): Promise<Sent> {
+    const write = freeing(row, frees);
     const primaries = this.core.primariesOf(write.key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
     const bytes = payloadBytes(write);
@@ -241,7 +260,7 @@ export class RowRegister {
       sort: (replica, reply) => sortAccept(quorum, replica, reply),
     });
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
-    return verdict;
+    return { verdict, quorum };
   }
 }
 

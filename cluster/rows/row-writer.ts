@@ -10,11 +10,11 @@
  * 5. A majority out of reach: in `available` mode stand-ins have been asked already, each for a primary that failed.
  */
 import { Failure, isFailure } from '#common';
-import type { AcceptOutcome, RowKey } from '#wire';
+import type { AcceptOutcome, RowKey, RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { handoffSpare, putAside } from '../handoff.ts';
-import { Quorum, quorumFailure, type Verdict } from '../quorum.ts';
+import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
   RowChange,
   RowValue,
@@ -23,13 +23,8 @@ import type {
   WriteOptions,
   WriteOutcome,
 } from '../tables.ts';
-import { liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
-import { type RowRegister, sortAccept } from './row-register.ts';
-
-interface Sent {
-  readonly verdict: Verdict;
-  readonly quorum: Quorum<AcceptOutcome>;
-}
+import { freeing, liveRow, newestOf, payloadBytes, writeOf } from './row-key.ts';
+import { type RowRegister, type Sent, sortAccept } from './row-register.ts';
 
 export class RowWriter {
   private readonly core: Core;
@@ -44,33 +39,29 @@ export class RowWriter {
   async write(
     key: RowKey,
     value: RowValue | undefined,
-    { mode = 'strict', allow }: WriteOptions = {},
+    { mode = 'strict', allow, frees = false }: WriteOptions = {},
   ): Promise<WriteOutcome> {
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
       // The first time again needs no rest: whoever was met is done.
       if (attempt > 1) await this.core.rest(attempt);
       allow?.();
       const version = this.core.versions.next();
-      const { verdict, quorum } = await this.send(key, version, value, mode);
+      const write = freeing(writeOf(key, version, value), frees);
+      const { verdict, quorum } = await this.send(write, mode);
       if (verdict === 'enough') return { version, previous: replacedBy(quorum) };
       if (verdict === 'hopeless' && quorum.newestRefusal === undefined)
         throw quorumFailure('write', quorum.failures);
       this.core.counters.contended.inc({ what: 'write' });
       if (verdict === 'hopeless' && mode === 'strict')
-        return this.resolveOpen(key, allowed(value, allow), version);
+        return this.resolveOpen(key, allowed(value, allow), { version, frees });
     }
     throw new Failure('unreachable', 'no-quorum', 'A write lost too often against newer ones', {
       facts: { what: 'write', table: key.table },
     });
   }
 
-  private async send(
-    key: RowKey,
-    version: WriteOutcome['version'],
-    value: RowValue | undefined,
-    mode: WriteMode,
-  ): Promise<Sent> {
-    const write = writeOf(key, version, value);
+  private async send(write: RowWrite, mode: WriteMode): Promise<Sent> {
+    const { key } = write;
     const bytes = payloadBytes(write);
     const primaries = this.core.primariesOf(key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
@@ -96,11 +87,11 @@ export class RowWriter {
   private async resolveOpen(
     key: RowKey,
     change: RowChange,
-    version: WriteOutcome['version'],
+    { version, frees }: { readonly version: WriteOutcome['version']; readonly frees: boolean },
   ): Promise<WriteOutcome> {
-    const open = { ballot: version, previous: undefined };
+    const sent = { ballot: version, previous: undefined };
     try {
-      const outcome = await this.register.update(key, change, open);
+      const outcome = await this.register.update(key, change, { sent, frees });
       return { version: outcome.version ?? version, previous: outcome.previous };
     } catch (error) {
       throw plainFailure(error, key);

@@ -14,7 +14,7 @@ import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWri
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { Quorum } from '../quorum.ts';
-import { copyOf, nameOf, newestOf, payloadBytes, writeOf } from '../rows/row-key.ts';
+import { copyOf, freeing, nameOf, newestOf, payloadBytes, writeOf } from '../rows/row-key.ts';
 import type { RowLocks } from '../rows/row-locks.ts';
 import type { RowReader } from '../rows/row-reader.ts';
 import { type RowRegister, sortAccept } from '../rows/row-register.ts';
@@ -23,6 +23,7 @@ import type {
   PassageStep,
   RowChange,
   RowValue,
+  UpdateOptions,
   UpdateOutcome,
   WriteOptions,
   WriteOutcome,
@@ -36,7 +37,11 @@ export interface PassageParts {
   readonly writer: RowWriter;
   readonly locks: RowLocks;
   /** Compare-and-set of a row that stays where it is. */
-  readonly change: (key: RowKey, change: RowChange, body: boolean) => Promise<UpdateOutcome>;
+  readonly change: (
+    key: RowKey,
+    change: RowChange,
+    options: UpdateOptions,
+  ) => Promise<UpdateOutcome>;
 }
 
 /** The two places of one row. */
@@ -66,34 +71,38 @@ export class Passages {
     value: RowValue | undefined,
     options: WriteOptions | undefined,
   ): Promise<WriteOutcome> {
+    // A row moves before it is deleted, so its copy is part of the deletion.
+    const frees = value === undefined || options?.frees === true;
     try {
       const { register, core } = this.parts;
       const written = await this.unlessMoved(way, () =>
-        register.update(way.from, allowed(value, options?.allow)),
+        register.update(way.from, allowed(value, options?.allow), { frees }),
       );
       if (written !== undefined)
         return { version: written.version ?? core.versions.next(), previous: written.previous };
-      await this.leave(way);
+      await this.leave(way, frees);
     } catch (error) {
       throw plainFailure(error, way.from);
     }
     return this.parts.writer.write(way.to, value, options);
   }
 
-  async update(way: Way, change: RowChange, body: boolean): Promise<UpdateOutcome> {
-    const done = await this.unlessMoved(way, () => this.parts.change(way.from, change, body));
+  async update(way: Way, change: RowChange, options: UpdateOptions): Promise<UpdateOutcome> {
+    const done = await this.unlessMoved(way, () => this.parts.change(way.from, change, options));
     if (done !== undefined) return done;
-    await this.leave(way);
-    return this.parts.locks.within(nameOf(way.to), () => this.parts.change(way.to, change, body));
+    await this.leave(way, options.frees === true);
+    return this.parts.locks.within(nameOf(way.to), () =>
+      this.parts.change(way.to, change, options),
+    );
   }
 
   /** Copies what the old place holds, and marks it. Where rows are not sealed, one that is not there needs no mark. */
-  async leave({ from, to, step }: Way): Promise<void> {
+  async leave({ from, to, step }: Way, frees = false): Promise<void> {
     const { reader, register, locks, core } = this.parts;
     const isQuiet = step === 'carry';
     let row = await reader.read(from, true);
     if (isMoved(row) || (isQuiet && row === undefined)) return;
-    if (isQuiet && row !== undefined && (await this.pass(from, to, row))) return;
+    if (isQuiet && row !== undefined && (await this.pass({ from, to, step }, row, frees))) return;
     await locks.within(nameOf(from), async () => {
       for (let attempt = 0; ; attempt++) {
         if (attempt > 0) {
@@ -101,7 +110,7 @@ export class Passages {
           row = await reader.read(from, true);
         }
         if (isMoved(row)) return;
-        if (row !== undefined) await this.bring(to, row);
+        if (row !== undefined) await this.bring(to, row, frees);
         if (await register.leave(from, row?.version, attempt >= core.settings.updateAttemptsMax))
           return;
       }
@@ -112,7 +121,8 @@ export class Passages {
   async carry(from: RowKey, to: RowKey, scanned: Row): Promise<boolean> {
     const row = scanned.bodyLength === 0 ? scanned : await this.parts.reader.read(from, true);
     if (row === undefined || isMoved(row)) return false;
-    if (!(await this.pass(from, to, row))) await this.leave({ from, to, step: 'carry' });
+    const way: Way = { from, to, step: 'carry' };
+    if (!(await this.pass(way, row, false))) await this.leave(way);
     return !row.deleted;
   }
 
@@ -120,8 +130,8 @@ export class Passages {
    * Where nobody writes at old places any more, the mark needs no look at what it replaces. It is newer than what was copied and no newer than that, so it does
    * not hide what stand-ins took later and give back only now.
    */
-  private async pass(from: RowKey, to: RowKey, row: Row): Promise<boolean> {
-    await this.bring(to, row);
+  private async pass({ from, to }: Way, row: Row, frees: boolean): Promise<boolean> {
+    await this.bring(to, row, frees);
     return this.accept(writeOf(from, movedBallot(row.version), undefined));
   }
 
@@ -137,12 +147,12 @@ export class Passages {
   }
 
   /** Returns once a majority at the new place holds the row or something newer. */
-  private async bring(to: RowKey, row: Row): Promise<void> {
-    if (await this.accept(copyOf(to, row, row.version))) return;
+  private async bring(to: RowKey, row: Row, frees: boolean): Promise<void> {
+    if (await this.accept(freeing(copyOf(to, row, row.version), frees))) return;
     const there = await this.parts.reader.read(to, false);
     if (there !== undefined && compareVersions(there.version, row.version) >= 0) return;
     // A promise to somebody who has not written yet keeps the copy out.
-    await this.parts.register.renew(to, row);
+    await this.parts.register.renew(to, row, frees);
   }
 
   private async accept(write: RowWrite): Promise<boolean> {

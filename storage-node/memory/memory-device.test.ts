@@ -46,3 +46,20 @@ test('a full device refuses new and growing rows, and takes tombstones and rows 
     outcome: 'ok',
   });
 });
+
+test('a full device accepts writes marked `frees` down to their floor', async () => {
+  const device = createMemoryDevice();
+  device.setState('full', 8000);
+  const full = { kind: 'busy', code: 'device-full' };
+  const blobOf = (digit: string) => ({ id: digit.repeat(32), hash: 1 });
+  const content = [Buffer.alloc(4000)];
+  await expect(device.putBlob(blobOf('1'), content, {})).rejects.toMatchObject(full);
+  await device.putBlob(blobOf('1'), content, { frees: true });
+  await expect(device.putBlob(blobOf('2'), content, { frees: true })).rejects.toMatchObject(full);
+  const row = { ...write, meta: Buffer.alloc(1500), frees: true };
+  expect(await device.acceptRow(row)).toMatchObject({ outcome: 'ok' });
+  const other = { ...row, key: { ...key, sort: 'other' } };
+  await expect(device.acceptRow(other)).rejects.toMatchObject(full);
+  await device.deleteBlob(blobOf('1'));
+  expect(await device.acceptRow(other)).toMatchObject({ outcome: 'ok' });
+});

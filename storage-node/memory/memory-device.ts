@@ -38,15 +38,16 @@ import {
 } from '../checks.ts';
 import { blobMissing, refilling, refusalOf, rowCorrupt } from '../failures.ts';
 import { decideAccept, decidePrepare, forgottenInTheWay, type RegisterState } from '../register.ts';
-import { keepsSize } from '../reserve.ts';
+import { classOfBlob, classOfRow, isAdmitted, type WriteClass } from '../reserve.ts';
+import { storageNodeSettings } from '../settings.ts';
 import { checkSurvey } from '../survey.ts';
 import { MemoryBlobs, MemoryBlobWriter } from './memory-blobs.ts';
 import { MemoryRows, withoutBody } from './memory-rows.ts';
 import { surveyOf } from './memory-survey.ts';
 
 export interface MemoryDevice extends DeviceService {
-  /** Makes the device behave as full, read-only, failed, closed, or whole again. */
-  setState(state: DeviceState): void;
+  /** Makes the device behave as full, read-only, failed, closed, or whole again. A full one has exactly `reserveBytes` left. */
+  setState(state: DeviceState, reserveBytes?: number): void;
   /** Spoils the copy, as a flipped bit on disk would; false when there is none. */
   damageRow(key: RowKey): boolean;
   damageBlob(key: BlobKey): void;
@@ -64,13 +65,19 @@ class Device implements MemoryDevice {
   private readonly blobs = new MemoryBlobs();
   private state: DeviceState = 'ok';
   private refilling: boolean;
+  /** While it is full. */
+  private room = { leftBytes: 0, reserveBytes: 0 };
 
   constructor(isRefilling: boolean) {
     this.refilling = isRefilling;
   }
 
-  setState(state: DeviceState): void {
+  setState(
+    state: DeviceState,
+    reserveBytes: number = storageNodeSettings.reserveBytes.default,
+  ): void {
     this.state = state;
+    this.room = { leftBytes: reserveBytes, reserveBytes };
   }
 
   damageRow(key: RowKey): boolean {
@@ -97,8 +104,11 @@ class Device implements MemoryDevice {
     if (this.refilling) throw refilling();
   }
 
-  private checkWritable(): void {
-    if (this.state !== 'ok') throw refusalOf(this.state);
+  private admit(bytes: number, writeClass: WriteClass): void {
+    if (this.state === 'ok') return;
+    const after = { ...this.room, leftBytes: this.room.leftBytes - bytes };
+    if (this.state !== 'full' || !isAdmitted(writeClass, after)) throw refusalOf(this.state);
+    this.room = after;
   }
 
   async readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
@@ -113,7 +123,7 @@ class Device implements MemoryDevice {
 
   async acceptRow(write: RowWrite): Promise<AcceptOutcome> {
     checkRowWrite(write);
-    if (!(this.state === 'full' && this.mayUseReserve(write))) this.checkWritable();
+    this.admit(write.meta.length + write.body.length, classOfRow(write, this.sizeOf(write.key)));
     const register = this.rows.ensure(write.key);
     const state = { accepted: register.row?.version, promised: register.promised };
     const by = write.copied === true ? undefined : this.forgottenBefore(state, write.version);
@@ -134,16 +144,15 @@ class Device implements MemoryDevice {
     return forgottenInTheWay(state, version, this.blobs.fenceOf(forgottenScope));
   }
 
-  private mayUseReserve(write: RowWrite): boolean {
-    const row = this.rows.find(write.key)?.row;
-    const isThere = row !== undefined && !row.deleted;
-    return write.deleted || (isThere && keepsSize(write, row.meta.length + row.bodyLength));
+  private sizeOf(key: RowKey): number | undefined {
+    const row = this.rows.find(key)?.row;
+    return row === undefined || row.deleted ? undefined : row.meta.length + row.bodyLength;
   }
 
   async prepareRow(key: RowKey, ballot: Version): Promise<PrepareOutcome> {
     checkRowKey(key);
     checkVersion(ballot);
-    if (this.state !== 'full') this.checkWritable();
+    this.admit(0, 'deletion');
     this.checkWhole();
     const register = this.rows.ensure(key);
     if (register.corrupt) throw rowCorrupt(key, 'damaged');
@@ -171,18 +180,18 @@ class Device implements MemoryDevice {
   async putBlob(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
     checkBlobWrite(key, options);
     checkBlobLength(totalLength(chunks));
-    this.checkWritable();
+    this.admit(totalLength(chunks), classOfBlob(options));
     if (options.fence !== undefined) this.checkWhole();
     this.blobs.put(key, Buffer.concat(chunks), options);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
     checkBlobWrite(key, options);
-    this.checkWritable();
+    this.admit(0, classOfBlob(options));
     if (options.fence !== undefined) this.checkWhole();
     this.blobs.checkFence(options);
     return new MemoryBlobWriter((content) => {
-      this.checkWritable();
+      this.admit(content.length, classOfBlob(options));
       this.blobs.put(key, content, options);
     });
   }
@@ -207,7 +216,9 @@ class Device implements MemoryDevice {
 
   async deleteBlob(key: BlobKey): Promise<void> {
     checkBlobKey(key);
-    if (this.state !== 'full') this.checkWritable();
+    this.admit(0, 'deletion');
+    const leftBytes = this.room.leftBytes + (this.blobs.stat(key)?.length ?? 0);
+    this.room.leftBytes = Math.min(leftBytes, this.room.reserveBytes);
     this.blobs.delete(key);
   }
 
@@ -219,7 +230,7 @@ class Device implements MemoryDevice {
 
   async raiseFence(fence: Fence): Promise<number> {
     checkFence(fence);
-    if (this.state !== 'full') this.checkWritable();
+    this.admit(0, 'deletion');
     return this.blobs.raiseFence(fence.scope, fence.epoch);
   }
 

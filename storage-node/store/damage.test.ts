@@ -254,7 +254,7 @@ test('a full device refuses writes, takes deletes, and recovers', async () => {
   await device.close();
 });
 
-test('a full device takes rows that keep their size, and leaves the end of its reserve to deletes', async () => {
+test('a full device lends its reserve by class of write, and leaves the end of it to tombstones', async () => {
   const world = newWorld();
   const device = await open(world, { reserveBytes: 100_000 });
   await fill(device);
@@ -271,12 +271,23 @@ test('a full device takes rows that keep their size, and leaves the end of its r
   });
   const full = { kind: 'busy', code: 'device-full' };
   await device.compactNow();
-  await leave(50_000);
+  await leave(90_000);
   await expect(device.acceptRow(again(1, 65))).rejects.toMatchObject(full);
   await expect(device.acceptRow(writeOf(2000))).rejects.toMatchObject(full);
   expect((await device.acceptRow(again(2, 64))).outcome).toBe('ok');
-  await leave(20_000);
+  const frees = { frees: true };
+  const blob = [Buffer.alloc(1000)];
+  await expect(device.putBlob(blobOf(900), blob, {})).rejects.toMatchObject(full);
+  await leave(49_000);
   await expect(device.acceptRow(again(3, 0))).rejects.toMatchObject(full);
+  await device.putBlob(blobOf(900), blob, frees);
+  const tooLarge = device.putBlob(blobOf(901), [Buffer.alloc(20_000)], frees);
+  await expect(tooLarge).rejects.toMatchObject(full);
+  await leave(37_000);
+  await expect(device.putBlob(blobOf(901), blob, frees)).rejects.toMatchObject(full);
+  expect((await device.acceptRow({ ...writeOf(2000), ...frees })).outcome).toBe('ok');
+  await leave(24_000);
+  await expect(device.acceptRow({ ...writeOf(2001), ...frees })).rejects.toMatchObject(full);
   const nothing = Buffer.alloc(0);
   const tombstone = { ...again(4, 0), deleted: true, meta: nothing, body: nothing, bytes: 0 };
   expect((await device.acceptRow(tombstone)).outcome).toBe('ok');

@@ -49,7 +49,7 @@ import { refusalOf } from '../failures.ts';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { cleanKey } from '../index/keys.ts';
 import type { Log } from '../log/log.ts';
-import { keepsSize } from '../reserve.ts';
+import { classOfBlob, classOfRow, type WriteClass } from '../reserve.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import { checkSurvey } from '../survey.ts';
 import type { Blobs } from './blobs/blobs.ts';
@@ -178,17 +178,12 @@ export class DiskDevice implements DeviceStore {
     return outcome;
   }
 
-  private mayUseReserve(write: RowWrite): boolean {
-    const { space, rows } = this.parts;
-    return write.deleted || (space.hasReserveToSpare && keepsSize(write, rows.sizeOf(write.key)));
-  }
-
-  private async admit(bytes: number, mayUseReserve: boolean): Promise<void> {
+  private async admit(bytes: number, writeClass: WriteClass): Promise<void> {
     const { space } = this.parts;
     const { clock } = this;
     for (const untilMs = clock.monotonicMs() + roomWaitMsMax; ; ) {
       try {
-        await space.ensureOpen(bytes, mayUseReserve);
+        await space.ensureOpen(bytes, writeClass);
         return;
       } catch (error) {
         const isFull = isFailure(error, 'busy') && space.state === 'full';
@@ -225,7 +220,7 @@ export class DiskDevice implements DeviceStore {
     const { space, committer, rows, refill } = this.parts;
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
-    if (!space.isOpen(bytes)) await this.admit(bytes, this.mayUseReserve(write));
+    if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
     committer.checkRoom();
     this.turns.served();
     space.charge(bytes);
@@ -244,7 +239,7 @@ export class DiskDevice implements DeviceStore {
     // A promise that was forgotten with an older disk cannot be kept.
     this.parts.refill.check();
     // A promise may use the reserve: a conditional delete begins with one.
-    if (!this.parts.space.isOpen(0)) await this.admit(0, true);
+    if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
     this.parts.committer.checkRoom();
     try {
       return await this.parts.rows.prepare(key, ballot);
@@ -272,7 +267,7 @@ export class DiskDevice implements DeviceStore {
     const bytes = totalLength(chunks);
     checkBlobLength(bytes);
     if (options.fence !== undefined) this.parts.refill.check();
-    if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, false);
+    if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, classOfBlob(options));
     this.parts.committer.checkRoom();
     this.turns.served();
     try {
@@ -286,7 +281,7 @@ export class DiskDevice implements DeviceStore {
     checkBlobWrite(key, options);
     if (options.fence !== undefined) this.parts.refill.check();
     const bytes = options.lengthHint ?? 0;
-    if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, false);
+    if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, classOfBlob(options));
     this.turns.served();
     const writer = this.parts.blobs.open(key, options);
     const guarded = async (work: Promise<void>): Promise<void> => {
@@ -329,7 +324,7 @@ export class DiskDevice implements DeviceStore {
 
   async deleteBlob(key: BlobKey): Promise<void> {
     checkBlobKey(key);
-    if (!this.parts.space.isOpen(0)) await this.admit(0, true);
+    if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
     this.parts.committer.checkRoom();
     try {
       await this.parts.blobs.delete(key);
@@ -346,7 +341,7 @@ export class DiskDevice implements DeviceStore {
 
   async raiseFence(fence: Fence): Promise<number> {
     checkFence(fence);
-    if (!this.parts.space.isOpen(0)) await this.admit(0, true);
+    if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
     this.parts.committer.checkRoom();
     try {
       return await this.parts.fences.raise(fence, this.parts.committer);

@@ -5,6 +5,7 @@
 import { type Clock, type Disk, type DiskSpace, type Failure, isFailure } from '#common';
 import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
+import { isAdmitted, type WriteClass } from '../reserve.ts';
 
 export interface SpaceOptions {
   readonly disk: Disk;
@@ -16,8 +17,6 @@ export interface SpaceOptions {
 const freshMs = 1000;
 /** Of the disk: as long as so much is free, nothing is done for the sake of space. */
 const plentyShare = 1 / 16;
-/** Of the reserve: this is for deletes and compaction alone. */
-const lastShare = 1 / 4;
 
 export class Space {
   private readonly options: SpaceOptions;
@@ -39,12 +38,6 @@ export class Space {
   /** What clients may still fill. */
   get freeBytes(): number {
     return Math.max(0, this.known.freeBytes - this.chargedBytes - this.options.reserveBytes);
-  }
-
-  /** Whether rows that keep their size may still use the reserve. */
-  get hasReserveToSpare(): boolean {
-    const leftBytes = this.known.freeBytes - this.chargedBytes;
-    return !this.closed && leftBytes > this.options.reserveBytes * lastShare;
   }
 
   get state(): DeviceState {
@@ -71,22 +64,24 @@ export class Space {
   }
 
   /** Asks the disk, then refuses when there is really no room. After trouble, one try in a while is let through. */
-  async ensureOpen(bytes: number, mayUseReserve: boolean): Promise<void> {
+  async ensureOpen(bytes: number, writeClass: WriteClass): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();
-    this.checkTrouble(bytes, mayUseReserve);
-    if (mayUseReserve || this.freeBytes > bytes) return;
+    const leftBytes = this.known.freeBytes - this.chargedBytes - bytes;
+    const hasRoom = isAdmitted(writeClass, { leftBytes, reserveBytes: this.options.reserveBytes });
+    this.checkTrouble(bytes, hasRoom);
+    if (hasRoom) return;
     this.trouble = { state: 'full', atMs: this.options.clock.monotonicMs() };
     throw refusalOf('full');
   }
 
-  private checkTrouble(bytes: number, mayUseReserve: boolean): void {
+  private checkTrouble(bytes: number, hasRoom: boolean): void {
     const { trouble } = this;
     if (trouble === undefined) return;
     if (trouble.state === 'full') {
       // Space came back, or there may be enough of it for what makes more.
       if (this.freeBytes > bytes) this.trouble = undefined;
-      if (this.trouble === undefined || mayUseReserve) return;
+      if (this.trouble === undefined || hasRoom) return;
     }
     // Now and then one is let through to see whether the disk takes writes again.
     const { clock } = this.options;

@@ -8,11 +8,13 @@ import { Decoder } from './decoder.ts';
 import { Encoder } from './encoder.ts';
 import { type Frame, frameKind, readFrames, writeFrame } from './frames.ts';
 import {
+  readOpening,
   readRow,
   readRowWrite,
   readScan,
   readScanPage,
   readStatus,
+  writeOpening,
   writeRowWrite,
 } from './messages.ts';
 import { acceptOutcome, readRowReply, writeRowReply } from './replies.ts';
@@ -53,6 +55,21 @@ it('says whether a device that took a row has forgotten others', () => {
   };
   replyOf();
   replyOf(true);
+});
+
+it('carries `frees` with rows and blobs', () => {
+  const write = {
+    key: { table: 'objects', partition: 'p', sort: 's', hash: 1 },
+    version: { timeUs: 1, coordinator: 1 },
+    ...{ deleted: false, meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0), frees: true },
+  };
+  const row = encoded((to) => writeRowWrite(to, frameKind.acceptRow, write));
+  expect(decodedByProto(row)).toMatchObject({ acceptRow: { frees: true } });
+  expect(framesOf(row).map(({ content }) => readRowWrite(content))).toEqual([write]);
+  const opening = { key: { id: 'a'.repeat(32), hash: 1 }, options: { frees: true } };
+  const blob = encoded((to) => writeOpening(to, frameKind.openBlob, opening));
+  expect(decodedByProto(blob)).toMatchObject({ openBlob: { frees: true } });
+  expect(framesOf(blob).map(({ content }) => readOpening(content))).toEqual([opening]);
 });
 
 describe('every frame', () => {

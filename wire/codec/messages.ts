@@ -106,6 +106,7 @@ export function writeRowWrite(to: Encoder, field: number, write: RowWrite): void
   to.uint(5, write.bytes);
   if (write.body.length > 0) to.bytes(6, write.body);
   to.bool(7, write.copied === true);
+  to.bool(8, write.frees === true);
   to.end(start);
 }
 
@@ -117,6 +118,7 @@ export function readRowWrite(from: Decoder): RowWrite {
   let bytes = 0;
   let body = empty;
   let copied = false;
+  let frees = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readKey(from.message());
     else if (field === 2) version = readVersionField(from.message());
@@ -125,11 +127,13 @@ export function readRowWrite(from: Decoder): RowWrite {
     else if (field === 5) bytes = from.uint();
     else if (field === 6) body = from.bytes();
     else if (field === 7) copied = from.bool();
+    else if (field === 8) frees = from.bool();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a row without key');
   const write = { key, version, deleted, meta, bytes, body };
-  return copied ? { ...write, copied } : write;
+  if (!copied && !frees) return write;
+  return { ...write, ...(copied ? { copied } : {}), ...(frees ? { frees } : {}) };
 }
 
 export function writeScan(to: Encoder, field: number, scan: ScanRequest): void {
@@ -266,11 +270,12 @@ export interface BlobOpening {
 }
 
 export function writeOpening(to: Encoder, field: number, opening: BlobOpening): void {
-  const { fence, lengthHint } = opening.options;
+  const { fence, lengthHint, frees } = opening.options;
   const start = to.begin(field);
   writeBlobKey(to, 1, opening.key);
   if (fence !== undefined) writeFence(to, 2, fence);
   if (lengthHint !== undefined) to.uint(3, lengthHint);
+  to.bool(4, frees === true);
   to.end(start);
 }
 
@@ -278,16 +283,19 @@ export function readOpening(from: Decoder): BlobOpening {
   let key: BlobKey | undefined;
   let fence: Fence | undefined;
   let lengthHint: number | undefined;
+  let frees = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) key = readBlobKey(from.message());
     else if (field === 2) fence = readFence(from.message());
     else if (field === 3) lengthHint = from.uint();
+    else if (field === 4) frees = from.bool();
     else from.skip();
   }
   if (key === undefined) throw badMessage('a blob without key');
   const options = {
     ...(fence === undefined ? {} : { fence }),
     ...(lengthHint === undefined ? {} : { lengthHint }),
+    ...(frees ? { frees } : {}),
   };
   return { key, options };
 }
