@@ -27,6 +27,8 @@ export interface Property {
   readonly default?: Value;
   /** Changed in place; otherwise a change makes a new resource. */
   readonly updates?: true;
+  /** An update that changes it is refused. */
+  readonly immutable?: true;
   readonly constraints?: readonly Constraint[];
   /** It names a thing of a service, by name or id. */
   readonly finds?: Lookup;

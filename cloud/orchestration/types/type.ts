@@ -162,9 +162,21 @@ export const waiting = (more: Omit<Progress, 'done'> = {}): Progress => ({ done:
 
 export type Act = (thing: Thing) => Promise<Progress>;
 
+/** User data that is destroyed together with a resource. Plans warn about every change that deletes or overwrites it. */
+export interface HeldData {
+  /** A noun phrase such as "the contents of the volume"; undefined if a resource with these properties holds no data. */
+  what(properties: ValueMap): string | undefined;
+  /** Its `remove` keeps the resource restorable when an update removes it. */
+  readonly isRestorable?: true;
+  /** The data that a change in place overwrites, if any. */
+  overwritten?(before: ValueMap, after: ValueMap, changed: readonly string[]): string | undefined;
+}
+
 export interface ResourceType {
   readonly name: string;
   readonly properties: Schema;
+  /** Required of every type whose deletion destroys user data. */
+  readonly holds?: HeldData;
   /** Attributes, each with a sentence. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly create: Act;
