@@ -59,13 +59,12 @@ async function endAll(data: string): Promise<void> {
   while (findRunning(folder) !== undefined) await sleep(50);
 }
 
-/** A port base whose first ports nobody uses. */
+/** A port base whose ports nobody uses. */
 async function findPortBase(): Promise<number> {
   for (let base = 18_080; base < 64_000; base += 20) {
     try {
-      for (const service of ['swift', 's3', 'identity', 'nbd', 'admin'] as const) {
-        await ensureFree(systemNet, { host: '127.0.0.1', port: portOf(base, service) });
-      }
+      for (let port = base; port < portOf(base, 'storage'); port++)
+        await ensureFree(systemNet, { host: '127.0.0.1', port });
       return base;
     } catch (error) {
       if (!isFailure(error, 'conflict')) throw error;

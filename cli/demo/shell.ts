@@ -1,6 +1,7 @@
 /** Command lines as a person types them: shown, run by bash in one folder, timed, what they print shown too. */
 import { spawn } from 'node:child_process';
 import { Failure } from '#common/failure';
+import { withoutClientVariables } from '../client-variables.ts';
 
 export interface ShellOptions {
   readonly folder: string;
@@ -59,7 +60,7 @@ export class Shell {
     return new Promise((resolve, reject) => {
       const child = spawn('bash', ['-c', text], {
         cwd: this.options.folder,
-        env: { ...process.env, ...this.variables },
+        env: { ...withoutClientVariables(process.env), ...this.variables },
         stdio: ['ignore', 'pipe', 'pipe'],
         timeout: limitMs,
       });
