@@ -1,7 +1,11 @@
 import { defineConfig } from 'vitest/config';
+import { isClientVariable } from './cli/client-variables.ts';
 import { LongestFirst } from './cli/testing/longest-first.ts';
 import { outcomeVariable } from './cli/testing/outcome.ts';
 import { OutcomeReporter } from './cli/testing/outcome-reporter.ts';
+
+// Tests and the clients that they start must not reach a cloud whose `openrc` this shell has sourced.
+for (const name of Object.keys(process.env).filter(isClientVariable)) delete process.env[name];
 
 const elsewhere = ['node_modules/**', '.runtime/**', '.cache/**', 'data/**', 'dashboard/**'];
 
@@ -44,10 +48,8 @@ function kind(
 // Real outside programs stand beside rooms in files of these names; they are conformance, not unit tests.
 const outside = ['**/clients.test.ts', '**/conformance/**/*.test.ts', 'tools/**/*.test.ts'];
 
-// How soon, or in how much memory, is part of what they say; or they name addresses outside, which the first cloud on a machine has.
-const alone = ['revocation', 'uploads-memory', 'network-client'].map(
-  (name) => `test/conformance/${name}.test.ts`,
-);
+// How soon, or in how much memory, is part of what they say.
+const alone = ['revocation', 'uploads-memory'].map((name) => `test/conformance/${name}.test.ts`);
 
 // Whole suites of others, other people's images and engines, long recoveries and storms: run by themselves before a release, since they take as long as all the rest.
 const beforeRelease = [

@@ -6,7 +6,7 @@
  */
 import * as fs from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { launcher, root, run, runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
@@ -39,7 +39,10 @@ function endAll(): void {
   for (const file of fs.globSync(['run/net/*/*.pid', 'guests/*/pid'], { cwd: cloud.data })) {
     const pid = Number(fs.readFileSync(join(cloud.data, file), 'utf8'));
     const line = `/proc/${pid}/cmdline`;
-    if (pid > 1 && fs.existsSync(line)) process.kill(pid, 'SIGKILL');
+    // A pid file may be stale, and its number another program's by now.
+    const mark = file.startsWith('guests/') ? basename(dirname(file)) : cloud.data;
+    if (pid > 1 && fs.existsSync(line) && fs.readFileSync(line, 'latin1').includes(mark))
+      process.kill(pid, 'SIGKILL');
   }
 }
 

@@ -3,8 +3,6 @@
  * were taken while it went on writing, and after its volume was swapped and it was moved to the other host in the middle of that. One guest
  * writes, another boots from an image of it; `GUEST_COPIES=all` boots a clone and a snapshot as well.
  */
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
@@ -22,12 +20,6 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(async () => {
   await host?.stop();
-  // Guests outlive the program by design: none is to outlive a test that failed.
-  for (const guests of ['guests', 'hosts/other/data/guests'].map((name) => join(cloud.data, name)))
-    for (const id of fs.existsSync(guests) ? fs.readdirSync(guests) : []) {
-      const pid = join(guests, id, 'pid');
-      if (fs.existsSync(pid)) process.kill(Number(fs.readFileSync(pid, 'utf8')), 'SIGKILL');
-    }
   await cloud.remove();
 });
 

@@ -12,10 +12,12 @@ const value = '-f value -c';
 const refused = /not implemented|could not be found|not found|No \w+ found/i;
 const fixed = /cannot be changed here/;
 const id = /^([0-9a-f-]{36})$/;
-const floating = '172.24.4.200';
+/** `$public` is the first three octets of the public range, which differs from cloud to cloud. */
+const floating = '$public.200';
 
 const families: Readonly<Record<string, readonly Step[]>> = {
   network: [
+    [`subnet show public ${value} cidr`, /^(\d+\.\d+\.\d+)\.0\/24$/, 'public'],
     [`network create --mtu 1400 --tag blue n ${value} mtu`, /^1400$/],
     ['network set --name n1 --description d --disable n', nothing],
     [`network show n1 ${value} description -c admin_state_up`, /False|DOWN/],
@@ -80,7 +82,7 @@ const families: Readonly<Record<string, readonly Step[]>> = {
   router: [
     [`router create --tag t r ${value} status`, /^ACTIVE$/],
     ['router set --name r1 --external-gateway public r', nothing],
-    [`router show r1 ${value} external_gateway_info`, /172\.24\./],
+    [`router show r1 ${value} external_gateway_info`, /\$public\./],
     ['router add subnet r1 s1', nothing],
     [`port list --router r1 ${value} fixed_ips`, /10\.2[01]\.0\.1/],
     [

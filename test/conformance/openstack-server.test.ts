@@ -16,12 +16,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   client.close();
-  // Guests outlive the program by design: none is to outlive a test that failed.
-  const guests = join(cloud.data, 'guests');
-  for (const id of fs.readdirSync(guests)) {
-    const pid = join(guests, id, 'pid');
-    if (fs.existsSync(pid)) process.kill(Number(fs.readFileSync(pid, 'utf8')), 'SIGKILL');
-  }
   await cloud.remove();
 });
 

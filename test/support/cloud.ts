@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock } from '#common';
+import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { quickly } from '../../common/testing/python-programs.ts';
 import { endProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
 
@@ -48,9 +49,8 @@ export interface RunOptions {
 }
 
 // Clients talk to this machine only: a certificate bundle or proxy of the surroundings is not for them.
-const foreign = /^(AWS_|OS_|ST_|RCLONE_|.*_proxy$|.*_PROXY$)/;
 const environment = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !foreign.test(name)),
+  Object.entries(withoutClientVariables(process.env)).filter(([name]) => !/_proxy$/i.test(name)),
 );
 
 const children = new Set<number>();
@@ -133,12 +133,23 @@ export function pileus(args: readonly string[], options: RunOptions = {}): Promi
   return run(launcher, args, options);
 }
 
+const portBases = { first: 20_000, end: 32_700, step: 20 } as const;
+
+/**
+ * A public range that is reserved together with the port base, also while the cloud restarts. It is never the default range, which a cloud that is
+ * stopped now needs again at its next start.
+ */
+function publicRangeOf(portBase: number): string {
+  const place = (portBase - portBases.first) / portBases.step;
+  return `172.${25 + Math.floor(place / 256)}.${place % 256}.0/24`;
+}
+
 /**
  * A port base whose ports are free, and stay so until this process ends: others who look for one find its last port taken, which nobody else uses. Below the
  * ports that the system gives to whoever connects (from 32,768 on), or a client of another test could take one between the look and the start.
  */
 export async function freePortBase(): Promise<number> {
-  const [first, end, step] = [20_000, 32_700, 20];
+  const { first, end, step } = portBases;
   const places = (end - first) / step;
   for (let tried = 0; tried < places; tried++) {
     const base = first + ((process.pid + tried) % places) * step;
@@ -179,12 +190,13 @@ const withoutGuest = 'image:\n  guest: false\n';
  * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
  * With `PILEUS_TEST_FRONT=1` a front thread takes the connections of Swift and S3.
  */
-function forTests(settings: string): string {
-  const { identity, proxy, ...others } = parse(settings) ?? {};
+function forTests(settings: string, portBase: number): string {
+  const { identity, network, proxy, ...others } = parse(settings) ?? {};
   const frontThreadsKept = process.env.PILEUS_TEST_FRONT === '1' ? 1 : 0;
   return stringify({
     ...others,
     identity: { passwordCostLog2: 10, ...identity },
+    network: { externalRange: publicRangeOf(portBase), ...network },
     proxy: { frontThreadsKept, ...proxy },
   });
 }
@@ -204,7 +216,7 @@ export class TestCloud {
     const data = join(scratchFolder(name), 'data');
     const portBase = await freePortBase();
     fs.mkdirSync(data, { recursive: true });
-    fs.writeFileSync(join(data, 'settings.yaml'), forTests(settings ?? withoutGuest));
+    fs.writeFileSync(join(data, 'settings.yaml'), forTests(settings ?? withoutGuest, portBase));
     const info = await up(data, ['--port-base', String(portBase)]);
     const cloud = new TestCloud(data, portBase, info);
     clouds.add(cloud);
@@ -230,7 +242,9 @@ export class TestCloud {
   /** Stops it, with servers that a failed test left running, and removes its data. */
   async remove(): Promise<void> {
     // They would outlive the cloud, and keep its networks in the way of the next.
-    for (const pid of runningGuests(join(this.data, 'guests'))) await endProcess(pid, systemClock);
+    const guests = fs.globSync(['guests', 'guests-*', 'hosts/*/data/guests'], { cwd: this.data });
+    for (const folder of guests)
+      for (const pid of runningGuests(join(this.data, folder))) await endProcess(pid, systemClock);
     await this.down();
     clouds.delete(this);
     fs.rmSync(join(this.data, '..'), { recursive: true, force: true });
