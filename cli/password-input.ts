@@ -1,22 +1,29 @@
 /** Passwords come from a terminal without being shown, or from a pipe; never from arguments, which all users of a machine may read. */
+
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { text } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { Failure } from '#common/failure';
+import { decodeText } from '#common/text';
 
 export interface PasswordInputOptions {
   /** Whether a person has to type it again: nobody sees what they mistyped. */
   readonly twice?: boolean;
+  /** For a passphrase that data is encrypted with already: earlier versions replaced bytes that are not UTF-8, and it must still match. */
+  readonly asBefore?: boolean;
 }
 
 export async function readPassword(
   input: NodeJS.ReadStream,
   questions: NodeJS.WritableStream,
-  { twice = false }: PasswordInputOptions = {},
+  { twice = false, asBefore = false }: PasswordInputOptions = {},
 ): Promise<string> {
   const password = input.isTTY
     ? await ask(input, questions, twice)
-    : (await text(input)).replace(/\r?\n$/, '');
+    : (asBefore ? await text(input) : decodeText(await buffer(input), 'The password')).replace(
+        /\r?\n$/,
+        '',
+      );
   if (password !== '') return password;
   throw new Failure('invalid', 'no-password', 'The password is empty');
 }

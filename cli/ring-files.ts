@@ -1,6 +1,14 @@
 /** Rings as files, apart from any cloud: built from a specification, and summarised. */
 import * as fs from 'node:fs';
-import { decodeText, Failure, messageOf, replaceWhole, systemCodeOf, systemDisk } from '#common';
+import {
+  decodeText,
+  Failure,
+  messageOf,
+  replaceWhole,
+  systemCodeOf,
+  systemDisk,
+  typingHint,
+} from '#common';
 import { buildRing, decodeRingFile, encodeRingFile, parseRingSpec, summarizeRing } from '#ring';
 
 const ringBytesMax = 256 * 1024 * 1024;
@@ -23,7 +31,11 @@ function parseSpec(text: string, path: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new Failure('invalid', 'bad-ring-spec', `${path} is not JSON: ${messageOf(error)}`);
+    throw new Failure(
+      'invalid',
+      'bad-ring-spec',
+      `${path} is not JSON: ${messageOf(error)}${typingHint(text)}`,
+    );
   }
 }
 

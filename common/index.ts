@@ -23,6 +23,7 @@ export * from './snappy.ts';
 export { returnFreeMemory } from './system/free-memory.ts';
 export * from './tallies.ts';
 export * from './text.ts';
+export * from './typing-hints.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
 export * from './workers.ts';

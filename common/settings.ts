@@ -184,7 +184,7 @@ function inRange(setting: { readonly min: number; readonly max: number }, value:
 }
 
 /** ` (did you mean …?)` when one known name is a slip away. */
-function suggest(name: string, known: readonly string[]): string {
+export function suggest(name: string, known: readonly string[]): string {
   const near = known.find(
     (other) => other.toLowerCase() === name.toLowerCase() || differences(other, name) <= 2,
   );

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeText } from './text.ts';
+import { decodeText, withLineFeeds } from './text.ts';
 
 const text = 'name: Café ☁ 🌩\r\nsize: 2\r';
 const little = (value: string) => Buffer.from(value, 'utf16le');
@@ -19,6 +19,8 @@ test.each([
 test('line ends become line feeds on request', () => {
   const bytes = Buffer.from('a\r\nb\rc\r\r\nd\r\re\n');
   expect(decodeText(bytes, 'a.yaml', { lineEnds: 'lf' })).toBe('a\nb\nc\nd\n\ne\n');
+  expect(withLineFeeds('a\u0085b\u2028c\u2029')).toBe('a\nb\nc\n');
+  expect(withLineFeeds('a\u2028b\nc')).toBe('a\u2028b\nc');
 });
 
 test('short texts and a replacement character that the user wrote are kept', () => {

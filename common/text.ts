@@ -26,8 +26,14 @@ export function decodeText(bytes: Uint8Array, name: string, options: TextOptions
   return options.lineEnds === 'lf' ? withLineFeeds(text) : text;
 }
 
-/** Turns CRLF and CR into LF. CR CR LF, which converting CRLF a second time leaves, is one line end. */
-export const withLineFeeds = (text: string): string => text.replace(/\r\r\n|\r\n?/g, '\n');
+/**
+ * Turns CRLF and CR into LF. CR CR LF, which converting CRLF a second time leaves, is one line end. Unicode's line ends (NEL, LS, PS)
+ * count in a text that has no other line end before its last character; elsewhere they are content.
+ */
+export function withLineFeeds(text: string): string {
+  const fed = text.replace(/\r\r\n|\r\n?/g, '\n');
+  return fed.slice(0, -1).includes('\n') ? fed : fed.replace(/[\u0085\u2028\u2029]/g, '\n');
+}
 
 /** Without a mark, the zero bytes of the first character decide, as in YAML 1.2, 5.2. */
 function encodingOf(bytes: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32' {

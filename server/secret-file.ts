@@ -2,9 +2,8 @@
 import * as fs from 'node:fs';
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import { parse as parseYaml, YAMLParseError } from 'yaml';
 import { Failure } from '#common';
-import { readTypedFile } from './typed-file.ts';
+import { readYamlFile } from './yaml-file.ts';
 
 const othersBits = 0o077;
 
@@ -22,23 +21,17 @@ export function readSecretFile<const S extends TSchema>(
   { schema, code, expected }: Wanted<S>,
 ): Static<S> | undefined {
   if (!fs.existsSync(path)) return undefined;
-  const refused = (why: string, facts: { readonly line?: number | undefined } = {}) =>
-    new Failure('invalid', code, why, { facts });
+  const refused = (why: string) => new Failure('invalid', code, why);
   if ((fs.statSync(path).mode & othersBits) !== 0)
     throw refused(`${path} holds keys and may be read by others; chmod 600 ${path}`);
-  const text = readTypedFile(path);
-  let document: unknown;
-  try {
-    document = parseYaml(text, { maxAliasCount: 0 }) ?? {};
-  } catch (error) {
-    // Its message quotes the line, which may be that of a secret key.
-    const line = error instanceof YAMLParseError ? error.linePos?.[0].line : undefined;
-    throw refused(`${path} is not YAML`, { line });
-  }
-  if (Value.Check(schema, document)) return document;
-  // What is wrong and where, never the value: it may be a key.
-  const [first] = Value.Errors(schema, document);
-  throw refused(
-    `${path}: expected ${expected}; ${first?.instancePath || '/'} ${first?.message ?? ''}`,
-  );
+  const read = (found: unknown): Static<S> => {
+    const document = found ?? {};
+    if (Value.Check(schema, document)) return document;
+    // What is wrong and where, never the value: it may be a key.
+    const [first] = Value.Errors(schema, document);
+    throw refused(
+      `${path}: expected ${expected}; ${first?.instancePath || '/'} ${first?.message ?? ''}`,
+    );
+  };
+  return readYamlFile(path, { code, read, hasSecrets: true });
 }

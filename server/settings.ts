@@ -3,7 +3,6 @@
  * the rooms: a process that runs one role must not load the others to read what it is told.
  */
 import * as fs from 'node:fs';
-import { parse as parseYaml } from 'yaml';
 import { blockGatewaySettings } from '#block-gateway/settings';
 import { alarmSettings } from '#cloud/alarm';
 import { apiSettings } from '#cloud/api/settings';
@@ -18,7 +17,7 @@ import { secretSettings } from '#cloud/secret/settings';
 import { stateSettings } from '#cloud/state/settings';
 import { volumeSettings } from '#cloud/volume/settings';
 import { clusterSettings } from '#cluster/settings';
-import { declareSettings, Failure, messageOf, parseSettings } from '#common';
+import { declareSettings, Failure, parseSettings } from '#common';
 import { computeSettings } from '#compute-hooks/settings';
 import type { DataFolder } from '#membership/data-folder';
 import { s3Settings } from '#proxy/s3/settings';
@@ -27,7 +26,7 @@ import { swiftSettings } from '#proxy/swift/settings';
 import { replicatorSettings } from '#replicator/settings';
 import { storageNodeSettings } from '#storage-node/settings';
 import { wireSettings } from '#wire/settings';
-import { readTypedFile } from './typed-file.ts';
+import { readYamlFile } from './yaml-file.ts';
 
 const cloudSettings = declareSettings({
   logLevel: {
@@ -126,21 +125,7 @@ export type Settings = ReturnType<typeof parseSettings<typeof settingsRooms>>;
 export function readSettings(folder: DataFolder): Settings {
   const path = folder.path('settings.yaml');
   if (!fs.existsSync(path)) return parseSettings(settingsRooms, {});
-  return parseDocument(readTypedFile(path), path);
-}
-
-export function parseDocument(text: string, path: string): Settings {
-  let document: unknown;
-  try {
-    document = parseYaml(text, { maxAliasCount: 0 });
-  } catch (error) {
-    const why =
-      error instanceof Error && 'code' in error && error.code === 'MULTIPLE_DOCS'
-        ? 'holds several documents: leave one, and no line `---` between its sections'
-        : `is not YAML: ${messageOf(error)}`;
-    throw new Failure('invalid', 'bad-settings', `${path} ${why}`);
-  }
-  return settingsOf(document);
+  return readYamlFile(path, { code: 'bad-settings', read: settingsOf });
 }
 
 /** Every default filled in, and nothing that contradicts itself. */

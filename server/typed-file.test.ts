@@ -5,6 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
 import { readPolicies } from './policy-file.ts';
 import { readSettings } from './settings.ts';
+import { readTypedFile } from './typed-file.ts';
 
 const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-typed-')));
 afterAll(() => fs.rmSync(folder.root, { recursive: true }));
@@ -30,6 +31,20 @@ test('what is not UTF-8, or far too large, is refused by its name', () => {
   const policy = folder.path('policy.yaml');
   fs.writeFileSync(policy, Buffer.from('identity:\n  "x": "role:prüfer"\n', 'latin1'));
   expect(() => readPolicies(policy)).toThrow('policy.yaml is not UTF-8');
+});
+
+test('a refusal names what copying left in the file', () => {
+  expect(() => settings(`\`\`\`yaml\n${text}\`\`\`\n`)).toThrow('line 1 is a Markdown code fence');
+  expect(() => settings(text.replace('  ', '\u00a0\u00a0'))).toThrow('line 3 has a no-break space');
+  expect(() => settings(text.replace(': 7', ':\u00a07'))).toThrow('line 3 has a no-break space');
+  expect(() => settings(text.replace('  ', '\t'))).toThrow('line 3 is indented with a tab');
+});
+
+test('a missing file and a folder are named', () => {
+  expect(() => readTypedFile(folder.path('policy.yaml').replace('policy', 'none'))).toThrow(
+    'none.yaml does not exist',
+  );
+  expect(() => readTypedFile(folder.root)).toThrow('is a folder');
 });
 
 test('a range of addresses that is none is refused with the name of its setting', () => {

@@ -1,16 +1,36 @@
 /** Files that people write: read as the text they meant, or refused with what to change. Misread, a file would be wrong in silence. */
 import * as fs from 'node:fs';
-import { Failure } from '#common/failure';
+import { Failure, systemCodeOf } from '#common/failure';
 import { decodeText } from '#common/text';
 
 const bytesMax = 1024 * 1024;
 
-export function readTypedFile(path: string): string {
-  // One byte more than there may be tells what is too large, also where a file has no size.
-  const bytes = readUpTo(path, bytesMax + 1);
-  if (bytes.length > bytesMax) throw refuse(path, 'is larger than 1 MiB, so it is something else');
-  return decodeText(bytes, path, { lineEnds: 'lf' });
+/** With line feeds as line ends. */
+export const readTypedFile = (path: string): string =>
+  decodeText(readSmallFile(path), path, { lineEnds: 'lf' });
+
+export function readSmallFile(path: string): Buffer {
+  let bytes: Buffer;
+  try {
+    // One byte more than there may be tells what is too large, also where a file has no size.
+    bytes = readUpTo(path, bytesMax + 1);
+  } catch (error) {
+    const code = systemCodeOf(error);
+    if (code === undefined) throw error;
+    const message = `${path} ${causes[code] ?? `cannot be read (${code})`}`;
+    throw new Failure(code === 'ENOENT' ? 'missing' : 'invalid', 'file-unreadable', message, {
+      cause: error,
+    });
+  }
+  if (bytes.length <= bytesMax) return bytes;
+  throw new Failure('invalid', 'unreadable-text', `${path} is larger than 1 MiB, the limit`);
 }
+
+const causes: Readonly<Record<string, string>> = {
+  ENOENT: 'does not exist',
+  EISDIR: 'is a folder, not a file',
+  EACCES: 'cannot be read: permission denied',
+};
 
 function readUpTo(path: string, count: number): Buffer {
   const file = fs.openSync(path, 'r');
@@ -24,6 +44,3 @@ function readUpTo(path: string, count: number): Buffer {
     fs.closeSync(file);
   }
 }
-
-const refuse = (path: string, why: string): Failure =>
-  new Failure('invalid', 'unreadable-text', `${path} ${why}`);

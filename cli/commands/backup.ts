@@ -61,7 +61,7 @@ export function restoreCommand(): Command {
         import('../backup/replace.ts'),
       ]);
       const from = backupPlace(address);
-      const passphrase = await readPassword(process.stdin, process.stderr);
+      const passphrase = await readPassword(process.stdin, process.stderr, { asBefore: true });
       const aside = await withScratch(folder, async (scratch) => {
         await unpackInto(scratch, unseal(from.read(), passphrase));
         return replaceWith(folder, dataFolder(scratch));

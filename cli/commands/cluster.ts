@@ -2,7 +2,6 @@
 import * as fs from 'node:fs';
 import { Command } from 'commander';
 import { self } from '#server/command-name';
-import { readTypedFile } from '#server/typed-file';
 import { groupCommand, integerArgument, jsonOption, print } from './options.ts';
 
 interface UpOptions {
@@ -40,9 +39,11 @@ export function clusterCommand(): Command {
       const { makeCluster, readCluster, startAll } = await load();
       if (!fs.existsSync(`${folder}/cluster.json`)) {
         const { settings: file, ...rest } = options;
-        const yaml = await import('yaml');
+        const { readYamlFile } = await import('#server/yaml-file');
         const settings =
-          file === undefined ? undefined : (yaml.parse(readTypedFile(file)) as unknown);
+          file === undefined
+            ? undefined
+            : readYamlFile(file, { code: 'bad-settings', read: (found) => found });
         await makeCluster({ folder, ...rest, ...(settings === undefined ? {} : { settings }) });
       }
       await startAll(folder);

@@ -1,4 +1,5 @@
 /** One service's requests from the socket to its handlers and back: token, body, policy, answer, account. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import {
   type Clock,
@@ -12,6 +13,7 @@ import {
 import type { Creations } from './creations/creations.ts';
 import { findMade } from './creations/find-made.ts';
 import { commonFailure, type Dialect, failureOf, renderFailure } from './failures.ts';
+import { acceptJson } from './json-body.ts';
 import {
   isWithin,
   type Microversions,
@@ -132,16 +134,7 @@ export class Edge<C extends Caller> {
       const path = decodeURI((request.url.split('?', 1)[0] ?? '').slice(this.prefix.length));
       return this.refuse(otherMethods.allowedAt(request.method, path), request, reply);
     });
-    // JSON by other names, such as JSON patch; which of them a route takes it says itself.
-    const json = scope.getDefaultJsonParser('error', 'error');
-    scope.addContentTypeParser(/^application\/[\w.+-]*json/, { parseAs: 'string' }, json);
-    // Clients name a type for no body at all; a route that takes one says which types it takes.
-    // A body without a type is JSON, as in OpenStack's own services: some clients send it with nothing but `If-Match`.
-    scope.addContentTypeParser('*', { parseAs: 'buffer' }, (request, bytes: Buffer, done) => {
-      if (request.headers['content-type'] !== undefined || bytes.length === 0)
-        done(null, undefined);
-      else json(request, bytes.toString(), done);
-    });
+    acceptJson(scope, this.service.dialect);
     const byPlace = Map.groupBy(this.service.routes, ({ method, path }) => `${method} ${path}`);
     const grouped = [...byPlace.values()];
     for (const routes of grouped) if (!streams(routes)) this.addRoutes(scope, routes);

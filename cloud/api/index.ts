@@ -4,6 +4,7 @@ export { apiMigrations } from './creations/migrations.ts';
 export type { ApiService, AuditRecord, RequestLine } from './edge.ts';
 export * from './failures.ts';
 export * from './faults.ts';
+export { sourceOfBody } from './json-body.ts';
 export * from './microversions.ts';
 export type {
   AskForClient,

@@ -154,6 +154,22 @@ describe('an API server', () => {
     expect(secret.text).not.toContain('sesame');
   });
 
+  it.each(['application/json', 'application/json; charset=utf-8', undefined])(
+    'decodes a body of type %s, or names its encoding',
+    async (type) => {
+      const { url } = await start();
+      const headers = { 'x-auth-token': 't-maker', ...(type && { 'content-type': type }) };
+      const send = (body: Buffer) => get(`${url}/things`, { method: 'POST', headers, body });
+      const text = '{"name": "Café"}';
+      for (const body of [Buffer.from(`\ufeff${text}`), Buffer.from(`\ufeff${text}`, 'utf16le')])
+        expect((await send(body)).text).toContain('"name":"Café"');
+      expect(await send(Buffer.from(text, 'latin1'))).toMatchObject({
+        status: 400,
+        text: expect.stringContaining('it is not UTF-8 (line 1)'),
+      });
+    },
+  );
+
   it('says which methods a path has instead', async () => {
     const more = [
       route({ method: 'GET', path: '/things/all', policy: 'public', handle: () => ({}) }),

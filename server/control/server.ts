@@ -4,7 +4,8 @@ import * as http from 'node:http';
 import { Failure, isFailure, type Logger, messageOf, systemNet } from '#common';
 import type { ControlHandler, ControlLine } from './protocol.ts';
 
-const requestBytesMax = 64 * 1024;
+/** `stack plan` sends a template with its files. */
+const requestBytesMax = 4 * 1024 * 1024;
 
 export interface ControlServer {
   close(): Promise<void>;

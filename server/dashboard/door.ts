@@ -16,6 +16,7 @@ import { Value } from 'typebox/value';
 import type { ApiServer } from '#cloud/api';
 import {
   type Address,
+  decodeText,
   Failure,
   isFailure,
   type Logger,
@@ -330,8 +331,9 @@ async function readJson(request: Request): Promise<unknown> {
   } finally {
     clearTimeout(limit);
   }
+  const text = decodeText(Buffer.concat(parts), 'The request');
   try {
-    return JSON.parse(Buffer.concat(parts).toString('utf8'));
+    return JSON.parse(text);
   } catch (error) {
     throw new Failure('invalid', 'bad-json', 'The request is no JSON', { cause: error });
   }

@@ -2,10 +2,9 @@
 import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { parse as parseYaml } from 'yaml';
-import { Failure, messageOf, parseSettings } from '#common';
+import { Failure, parseSettings } from '#common';
 import { type Settings, settingsRooms } from '../settings.ts';
-import { readTypedFile } from '../typed-file.ts';
+import { readYamlFile } from '../yaml-file.ts';
 
 const HostConfig = Type.Object(
   {
@@ -37,12 +36,10 @@ export interface HostConfig extends Omit<Static<typeof HostConfig>, 'settings'> 
 }
 
 export function readHostConfig(path: string): HostConfig {
-  let document: unknown;
-  try {
-    document = parseYaml(readTypedFile(path), { maxAliasCount: 0 });
-  } catch (error) {
-    throw new Failure('invalid', 'bad-settings', `${path} cannot be read: ${messageOf(error)}`);
-  }
+  return readYamlFile(path, { code: 'bad-settings', read: (found) => configIn(found, path) });
+}
+
+function configIn(document: unknown, path: string): HostConfig {
   if (!Value.Check(HostConfig, document)) {
     const first = Value.Errors(HostConfig, document)[0];
     throw new Failure(

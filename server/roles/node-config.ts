@@ -2,10 +2,9 @@
 import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { parse as parseYaml } from 'yaml';
-import { Failure, messageOf } from '#common';
+import { Failure } from '#common';
 import { type Settings, settingsOf } from '../settings.ts';
-import { readTypedFile } from '../typed-file.ts';
+import { readYamlFile } from '../yaml-file.ts';
 
 const Port = Type.Integer({ minimum: 1, maximum: 65_535 });
 
@@ -52,12 +51,10 @@ export interface NodeConfig extends Omit<Written, 'settings' | 'nodes'> {
 }
 
 export function readNodeConfig(path: string): NodeConfig {
-  let document: unknown;
-  try {
-    document = parseYaml(readTypedFile(path), { maxAliasCount: 0 });
-  } catch (error) {
-    throw new Failure('invalid', 'bad-settings', `${path} cannot be read: ${messageOf(error)}`);
-  }
+  return readYamlFile(path, { code: 'bad-settings', read: (found) => configIn(found, path) });
+}
+
+function configIn(document: unknown, path: string): NodeConfig {
   if (!Value.Check(NodeConfig, document)) {
     const first = Value.Errors(NodeConfig, document)[0];
     throw new Failure(

@@ -1,5 +1,5 @@
 /** Templates and files that a request names instead of sending them. */
-import { isFailure, messageOf } from '#common';
+import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
@@ -17,13 +17,13 @@ export interface TemplateReader {
 
 export interface TemplateStore {
   /** Undefined for addresses that nothing may be fetched from. */
-  read(url: string, reader: TemplateReader, bytesMax: number): Promise<string | undefined>;
+  read(url: string, reader: TemplateReader, bytesMax: number): Promise<Uint8Array | undefined>;
   /** Every object of a container of the project, by name. */
   readAll(
     container: string,
     reader: TemplateReader,
     bytesMax: number,
-  ): Promise<Readonly<Record<string, string>>>;
+  ): Promise<Readonly<Record<string, Uint8Array>>>;
 }
 
 /** The request with what it names; what it sends itself rules. */
@@ -33,26 +33,47 @@ export async function fetched(
 ): Promise<StackRequest> {
   const { template_url: url, files_container: container, ...body } = request.body;
   const reader = { token: callerOf(request).token, projectId: projectOf(request) };
-  const files = container
-    ? await said(`Files of the container ${container}`, () =>
-        templates.readAll(container, reader, filesBytesMax),
-      )
-    : {};
-  const isNamed = url && !body.template;
-  const template = isNamed
-    ? await said('Could not retrieve template', () =>
-        templates.read(url, reader, templateCharactersMax),
-      )
-    : body.template;
-  if (isNamed && template === undefined)
-    throw badRequest(
-      'Could not retrieve template: it is fetched from the object store of this cloud only, and from hosts of the setting orchestration.templateHosts',
-    );
-  return {
-    ...body,
-    ...(template === undefined ? {} : { template }),
-    ...(container ? { files: { ...files, ...body.files } } : {}),
-  };
+  const template = url && !body.template ? await templateAt(templates, url, reader) : body.template;
+  const sent = { ...body, ...(template === undefined ? {} : { template }) };
+  if (!container) return sent;
+  const files = await said(`Files of the container ${container}`, async () =>
+    textsOf(await templates.readAll(container, reader, filesBytesMax), sent),
+  );
+  return { ...sent, files: { ...files, ...body.files } };
+}
+
+async function templateAt(
+  templates: TemplateStore,
+  url: string,
+  reader: TemplateReader,
+): Promise<string> {
+  const text = await said('Could not retrieve template', async () => {
+    const bytes = await templates.read(url, reader, templateCharactersMax);
+    return bytes && decodeText(bytes, url);
+  });
+  if (text !== undefined) return text;
+  throw badRequest(
+    'Could not retrieve template: it is fetched from the object store of this cloud only, and from hosts of the setting orchestration.templateHosts',
+  );
+}
+
+/** A container may hold other objects too, so one that is not text is refused only if the request or another file mentions it. */
+function textsOf(
+  objects: Readonly<Record<string, Uint8Array>>,
+  request: StackRequest,
+): Record<string, string> {
+  const texts = new Map<string, string>();
+  const unreadable = new Map<string, unknown>();
+  for (const [name, bytes] of Object.entries(objects)) {
+    try {
+      texts.set(name, decodeText(bytes, name));
+    } catch (error) {
+      if (!Object.hasOwn(request.files ?? {}, name)) unreadable.set(name, error);
+    }
+  }
+  const all = unreadable.size === 0 ? '' : [JSON.stringify(request), ...texts.values()].join('\n');
+  for (const [name, error] of unreadable) if (all.includes(name)) throw error;
+  return Object.fromEntries(texts);
 }
 
 async function said<T>(what: string, read: () => Promise<T>): Promise<T> {

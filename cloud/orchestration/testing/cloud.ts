@@ -69,8 +69,12 @@ const coreParts = (
     open: (purpose, sealed) => sealed.slice(purpose.length + 1),
   },
   templates: {
-    read: async (url) => (url === 'swift://templates/web.yaml' ? services.stored : undefined),
-    readAll: async (container) => ({ [`${container}.txt`]: services.stored }),
+    read: async (url) =>
+      url === 'swift://templates/web.yaml' ? Buffer.from(services.stored) : undefined,
+    readAll: async (container) => ({
+      [`${container}.txt`]: Buffer.from(services.stored),
+      'logo.png': Buffer.from([0x89, 0x50]),
+    }),
   },
   delegations: {
     delegate: async (token) => `by ${token}`,

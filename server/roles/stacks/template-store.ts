@@ -31,27 +31,27 @@ export function templateStore(
     const source = await own.find(url, reader);
     return source === undefined ? undefined : await own.open(source);
   };
-  const text = async (url: string, reader: TemplateReader, bytesMax: number) => {
+  const read = async (url: string, reader: TemplateReader, bytesMax: number) => {
     const found = await find(url, reader);
     if (found === undefined) return undefined;
     if (found.sizeBytes > bytesMax) throw tooLarge(bytesMax);
-    return await textOf(found.read(0, found.sizeBytes), bytesMax);
+    return await bytesOf(found.read(0, found.sizeBytes), bytesMax);
   };
   return {
     read: async (url, reader, bytesMax) =>
-      (await text(url, reader, bytesMax)) ??
+      (await read(url, reader, bytesMax)) ??
       (await elsewhere(url, settings.orchestration.templateHosts, bytesMax)),
     readAll: async (container, reader, bytesMax) => {
       const account = accountOf(reader.projectId);
       const { entries, more } = await listed(objects, account, container);
       if (more) throw new Failure('invalid', 'too-many-files', `At most ${filesMax} files`);
-      const files: Record<string, string> = {};
+      const files: Record<string, Uint8Array> = {};
       let left = bytesMax;
       for (const { name } of entries) {
         if (name === undefined) continue;
         const path = [container, name].map(encodeURIComponent).join('/');
-        const file = (await text(`swift://${path}`, reader, left)) ?? '';
-        left -= Buffer.byteLength(file);
+        const file = (await read(`swift://${path}`, reader, left)) ?? new Uint8Array();
+        left -= file.length;
         files[name] = file;
       }
       return files;
@@ -77,7 +77,7 @@ async function listed(objects: ObjectService, account: string, name: string) {
 const tooLarge = (bytesMax: number) =>
   new Failure('invalid', 'file-too-large', `It has more than ${bytesMax} bytes`, { worded: true });
 
-async function textOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string> {
+async function bytesOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of body) {
@@ -85,7 +85,7 @@ async function textOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promis
     if (bytes > bytesMax) throw tooLarge(bytesMax);
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString('utf8');
+  return Buffer.concat(chunks);
 }
 
 /** With the guard of image downloads: no address within, unless the setting names its host. */
@@ -93,7 +93,7 @@ async function elsewhere(
   text: string,
   hosts: string,
   bytesMax: number,
-): Promise<string | undefined> {
+): Promise<Uint8Array | undefined> {
   const names = hosts.split(',').map((one) => one.trim().toLowerCase());
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const host = url?.hostname.toLowerCase() ?? '';
@@ -107,7 +107,7 @@ async function elsewhere(
   };
   const found = await download(guard, text, new AbortController().signal);
   try {
-    return await textOf(found.body, bytesMax);
+    return await bytesOf(found.body, bytesMax);
   } finally {
     await found.close();
   }

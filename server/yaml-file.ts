@@ -1,0 +1,40 @@
+/** Reads a YAML file that an operator wrote. Every refusal names the file and, where there is one, the trace that copying left in it. */
+import { parse, YAMLParseError } from 'yaml';
+import { Failure, isFailure, messageOf } from '#common/failure';
+import { typingHint } from '#common/typing-hints';
+import { readTypedFile } from './typed-file.ts';
+
+export interface YamlFile<T> {
+  /** Of the failure for a file that is not YAML. */
+  readonly code: string;
+  /** Checks the document, which is null for an empty file. */
+  read(document: unknown): T;
+  /** The parser's messages quote a line, so they are left out for a file with secrets. */
+  readonly hasSecrets?: boolean;
+}
+
+export function readYamlFile<T>(path: string, file: YamlFile<T>): T {
+  const text = readTypedFile(path);
+  try {
+    return file.read(documentOf(text, path, file));
+  } catch (error) {
+    const hint = typingHint(text);
+    if (hint === '' || !isFailure(error, 'invalid')) throw error;
+    const { code, sentence, facts } = error;
+    throw new Failure('invalid', code, `${sentence.trimEnd()}${hint}`, { facts });
+  }
+}
+
+function documentOf(text: string, path: string, { code, hasSecrets }: YamlFile<unknown>): unknown {
+  try {
+    return parse(text, { maxAliasCount: 0 });
+  } catch (error) {
+    const refused = (why: string, line?: number) =>
+      new Failure('invalid', code, `${path} ${why}`, { facts: { line } });
+    const parsing = error instanceof YAMLParseError ? error : undefined;
+    if (parsing?.code === 'MULTIPLE_DOCS')
+      throw refused('holds several documents: leave one, and no line `---` between its sections');
+    if (hasSecrets === true) throw refused('is not YAML', parsing?.linePos?.[0].line);
+    throw refused(`is not YAML: ${messageOf(error)}`);
+  }
+}
