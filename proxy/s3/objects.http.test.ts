@@ -201,6 +201,18 @@ describe('conditions', () => {
   const past = 'Mon, 01 Jan 2001 00:00:00 GMT';
   const future = 'Mon, 01 Jan 2091 00:00:00 GMT';
 
+  test('a 304 has the headers from which a cache updates its copy', async () => {
+    const headers = { 'cache-control': 'max-age=600', expires: future };
+    await call('PUT', '/bucket/cached', { body: 'hello', headers });
+    for (const method of ['GET', 'HEAD']) {
+      const answer = await call(method, '/bucket/cached', { headers: { 'if-none-match': etag } });
+      expect(answer).toMatchObject({ status: 304, headers });
+    }
+    const path = '/bucket/cached?response-cache-control=no-store';
+    const overridden = await call('GET', path, { headers: { 'if-none-match': etag } });
+    expect(overridden.headers['cache-control']).toBe('no-store');
+  });
+
   test.each([
     ['if-match', etag, 200],
     ['if-match', '"other", W/"more"', 412],

@@ -21,15 +21,21 @@ export interface Serving {
   readonly range: ByteRange;
 }
 
+/** A cache updates its copy from a 304, which therefore repeats these headers (RFC 9110 §15.4.5). */
+const ofCaches = new Set(['cache-control', 'expires']);
+
 /** Conditions first, then the range, as RFC 9110 §13.2.2 orders them. */
 export function planServing(request: S3Request, container: Container, info: ObjectInfo): Serving {
   const verdict = judge(readConditions(request.head), info);
   if (verdict === 'failed') throw failedReadCondition(request.head, info);
   const modified = httpDate(info.modifiedUs);
   if (verdict === 'not-modified') {
+    const described = renderFields(info);
+    override(described, request);
     const headers = {
       etag: `"${info.etag}"`,
       'last-modified': modified,
+      ...Object.fromEntries(Object.entries(described).filter(([name]) => ofCaches.has(name))),
       ...versionHeader(info),
     };
     return { status: 304, headers, range: { offset: 0, length: 0 } };
