@@ -13,6 +13,7 @@ interface Unserved {
 const unserved: readonly Unserved[] = [
   { header: 'x-amz-write-offset-bytes' },
   { header: 'x-amz-rename-*' },
+  { header: 'x-amz-object-lock-event-hold*', fine: ['OFF'] },
 ];
 
 function names(entry: Unserved, header: string): boolean {

@@ -4,7 +4,9 @@ import { readDocument } from '../body/read-document.ts';
 import type { S3Services } from '../context.ts';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import { parseXml, type XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, s3Document, wrap } from '../xml/write.ts';
 import {
   type Acl,
@@ -108,17 +110,15 @@ export async function aclOfRequest(
       message: 'Your request was missing a required header',
       details: { MissingHeaderName: 'x-amz-acl' },
     });
-  const root = parseXml(document, { roots: ['AccessControlPolicy'], tagsMax: 4000 });
+  const root = parseXml(document, xmlSchemas.acl);
   return await parseAcl(root, services, owners);
 }
 
 async function parseAcl(root: XmlNode, services: S3Services, owners: AclOwners): Promise<Acl> {
-  const owner = root.children('Owner')[0]?.childText('ID');
+  const owner = root.child('Owner')?.childText('ID');
   if (owner !== undefined && owner !== owners.owner) throw new S3Failure('AccessDenied');
-  const list = root.children('AccessControlList')[0];
-  if (list === undefined) throw new S3Failure('MalformedACLError');
-  const nodes = list.children('Grant');
-  if (nodes.length > grantsMax) throw new S3Failure('MalformedACLError');
+  const nodes = root.child('AccessControlList')?.children('Grant') ?? [];
+  if (nodes.length > grantsMax) throw malformedAcl(`an ACL has at most ${grantsMax} grants`);
   const grants: Grant[] = [];
   for (const node of nodes) grants.push(await parseGrant(node, services));
   return { owner: owners.owner, grants };
@@ -126,17 +126,20 @@ async function parseAcl(root: XmlNode, services: S3Services, owners: AclOwners):
 
 async function parseGrant(node: XmlNode, services: S3Services): Promise<Grant> {
   const permission = permissions.find((name) => name === node.childText('Permission')?.trim());
-  const grantee = node.children('Grantee')[0];
-  if (permission === undefined || grantee === undefined) throw new S3Failure('MalformedACLError');
+  if (permission === undefined)
+    throw malformedAcl(`Permission must be ${permissions.join(' or ')}`);
   const [id, uri, email] = ['ID', 'URI', 'EmailAddress'].map((name) =>
-    grantee.childText(name)?.trim(),
+    node.child('Grantee')?.childText(name)?.trim(),
   );
+  if (id && uri) throw malformedAcl('a Grantee has either ID or URI, not both');
   if (id !== undefined) return { grantee: await granteeOf('id', id, services), permission };
   if (uri !== undefined) return { grantee: await granteeOf('uri', uri, services), permission };
   if (email !== undefined)
     return { grantee: await granteeOf('email', email, services), permission };
-  throw new S3Failure('MalformedACLError');
+  throw malformedAcl('a Grantee needs ID or URI');
 }
+
+const malformedAcl = (cause: string) => malformedXml(cause, 'MalformedACLError');
 
 const instance = 'xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"';
 

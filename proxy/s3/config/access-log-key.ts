@@ -1,7 +1,9 @@
 /** Under which key the lines of an access log are put: simple, or by account, region, bucket and day. */
+
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { malformed, onlyChild, wordOf } from './bucket-document.ts';
+import { wordOf } from './bucket-document.ts';
 
 /** `event`: by the day of the requests; `delivery`: by when the object is written. */
 export type LogKeyFormat = 'plain' | 'simple' | 'event' | 'delivery';
@@ -10,12 +12,13 @@ const sources = { EventTime: 'event', DeliveryTime: 'delivery' } as const;
 
 export function parseKeyFormat(node: XmlNode | undefined): LogKeyFormat {
   if (node === undefined) return 'plain';
-  const parted = onlyChild(node, 'PartitionedPrefix');
-  const simple = onlyChild(node, 'SimplePrefix');
-  if ((parted === undefined) === (simple === undefined)) throw malformed();
+  const parted = node.child('PartitionedPrefix');
+  const simple = node.child('SimplePrefix');
+  if ((parted === undefined) === (simple === undefined))
+    throw malformedXml('TargetObjectKeyFormat needs either SimplePrefix or PartitionedPrefix');
   if (parted === undefined) return 'simple';
-  const source = parted.childText('PartitionDateSource') ?? 'DeliveryTime';
-  return sources[wordOf(source, ['EventTime', 'DeliveryTime'])];
+  if (parted.child('PartitionDateSource') === undefined) return 'delivery';
+  return sources[wordOf(parted, 'PartitionDateSource', ['EventTime', 'DeliveryTime'])];
 }
 
 export function renderKeyFormat(format: LogKeyFormat): string {

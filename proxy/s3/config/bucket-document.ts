@@ -8,7 +8,8 @@ import type { S3Code } from '../reply/error-table.ts';
 import { emptyReply, xmlReply } from '../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
-import { parseXml, type XmlNode } from '../xml/parse.ts';
+import { parseStoredXml, parseXml, type XmlNode } from '../xml/parse.ts';
+import { malformedXml, shortened, type XmlSchema } from '../xml/schema.ts';
 import { s3Document } from '../xml/write.ts';
 
 export interface Surroundings {
@@ -31,8 +32,7 @@ export interface DocumentHeader {
 export interface BucketDocument<T> {
   /** Where it is kept among the container's own fields. */
   readonly field: string;
-  readonly root: string;
-  readonly tagsMax: number;
+  readonly schema: XmlSchema;
   /** Taking it away is putting, but where that has a name of its own. */
   readonly actions: { readonly get: Action; readonly put: Action; readonly delete?: Action };
   /** What is answered while there is none: an error, or the inside of a document. */
@@ -57,15 +57,10 @@ export function documentOf<T>(document: BucketDocument<T>, container: Container)
     known = new Map();
     kept.set(container, known);
   }
-  if (!known.has(document.field)) known.set(document.field, parseKept(document, inner));
+  if (!known.has(document.field)) known.set(document.field, document.parse(parseStoredXml(inner)));
   const value: unknown = known.get(document.field);
-  // Only `parseKept` of the same document puts anything under this name.
+  // Only `parse` of the same document puts anything under this name.
   return value as T;
-}
-
-function parseKept<T>(document: BucketDocument<T>, inner: string): T {
-  const text = Buffer.from(`<${document.root}>${inner}</${document.root}>`);
-  return document.parse(parseXml(text, { roots: [document.root], tagsMax: document.tagsMax }));
 }
 
 export function getDocument<T>(document: BucketDocument<T>): Operation {
@@ -75,11 +70,11 @@ export function getDocument<T>(document: BucketDocument<T>): Operation {
     const { absent } = document;
     if (inner !== undefined) {
       const said = headerOf(document, container.system);
-      return xmlReply(200, s3Document(document.root, inner), said);
+      return xmlReply(200, s3Document(document.schema.roots[0], inner), said);
     }
     if ('error' in absent)
       throw new S3Failure(absent.error, { details: { BucketName: request.bucket } });
-    return xmlReply(200, s3Document(document.root, absent.inner));
+    return xmlReply(200, s3Document(document.schema.roots[0], absent.inner));
   };
 }
 
@@ -88,8 +83,7 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
     const container = await openBucket(request, services, document.actions.put);
     const bytes = await readDocument(request, services.settings.documentBytesMax);
     if (bytes.length === 0) throw new S3Failure('MissingRequestBodyError');
-    const root = parseXml(bytes, { roots: [document.root], tagsMax: document.tagsMax });
-    const value = document.parse(root);
+    const value = document.parse(parseXml(bytes, document.schema));
     await document.check?.(value, { container, request, services });
     const word = headerFields(document, request);
     const { system } = await changeSystem(container, services, {
@@ -153,31 +147,26 @@ export function withChanges(
   return next;
 }
 
-export function malformed(message?: string): S3Failure {
-  return new S3Failure('MalformedXML', message === undefined ? {} : { message });
-}
-
-/** The one child of a name, or none; two are malformed. */
-export function onlyChild(node: XmlNode, name: string): XmlNode | undefined {
-  const [first, second] = node.children(name);
-  if (second !== undefined) throw malformed();
-  return first;
-}
-
 export function requiredText(node: XmlNode, name: string): string {
   const text = node.childText(name)?.trim();
-  if (text === undefined || text === '') throw malformed();
+  if (text === undefined || text === '') throw malformedXml(`${name} is missing or empty`);
   return text;
 }
 
-/** One of a few words. */
-export function wordOf<W extends string>(text: string | undefined, words: readonly W[]): W {
-  const found = words.find((word) => word === text?.trim());
-  if (found === undefined) throw malformed();
-  return found;
+/** The text of a child, which must be one of a few words. */
+export function wordOf<W extends string>(
+  node: XmlNode | undefined,
+  name: string,
+  words: readonly W[],
+): W {
+  const text = node?.childText(name)?.trim() ?? '';
+  const found = words.find((word) => word === text);
+  if (found !== undefined) return found;
+  throw malformedXml(`${name} must be ${words.join(' or ')}, not "${shortened(text)}"`);
 }
 
-export function wholeNumber(text: string | undefined): number {
-  if (text === undefined || !/^-?\d{1,15}$/.test(text.trim())) throw malformed();
-  return Number(text);
+export function wholeNumber(node: XmlNode, name: string): number {
+  const text = node.childText(name)?.trim() ?? '';
+  if (/^-?\d{1,15}$/.test(text)) return Number(text);
+  throw malformedXml(`${name} must be an integer, not "${shortened(text)}"`);
 }

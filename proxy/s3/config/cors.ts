@@ -2,9 +2,11 @@
 
 import { matchesGlob } from '../access/glob.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, malformed, wholeNumber } from './bucket-document.ts';
+import { type BucketDocument, wholeNumber } from './bucket-document.ts';
 
 export interface CorsRule {
   readonly id: string | undefined;
@@ -20,13 +22,13 @@ const methods = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
 
 export const corsDocument: BucketDocument<readonly CorsRule[]> = {
   field: 's3-cors',
-  root: 'CORSConfiguration',
-  tagsMax: 20_000,
+  schema: xmlSchemas.cors,
   actions: { get: 's3:GetBucketCORS', put: 's3:PutBucketCORS' },
   absent: { error: 'NoSuchCORSConfiguration' },
   parse: (root) => {
     const rules = root.children('CORSRule').map(parseRule);
-    if (rules.length === 0 || rules.length > rulesMax) throw malformed();
+    if (rules.length > rulesMax)
+      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
     return rules;
   },
   render: (rules) => rules.map(renderRule).join(''),
@@ -51,11 +53,8 @@ function parseRule(node: XmlNode): CorsRule {
     headers: list('AllowedHeader'),
     exposed: list('ExposeHeader'),
     maxAgeS:
-      node.children('MaxAgeSeconds').length === 0
-        ? undefined
-        : wholeNumber(node.childText('MaxAgeSeconds')),
+      node.children('MaxAgeSeconds').length === 0 ? undefined : wholeNumber(node, 'MaxAgeSeconds'),
   };
-  if (rule.origins.length === 0 || rule.methods.length === 0) throw malformed();
   for (const method of rule.methods) if (!methods.has(method)) throw unsupportedMethod(method);
   for (const word of [...rule.origins, ...rule.headers])
     if (word.split('*').length > 2)

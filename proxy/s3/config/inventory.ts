@@ -1,8 +1,10 @@
 /** Inventories: listings of a bucket that are written into another as CSV objects, nightly or when they are put. */
+
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml, shortened } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { malformed, onlyChild, requiredText, wordOf } from './bucket-document.ts';
+import { requiredText, wordOf } from './bucket-document.ts';
 
 export const inventoryFields = [
   'Size',
@@ -35,31 +37,32 @@ export const inventoryField = 's3-inventory';
 export const inventoriesMax = 100;
 
 export function parseInventory(root: XmlNode): Inventory {
-  const destination = onlyChild(onlyChild(root, 'Destination') ?? root, 'S3BucketDestination');
-  const schedule = onlyChild(root, 'Schedule');
-  if (destination === undefined || schedule === undefined) throw malformed();
+  const destination = root.child('Destination')?.child('S3BucketDestination');
+  if (destination === undefined) throw malformedXml('Destination has no S3BucketDestination');
   const format = requiredText(destination, 'Format');
   if (format !== 'CSV')
     throw new S3Failure('NotImplemented', {
       message: `Inventories are written as CSV, not as ${format}.`,
     });
-  if (destination.children('Encryption').length > 0)
-    throw new S3Failure('NotImplemented', {
-      message: 'Inventories take the encryption of their bucket.',
-    });
   const arn = /^arn:aws[a-z-]*:s3:::([^/]+)$/.exec(requiredText(destination, 'Bucket'))?.[1];
-  if (arn === undefined) throw malformed();
-  const optional = onlyChild(root, 'OptionalFields')?.children('Field') ?? [];
+  if (arn === undefined) throw malformedXml('Bucket must be an ARN such as arn:aws:s3:::NAME');
+  const optional = root.child('OptionalFields')?.children('Field') ?? [];
   return {
     id: requiredText(root, 'Id'),
-    enabled: wordOf(root.childText('IsEnabled'), ['true', 'false']) === 'true',
+    enabled: wordOf(root, 'IsEnabled', ['true', 'false']) === 'true',
     bucket: arn,
     prefix: destination.childText('Prefix') ?? '',
-    filterPrefix: onlyChild(root, 'Filter')?.childText('Prefix') ?? '',
-    allVersions: wordOf(root.childText('IncludedObjectVersions'), ['All', 'Current']) === 'All',
-    frequency: wordOf(schedule.childText('Frequency'), ['Daily', 'Weekly']),
-    fields: optional.map(({ text }) => wordOf(text, inventoryFields)),
+    filterPrefix: root.child('Filter')?.childText('Prefix') ?? '',
+    allVersions: wordOf(root, 'IncludedObjectVersions', ['All', 'Current']) === 'All',
+    frequency: wordOf(root.child('Schedule'), 'Frequency', ['Daily', 'Weekly']),
+    fields: optional.map(({ text }) => fieldOf(text.trim())),
   };
+}
+
+function fieldOf(name: string): InventoryField {
+  const field = inventoryFields.find((known) => known === name);
+  if (field !== undefined) return field;
+  throw malformedXml(`unknown Field ${shortened(name)}; expected ${inventoryFields.join(', ')}`);
 }
 
 export function renderInventory(inventory: Inventory): string {

@@ -1,13 +1,15 @@
 /** Lifecycle rules: when objects, older versions and unfinished uploads go, or change their storage class. */
+
 import { hash } from 'node:crypto';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { parseIsoTime } from '../request/iso-time.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { isTrue, malformedXml, shortened } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import {
   type BucketDocument,
   type DocumentHeader,
-  malformed,
-  onlyChild,
   requiredText,
   wholeNumber,
   wordOf,
@@ -65,13 +67,13 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   field: 's3-lifecycle',
   duty: 'lifecycle',
   header: transitionMinimum,
-  root: 'LifecycleConfiguration',
-  tagsMax: 100_000,
+  schema: xmlSchemas.lifecycle,
   actions: { get: 's3:GetLifecycleConfiguration', put: 's3:PutLifecycleConfiguration' },
   absent: { error: 'NoSuchLifecycleConfiguration' },
   parse: (root) => {
     const rules = root.children('Rule').map(parseRule);
-    if (rules.length === 0 || rules.length > rulesMax) throw malformed();
+    if (rules.length > rulesMax)
+      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
     if (new Set(rules.map(({ id }) => id)).size !== rules.length)
       throw new S3Failure('InvalidArgument', {
         message: 'Rule ID must be unique. Found same ID for more than one rule',
@@ -122,7 +124,10 @@ function checkTransition(
   storageClass: string,
   settings: { readonly storageClasses: string },
 ): void {
-  if (!settings.storageClasses.split(',').includes(storageClass)) throw malformed();
+  if (!settings.storageClasses.split(',').includes(storageClass))
+    throw malformedXml(
+      `unknown StorageClass ${shortened(storageClass)}; expected ${settings.storageClasses}`,
+    );
 }
 
 function parseRule(node: XmlNode): LifecycleRule {
@@ -131,44 +136,37 @@ function parseRule(node: XmlNode): LifecycleRule {
     throw new S3Failure('InvalidArgument', {
       message: 'ID length should not exceed allowed limit of 255',
     });
-  const filterNode = onlyChild(node, 'Filter');
-  const prefixNode = onlyChild(node, 'Prefix');
-  if (filterNode !== undefined && prefixNode !== undefined) throw malformed();
+  const filterNode = node.child('Filter');
+  const prefixNode = node.child('Prefix');
+  if (filterNode !== undefined && prefixNode !== undefined)
+    throw malformedXml('a Rule has either Filter or Prefix, not both');
   const filter =
     filterNode === undefined ? prefixOnly(prefixNode?.text ?? '') : parseFilter(filterNode);
-  const expiration = onlyChild(node, 'Expiration');
-  const noncurrent = onlyChild(node, 'NoncurrentVersionExpiration');
-  const abort = onlyChild(node, 'AbortIncompleteMultipartUpload');
+  const expiration = node.child('Expiration');
+  const noncurrent = node.child('NoncurrentVersionExpiration');
+  const abort = node.child('AbortIncompleteMultipartUpload');
   const rule: LifecycleRule = {
     id: '',
-    enabled: wordOf(node.childText('Status'), ['Enabled', 'Disabled']) === 'Enabled',
+    enabled: wordOf(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled',
     filter,
     shown:
       filterNode === undefined
         ? element('Prefix', filter.prefix)
         : renderFilter(filter, filterNode),
     expiration: expiration === undefined ? undefined : parseExpiration(expiration),
-    expiredMarkers: expiration?.childText('ExpiredObjectDeleteMarker')?.trim() === 'true',
+    expiredMarkers: isTrue(expiration?.childText('ExpiredObjectDeleteMarker')),
     noncurrentDays:
       noncurrent === undefined
         ? undefined
-        : positiveDays(
-            noncurrent.childText('NoncurrentDays'),
-            'NoncurrentDays',
-            'NoncurrentVersionExpiration',
-          ),
+        : positiveDays(noncurrent, 'NoncurrentDays', 'NoncurrentVersionExpiration'),
     newerNoncurrent: optionalNumber(noncurrent, 'NewerNoncurrentVersions'),
     abortDays:
       abort === undefined
         ? undefined
-        : positiveDays(
-            abort.childText('DaysAfterInitiation'),
-            'DaysAfterInitiation',
-            'AbortIncompleteMultipartUpload',
-          ),
+        : positiveDays(abort, 'DaysAfterInitiation', 'AbortIncompleteMultipartUpload'),
     transitions: node.children('Transition').map(parseTransition),
     noncurrentTransitions: node.children('NoncurrentVersionTransition').map((each) => ({
-      days: wholeNumber(each.childText('NoncurrentDays')),
+      days: wholeNumber(each, 'NoncurrentDays'),
       storageClass: requiredText(each, 'StorageClass'),
       newer: optionalNumber(each, 'NewerNoncurrentVersions'),
     })),
@@ -201,14 +199,18 @@ function prefixOnly(prefix: string): LifecycleFilter {
 }
 
 function parseFilter(node: XmlNode): LifecycleFilter {
-  const and = onlyChild(node, 'And');
+  const and = node.child('And');
+  const others = ['Tag', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan'];
+  const beside = node.childText('Prefix') ? 'Prefix' : others.find((name) => node.child(name));
+  if (and !== undefined && beside !== undefined)
+    throw malformedXml(`Filter has ${beside} beside And; move it into And`);
   const from = and ?? node;
   const tags = from
     .children('Tag')
     .map((tag) => [requiredText(tag, 'Key'), tag.childText('Value') ?? ''] as const);
   checkTags(tags, objectTagsMax);
   return {
-    prefix: onlyChild(from, 'Prefix')?.text ?? '',
+    prefix: from.child('Prefix')?.text ?? '',
     tags,
     sizeAbove: optionalNumber(from, 'ObjectSizeGreaterThan'),
     sizeBelow: optionalNumber(from, 'ObjectSizeLessThan'),
@@ -216,15 +218,14 @@ function parseFilter(node: XmlNode): LifecycleFilter {
 }
 
 function optionalNumber(node: XmlNode | undefined, name: string): number | undefined {
-  const text = node?.childText(name);
-  if (text === undefined) return undefined;
-  const value = wholeNumber(text);
-  if (value < 0) throw malformed();
+  if (node?.child(name) === undefined) return undefined;
+  const value = wholeNumber(node, name);
+  if (value < 0) throw malformedXml(`${name} must not be negative`);
   return value;
 }
 
-function positiveDays(text: string | undefined, name = 'Days', action = 'Expiration'): number {
-  const days = wholeNumber(text);
+function positiveDays(node: XmlNode, name: string, action: string): number {
+  const days = wholeNumber(node, name);
   if (days <= 0)
     throw new S3Failure('InvalidArgument', {
       message: `'${name}' for ${action} action must be a positive integer`,
@@ -236,16 +237,16 @@ function parseExpiration(node: XmlNode): When | undefined {
   const days = node.childText('Days');
   const date = node.childText('Date');
   const marker = node.childText('ExpiredObjectDeleteMarker');
-  if ([days, date, marker].filter((each) => each !== undefined).length !== 1) throw malformed();
-  if (days !== undefined) return { days: positiveDays(days) };
+  if ([days, date, marker].filter((each) => each !== undefined).length !== 1)
+    throw malformedXml('Expiration needs exactly one of Days, Date and ExpiredObjectDeleteMarker');
+  if (days !== undefined) return { days: positiveDays(node, 'Days', 'Expiration') };
   return date === undefined ? undefined : { dateMs: midnight(date) };
 }
 
 function midnight(text: string): number {
-  const ms = /^\d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:?\d\d))?$/.test(text.trim())
-    ? Date.parse(text.trim())
-    : Number.NaN;
-  if (Number.isNaN(ms)) throw malformed();
+  const ms = parseIsoTime(text.trim());
+  if (ms === undefined)
+    throw malformedXml(`Date must be an ISO 8601 date, not "${shortened(text)}"`);
   if (ms % 86_400_000 !== 0)
     throw new S3Failure('InvalidArgument', { message: "'Date' must be at midnight GMT" });
   return ms;
@@ -255,9 +256,10 @@ function parseTransition(node: XmlNode): Transition {
   const storageClass = requiredText(node, 'StorageClass');
   const days = node.childText('Days');
   const date = node.childText('Date');
-  if ((days === undefined) === (date === undefined)) throw malformed();
+  if ((days === undefined) === (date === undefined))
+    throw malformedXml('Transition needs exactly one of Days and Date');
   if (date !== undefined) return { storageClass, dateMs: midnight(date) };
-  const count = wholeNumber(days);
+  const count = wholeNumber(node, 'Days');
   if (count < 0)
     throw new S3Failure('InvalidArgument', {
       message: "'Days' in Transition action must be nonnegative",
@@ -267,7 +269,7 @@ function parseTransition(node: XmlNode): Transition {
 
 function renderFilter(filter: LifecycleFilter, node: XmlNode): string {
   const inner =
-    (node.children('Prefix').length > 0 || onlyChild(node, 'And')?.children('Prefix').length
+    (node.children('Prefix').length > 0 || node.child('And')?.children('Prefix').length
       ? element('Prefix', filter.prefix)
       : '') +
     filter.tags.map(renderTag).join('') +

@@ -1,9 +1,11 @@
 /** Into which bucket the accesses to a bucket are written. */
+
 import { isFailure } from '#common';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import { element, wrap } from '../xml/write.ts';
 import { type LogKeyFormat, parseKeyFormat, renderKeyFormat } from './access-log-key.ts';
-import { type BucketDocument, malformed, onlyChild, requiredText } from './bucket-document.ts';
+import { type BucketDocument, requiredText } from './bucket-document.ts';
 
 export interface Logging {
   /** Undefined: turned off. */
@@ -18,19 +20,17 @@ export interface LogTarget {
 
 export const loggingDocument: BucketDocument<Logging> = {
   field: 's3-logging',
-  root: 'BucketLoggingStatus',
-  tagsMax: 200,
+  schema: xmlSchemas.logging,
   actions: { get: 's3:GetBucketLogging', put: 's3:PutBucketLogging' },
   absent: { inner: '' },
   parse: (root) => {
-    const enabled = onlyChild(root, 'LoggingEnabled');
+    const enabled = root.child('LoggingEnabled');
     if (enabled === undefined) return { target: undefined };
     if (enabled.children('TargetGrants').length > 0)
       throw new S3Failure('AccessControlListNotSupported');
-    const prefix = enabled.childText('TargetPrefix');
-    if (prefix === undefined) throw malformed();
+    const prefix = enabled.childText('TargetPrefix') ?? '';
     const bucket = requiredText(enabled, 'TargetBucket');
-    const format = parseKeyFormat(onlyChild(enabled, 'TargetObjectKeyFormat'));
+    const format = parseKeyFormat(enabled.child('TargetObjectKeyFormat'));
     return { target: { bucket, prefix, format } };
   },
   render: ({ target }) =>

@@ -1,9 +1,12 @@
 /** Which events of a bucket are told to whom. */
+
 import { hash } from 'node:crypto';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { type BucketDocument, malformed, onlyChild, requiredText } from './bucket-document.ts';
+import { type BucketDocument, requiredText } from './bucket-document.ts';
 
 export interface NotificationRule {
   readonly id: string;
@@ -39,17 +42,15 @@ const events = new Set([
 
 export const notificationDocument: BucketDocument<readonly NotificationRule[]> = {
   field: 's3-notification',
-  root: 'NotificationConfiguration',
-  tagsMax: 10_000,
+  schema: xmlSchemas.notification,
   actions: { get: 's3:GetBucketNotification', put: 's3:PutBucketNotification' },
   absent: { inner: '' },
   parse: (root) => {
-    if (root.children('EventBridgeConfiguration').length > 0)
-      throw new S3Failure('NotImplemented', { message: 'There is no EventBridge here.' });
     const rules = Object.keys(kinds).flatMap((kind) =>
       isKind(kind) ? root.children(kind).map((node) => parseRule(kind, node)) : [],
     );
-    if (rules.length > rulesMax) throw malformed();
+    if (rules.length > rulesMax)
+      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
     if (new Set(rules.map(({ id }) => id)).size !== rules.length)
       throw new S3Failure('InvalidArgument', {
         message: 'Same ID used for multiple configurations.',
@@ -75,7 +76,6 @@ function isKind(name: string): name is keyof typeof kinds {
 function parseRule(kind: keyof typeof kinds, node: XmlNode): NotificationRule {
   const target = requiredText(node, kinds[kind]);
   const wanted = node.children('Event').map(({ text }) => text.trim());
-  if (wanted.length === 0) throw malformed();
   for (const event of wanted)
     if (!events.has(event))
       throw new S3Failure('InvalidArgument', {
@@ -87,8 +87,8 @@ function parseRule(kind: keyof typeof kinds, node: XmlNode): NotificationRule {
 }
 
 function parseFilter(node: XmlNode): { readonly prefix: string; readonly suffix: string } {
-  const key = onlyChild(node, 'Filter')?.children('S3Key')[0];
-  const found = { prefix: '', suffix: '' };
+  const key = node.child('Filter')?.child('S3Key');
+  const found: { prefix?: string; suffix?: string } = {};
   for (const rule of key?.children('FilterRule') ?? []) {
     const name = requiredText(rule, 'Name').toLowerCase();
     if (name !== 'prefix' && name !== 'suffix')
@@ -97,9 +97,15 @@ function parseFilter(node: XmlNode): { readonly prefix: string; readonly suffix:
         name,
         'filter rule name must be either prefix or suffix',
       );
+    if (found[name] !== undefined)
+      throw invalidArgument(
+        'FilterRule.Name',
+        name,
+        `Cannot specify more than one ${name} rule in a filter.`,
+      );
     found[name] = rule.childText('Value') ?? '';
   }
-  return found;
+  return { prefix: found.prefix ?? '', suffix: found.suffix ?? '' };
 }
 
 function renderRule({

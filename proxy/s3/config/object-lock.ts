@@ -10,17 +10,13 @@ import {
   lockUntilField,
 } from '#objects';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { parseIsoTime } from '../request/iso-time.ts';
 import type { S3Request } from '../request/request.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import {
-  type BucketDocument,
-  documentOf,
-  malformed,
-  onlyChild,
-  wholeNumber,
-  wordOf,
-} from './bucket-document.ts';
+import { type BucketDocument, documentOf, wholeNumber, wordOf } from './bucket-document.ts';
 
 export type LockMode = 'GOVERNANCE' | 'COMPLIANCE';
 const modes = ['GOVERNANCE', 'COMPLIANCE'] as const;
@@ -37,8 +33,7 @@ export interface ObjectLock {
 
 export const objectLockDocument: BucketDocument<ObjectLock> = {
   field: containerLockField,
-  root: 'ObjectLockConfiguration',
-  tagsMax: 40,
+  schema: xmlSchemas.objectLock,
   actions: {
     get: 's3:GetBucketObjectLockConfiguration',
     put: 's3:PutBucketObjectLockConfiguration',
@@ -58,20 +53,19 @@ export const objectLockDocument: BucketDocument<ObjectLock> = {
 export const lockWithoutDefault = element('ObjectLockEnabled', 'Enabled');
 
 function parseLock(root: XmlNode): ObjectLock {
-  wordOf(root.childText('ObjectLockEnabled'), ['Enabled']);
-  const rule = onlyChild(root, 'Rule');
-  if (rule === undefined) return { retention: undefined };
-  const retention = onlyChild(rule, 'DefaultRetention');
-  if (retention === undefined) throw malformed();
-  const mode = wordOf(retention.childText('Mode'), modes);
+  wordOf(root, 'ObjectLockEnabled', ['Enabled']);
+  const retention = root.child('Rule')?.child('DefaultRetention');
+  if (retention === undefined) return { retention: undefined };
+  const mode = wordOf(retention, 'Mode', modes);
   const [days, years] = [period(retention, 'Days', 36_500), period(retention, 'Years', 100)];
-  if ((days === undefined) === (years === undefined)) throw malformed();
+  if ((days === undefined) === (years === undefined))
+    throw malformedXml('DefaultRetention needs exactly one of Days and Years');
   return { retention: { mode, days, years } };
 }
 
 function period(node: XmlNode, name: string, max: number): number | undefined {
   if (node.children(name).length === 0) return undefined;
-  const value = wholeNumber(node.childText(name));
+  const value = wholeNumber(node, name);
   if (value <= 0 || value > max)
     throw new S3Failure('InvalidRetentionPeriod', {
       message: `Default retention period must be a positive integer value of at most ${max}.`,
@@ -151,8 +145,8 @@ function checkBoth(mode: string | undefined, until: string | undefined): void {
 
 /** A date in the future, as seconds. */
 export function untilSeconds(text: string, nowMs: number): string {
-  const ms = /^\d{4}-\d\d-\d\dT/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms))
+  const ms = text.includes('T') ? parseIsoTime(text) : undefined;
+  if (ms === undefined)
     throw invalidArgument(
       'x-amz-object-lock-retain-until-date',
       text,

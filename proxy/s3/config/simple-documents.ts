@@ -1,15 +1,17 @@
 /** The shorter documents: ownership, public access, tags, request payment, encryption. */
+
 import { type Ownership, ownerships } from '../access/bucket-rights.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { isTrue, malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, malformed, onlyChild, wordOf } from './bucket-document.ts';
+import { type BucketDocument, wordOf } from './bucket-document.ts';
 import { bucketTagsMax, parseTagSet, renderTagSet, type TagList } from './tags.ts';
 
 export const taggingDocument: BucketDocument<TagList> = {
   field: 's3-tagging',
-  root: 'Tagging',
-  tagsMax: 500,
+  schema: xmlSchemas.tagging,
   actions: { get: 's3:GetBucketTagging', put: 's3:PutBucketTagging' },
   absent: { error: 'NoSuchTagSet' },
   parse: (root) => parseTagSet(root, bucketTagsMax),
@@ -20,11 +22,10 @@ export type Payer = 'BucketOwner' | 'Requester';
 
 export const requestPaymentDocument: BucketDocument<Payer> = {
   field: 's3-request-payment',
-  root: 'RequestPaymentConfiguration',
-  tagsMax: 20,
+  schema: xmlSchemas.requestPayment,
   actions: { get: 's3:GetBucketRequestPayment', put: 's3:PutBucketRequestPayment' },
   absent: { inner: element('Payer', 'BucketOwner') },
-  parse: (root) => wordOf(root.childText('Payer'), ['BucketOwner', 'Requester'] as const),
+  parse: (root) => wordOf(root, 'Payer', ['BucketOwner', 'Requester'] as const),
   render: (payer) => element('Payer', payer),
   check: (payer) => {
     // Nobody is billed here, so nobody else can be.
@@ -35,11 +36,10 @@ export const requestPaymentDocument: BucketDocument<Payer> = {
 
 export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
   field: 's3-accelerate',
-  root: 'AccelerateConfiguration',
-  tagsMax: 20,
+  schema: xmlSchemas.accelerate,
   actions: { get: 's3:GetAccelerateConfiguration', put: 's3:PutAccelerateConfiguration' },
   absent: { inner: '' },
-  parse: (root) => wordOf(root.childText('Status'), ['Enabled', 'Suspended'] as const),
+  parse: (root) => wordOf(root, 'Status', ['Enabled', 'Suspended'] as const),
   render: (status) => element('Status', status),
   check: (status) => {
     if (status === 'Enabled')
@@ -56,13 +56,7 @@ export const publicAccessWords = [
 ] as const;
 
 export function parsePublicAccess(root: XmlNode): string {
-  return publicAccessWords
-    .filter((name) => {
-      const word = root.childText(name)?.trim().toLowerCase();
-      if (word !== undefined && word !== 'true' && word !== 'false') throw malformed();
-      return word === 'true';
-    })
-    .join(',');
+  return publicAccessWords.filter((name) => isTrue(root.childText(name))).join(',');
 }
 
 export function renderPublicAccess(kept: string): string {
@@ -72,15 +66,10 @@ export function renderPublicAccess(kept: string): string {
 
 export const ownershipDocument: BucketDocument<Ownership> = {
   field: 's3-ownership-document',
-  root: 'OwnershipControls',
-  tagsMax: 20,
+  schema: xmlSchemas.ownership,
   actions: { get: 's3:GetBucketOwnershipControls', put: 's3:PutBucketOwnershipControls' },
   absent: { error: 'OwnershipControlsNotFoundError' },
-  parse: (root) => {
-    const rule = onlyChild(root, 'Rule');
-    if (rule === undefined) throw malformed();
-    return wordOf(rule.childText('ObjectOwnership'), ownerships);
-  },
+  parse: (root) => wordOf(root.child('Rule'), 'ObjectOwnership', ownerships),
   render: renderOwnership,
 };
 
@@ -96,18 +85,17 @@ export interface EncryptionRule {
 
 export const encryptionDocument: BucketDocument<EncryptionRule> = {
   field: 's3-encryption',
-  root: 'ServerSideEncryptionConfiguration',
-  tagsMax: 40,
+  schema: xmlSchemas.encryption,
   actions: { get: 's3:GetEncryptionConfiguration', put: 's3:PutEncryptionConfiguration' },
   absent: { error: 'ServerSideEncryptionConfigurationNotFoundError' },
   parse: (root) => {
-    const rule = onlyChild(root, 'Rule');
-    const by = rule && onlyChild(rule, 'ApplyServerSideEncryptionByDefault');
-    if (rule === undefined || by === undefined) throw malformed();
-    const algorithm = wordOf(by.childText('SSEAlgorithm'), ['AES256', 'aws:kms'] as const);
-    const keyId = by.childText('KMSMasterKeyID')?.trim();
-    if (keyId !== undefined && algorithm === 'AES256') throw malformed();
-    return { algorithm, keyId, bucketKey: rule.childText('BucketKeyEnabled')?.trim() === 'true' };
+    const rule = root.child('Rule');
+    const by = rule?.child('ApplyServerSideEncryptionByDefault');
+    const algorithm = wordOf(by, 'SSEAlgorithm', ['AES256', 'aws:kms'] as const);
+    const keyId = by?.childText('KMSMasterKeyID')?.trim();
+    if (keyId !== undefined && algorithm === 'AES256')
+      throw malformedXml('KMSMasterKeyID needs the SSEAlgorithm aws:kms');
+    return { algorithm, keyId, bucketKey: isTrue(rule?.childText('BucketKeyEnabled')) };
   },
   render: ({ algorithm, keyId, bucketKey }) =>
     wrap(

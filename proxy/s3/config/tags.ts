@@ -1,7 +1,9 @@
 /** Tags of objects and buckets: bounded, unique, kept as a query string among an object's own fields. */
+
 import type { Fields } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
 
 export type TagList = readonly (readonly [string, string])[];
@@ -87,11 +89,9 @@ function isTagText(text: string): boolean {
 
 /** `<TagSet><Tag>…` under the root. */
 export function parseTagSet(root: XmlNode, max: number): TagList {
-  const set = root.children('TagSet')[0];
-  if (set === undefined) throw new S3Failure('MalformedXML');
-  const tags = set.children('Tag').map((node) => {
+  const tags = (root.child('TagSet')?.children('Tag') ?? []).map((node) => {
     const [key, value] = [node.childText('Key'), node.childText('Value')];
-    if (key === undefined || value === undefined) throw new S3Failure('MalformedXML');
+    if (key === undefined || value === undefined) throw malformedXml('a Tag needs Key and Value');
     return [key, value] as const;
   });
   checkTags(tags, max);

@@ -1,8 +1,11 @@
 /** A bucket as a web site: its index and error pages, its redirects and routing rules. */
+
 import { S3Failure } from '../reply/s3-failure.ts';
+import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
+import { malformedXml, shortened } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, malformed, onlyChild, requiredText } from './bucket-document.ts';
+import { type BucketDocument, requiredText } from './bucket-document.ts';
 
 export interface Website {
   readonly indexSuffix: string | undefined;
@@ -28,8 +31,7 @@ const rulesMax = 50;
 
 export const websiteDocument: BucketDocument<Website> = {
   field: 's3-website',
-  root: 'WebsiteConfiguration',
-  tagsMax: 2_000,
+  schema: xmlSchemas.website,
   actions: {
     get: 's3:GetBucketWebsite',
     put: 's3:PutBucketWebsite',
@@ -41,10 +43,11 @@ export const websiteDocument: BucketDocument<Website> = {
 };
 
 function parseWebsite(root: XmlNode): Website {
-  const all = onlyChild(root, 'RedirectAllRequestsTo');
+  const all = root.child('RedirectAllRequestsTo');
   if (all !== undefined) {
     const others = ['IndexDocument', 'ErrorDocument', 'RoutingRules'];
-    if (others.some((name) => root.children(name).length > 0)) throw malformed();
+    if (others.some((name) => root.children(name).length > 0))
+      throw malformedXml('RedirectAllRequestsTo cannot be combined with other elements');
     return {
       indexSuffix: undefined,
       errorKey: undefined,
@@ -52,26 +55,25 @@ function parseWebsite(root: XmlNode): Website {
       rules: [],
     };
   }
-  const index = onlyChild(root, 'IndexDocument');
+  const index = root.child('IndexDocument');
   if (index === undefined)
     throw new S3Failure('InvalidArgument', {
       message:
         'A value for IndexDocument Suffix must be provided if RedirectAllRequestsTo is empty',
       details: { ArgumentName: 'IndexDocument', ArgumentValue: 'null' },
     });
-  const suffix = index.childText('Suffix')?.trim();
-  if (suffix === undefined) throw malformed();
+  const suffix = index.childText('Suffix')?.trim() ?? '';
   if (suffix === '' || suffix.includes('/'))
     throw new S3Failure('InvalidArgument', {
       message: 'The IndexDocument Suffix is not well formed',
       details: { ArgumentName: 'IndexDocument', ArgumentValue: suffix },
     });
-  const rules = (onlyChild(root, 'RoutingRules')?.children('RoutingRule') ?? []).map(parseRule);
+  const rules = (root.child('RoutingRules')?.children('RoutingRule') ?? []).map(parseRule);
   if (rules.length > rulesMax)
     throw invalid(
       `${rules.length} routing rules provided, the number of routing rules in a website configuration is limited to ${rulesMax}.`,
     );
-  const errorKey = onlyChild(root, 'ErrorDocument')?.childText('Key');
+  const errorKey = root.child('ErrorDocument')?.childText('Key');
   if (errorKey === '')
     throw new S3Failure('InvalidArgument', {
       message: 'The ErrorDocument Key is not well formed',
@@ -105,10 +107,12 @@ function isErrorCode(code: number): boolean {
 }
 
 function parseRule(node: XmlNode): RoutingRule {
-  const condition = onlyChild(node, 'Condition');
-  const redirect = onlyChild(node, 'Redirect');
-  if (redirect === undefined || isBare(redirect, ofRedirect)) throw malformed();
-  if (condition !== undefined && isBare(condition, ofCondition)) throw malformed();
+  const condition = node.child('Condition');
+  const redirect = node.child('Redirect');
+  if (redirect === undefined || isBare(redirect, ofRedirect))
+    throw malformedXml('Redirect is empty');
+  if (condition !== undefined && isBare(condition, ofCondition))
+    throw malformedXml('Condition is empty');
   const errorCode = numberOf(condition?.childText('HttpErrorCodeReturnedEquals'));
   const code = numberOf(redirect.childText('HttpRedirectCode'));
   if (code !== undefined && !redirectCodes.has(code))
@@ -145,7 +149,8 @@ function isBare(node: XmlNode, names: readonly string[]): boolean {
 
 function numberOf(text: string | undefined): number | undefined {
   if (text === undefined || text.trim() === '') return undefined;
-  if (!/^\d{3}$/.test(text.trim())) throw malformed();
+  if (!/^\d{3}$/.test(text.trim()))
+    throw malformedXml(`"${shortened(text)}" is not an HTTP status code`);
   return Number(text);
 }
 

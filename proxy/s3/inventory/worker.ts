@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
 import { inventoriesOf, inventoryField, parseInventory } from '../config/inventory.ts';
-import { parseXml } from '../xml/parse.ts';
+import { parseStoredXml } from '../xml/parse.ts';
 import { type ReportContext, writeReport } from './report.ts';
 
 export const inventoryDuty = 'inventory';
@@ -38,10 +38,7 @@ async function visit(context: ReportContext, place: DutyPlace): Promise<void> {
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
   if (all.length === 0) await objects.duties.drop(inventoryDuty, place);
   for (const inner of all) {
-    const text = Buffer.from(`<InventoryConfiguration>${inner}</InventoryConfiguration>`);
-    const inventory = parseInventory(
-      parseXml(text, { roots: ['InventoryConfiguration'], tagsMax: 200 }),
-    );
+    const inventory = parseInventory(parseStoredXml(inner));
     const note = `inventory ${source.id} ${inventory.id}`;
     const [written, last] = ((await objects.duties.recall(note)) ?? '').split(' ');
     const nowMs = context.clock.nowUs() / 1000;

@@ -1,11 +1,17 @@
-/** XML from clients, parsed within bounds: no document types, no entities but the predefined ones, little depth. */
+/**
+ * The one reader of XML. What a client sends is parsed within bounds (no document types, no entities but the predefined ones,
+ * little depth) and checked against its schema, so the code that takes values from it cannot overlook an element.
+ */
 import { XMLParser, XMLValidator } from 'fast-xml-parser';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { decodeText, messageOf } from '#common';
+import { checkSchema, malformedXml, shortened, type XmlElement, type XmlSchema } from './schema.ts';
 
 /** An element: its text and its children by name, in order. */
 export interface XmlNode {
   readonly text: string;
   children(name: string): readonly XmlNode[];
+  /** The first child of that name. */
+  child(name: string): XmlNode | undefined;
   /** The text of the first child of that name. */
   childText(name: string): string | undefined;
 }
@@ -13,8 +19,9 @@ export interface XmlNode {
 const depthMax = 12;
 
 const parser = new XMLParser({
-  ignoreAttributes: true,
-  removeNSPrefix: true,
+  preserveOrder: true,
+  ignoreAttributes: false,
+  attributeNamePrefix: '',
   parseTagValue: false,
   // Keys may begin and end with spaces.
   trimValues: false,
@@ -23,33 +30,23 @@ const parser = new XMLParser({
   ignoreDeclaration: true,
   ignorePiTags: true,
   maxNestedTags: depthMax,
-  isArray: () => true,
 });
 
-function malformed(cause?: unknown): S3Failure {
-  return new S3Failure('MalformedXML', { cause });
+/** Returns the root element of a request's document. */
+export function parseXml(document: Buffer, schema: XmlSchema): XmlNode {
+  const { roots, tagsMax } = schema;
+  if (!hasAtMost(document, lessThan, tagsMax))
+    throw malformedXml(`the document has more than ${tagsMax} tags`);
+  const root = parseRoot(orMalformed(() => decodeText(document, 'the document')));
+  if (!roots.includes(root.name))
+    throw malformedXml(`the root element is ${shortened(root.name)}, not ${roots[0]}`);
+  checkSchema(root, schema);
+  return nodeOf(root);
 }
 
-export interface XmlBounds {
-  /** The root element must have one of these names. */
-  readonly roots: readonly string[];
-  /** Opening and closing tags together: parsing costs some 3 µs each, and nothing else runs meanwhile. */
-  readonly tagsMax: number;
-}
-
-/** Returns the root element. */
-export function parseXml(document: Buffer, { roots, tagsMax }: XmlBounds): XmlNode {
-  if (!hasAtMost(document, lessThan, tagsMax)) throw malformed();
-  const text = decode(document);
-  if (/<!(DOCTYPE|ENTITY|\[CDATA\[)/i.test(text)) throw malformed();
-  const valid = XMLValidator.validate(text);
-  if (valid !== true) throw malformed(valid.err.msg);
-  const tree = parseTree(text);
-  for (const root of roots) {
-    const [node] = nodesOf(tree, root);
-    if (node !== undefined) return node;
-  }
-  throw malformed();
+/** The content of a document that this server rendered and stored. No schema applies: an earlier version may have allowed more. */
+export function parseStoredXml(inner: string): XmlNode {
+  return nodeOf(parseRoot(`<Stored>${inner}</Stored>`));
 }
 
 const lessThan = 0x3c;
@@ -61,53 +58,56 @@ function hasAtMost(document: Buffer, byte: number, max: number): boolean {
   return true;
 }
 
-function decode(document: Buffer): string {
+function orMalformed<T>(read: () => T): T {
   try {
-    return new TextDecoder(encodingOf(document), { fatal: true }).decode(document);
-  } catch (cause) {
-    throw malformed(cause);
+    return read();
+  } catch (error) {
+    throw malformedXml(messageOf(error).slice(0, 200));
   }
 }
 
-/**
- * UTF-8 and UTF-16, as XML asks of every reader: told by the mark at the beginning, which UTF-16 must have, or by the
- * zero byte beside the first `<` of those who left it out. Every other encoding is refused as bytes that are not UTF-8.
- */
-function encodingOf(document: Buffer): string {
-  const [first, second] = document;
-  if ((first === 0xff && second === 0xfe) || (first === lessThan && second === 0))
-    return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second === lessThan))
-    return 'utf-16be';
-  return 'utf-8';
+function parseRoot(text: string): XmlElement {
+  const forbidden = /<!(DOCTYPE|ENTITY|\[CDATA\[)/i.exec(text);
+  if (forbidden !== null) throw malformedXml(`${forbidden[0]} is not allowed`);
+  const valid = XMLValidator.validate(text);
+  if (valid !== true) throw malformedXml(`line ${valid.err.line}: ${valid.err.msg.slice(0, 200)}`);
+  const outside = contentOf(orMalformed(() => parser.parse(text)));
+  const [root, second] = outside.elements;
+  // The parser drops text at the very end.
+  const hasText = outside.text.trim() !== '' || !text.trimEnd().endsWith('>');
+  if (root === undefined || second !== undefined || hasText)
+    throw malformedXml('the document must be one root element, with nothing beside it');
+  return root;
 }
 
-function parseTree(text: string): unknown {
-  try {
-    return parser.parse(text);
-  } catch (cause) {
-    throw malformed(cause);
-  }
+/** The parser gives a list of `{'#text': TEXT}` and `{NAME: LIST, ':@': ATTRIBUTES}`. */
+function contentOf(list: unknown): Pick<XmlElement, 'text' | 'elements'> {
+  let text = '';
+  const elements: XmlElement[] = [];
+  for (const entry of Array.isArray(list) ? list : [])
+    for (const key of Object.keys(entry)) {
+      if (key === '#text') text += decodeEntities(String(entry[key]));
+      else if (key !== ':@')
+        elements.push({
+          name: key.slice(key.indexOf(':') + 1),
+          attributes: Object.keys(entry[':@'] ?? {}).filter((name) => !/^xmlns$|:/.test(name)),
+          ...contentOf(entry[key]),
+        });
+    }
+  return { text, elements };
 }
 
-function nodesOf(parent: unknown, name: string): XmlNode[] {
-  if (typeof parent !== 'object' || parent === null || !Object.hasOwn(parent, name)) return [];
-  const value: unknown = Reflect.get(parent, name);
-  return (Array.isArray(value) ? value : [value]).map(nodeOf);
-}
-
-function nodeOf(value: unknown): XmlNode {
-  const text = decodeEntities(textOf(value));
-  const children = (name: string): readonly XmlNode[] => nodesOf(value, name);
-  return { text, children, childText: (name) => children(name)[0]?.text };
-}
-
-function textOf(value: unknown): string {
-  if (typeof value === 'string') return value;
-  if (typeof value !== 'object' || value === null || !Object.hasOwn(value, '#text')) return '';
-  const text: unknown = Reflect.get(value, '#text');
-  const first: unknown = Array.isArray(text) ? text.join('') : text;
-  return typeof first === 'string' ? first : '';
+function nodeOf({ text, elements }: XmlElement): XmlNode {
+  const first = (name: string) => elements.find((each) => each.name === name);
+  return {
+    text,
+    children: (name) => elements.filter((each) => each.name === name).map(nodeOf),
+    child: (name) => {
+      const found = first(name);
+      return found && nodeOf(found);
+    },
+    childText: (name) => first(name)?.text,
+  };
 }
 
 const predefined: Readonly<Record<string, string>> = {
@@ -121,7 +121,7 @@ const predefined: Readonly<Record<string, string>> = {
 function decodeEntities(text: string): string {
   if (!text.includes('&')) return text;
   return text.replace(/&([^&;\s]{0,12});?/g, (whole, name: string) => {
-    if (!whole.endsWith(';')) throw malformed();
+    if (!whole.endsWith(';')) throw malformedXml('a literal & must be written as &amp;');
     const known = Object.hasOwn(predefined, name) ? predefined[name] : undefined;
     return known ?? numericReference(name);
   });
@@ -129,10 +129,10 @@ function decodeEntities(text: string): string {
 
 function numericReference(name: string): string {
   const match = /^#(?:x([0-9a-fA-F]{1,6})|([0-9]{1,7}))$/.exec(name);
-  if (match === null) throw malformed();
+  if (match === null) throw malformedXml(`unknown entity &${name};`);
   const point =
     match[1] === undefined ? Number.parseInt(match[2] ?? '', 10) : Number.parseInt(match[1], 16);
   const surrogate = point >= 0xd800 && point <= 0xdfff;
-  if (point > 0x10ffff || surrogate) throw malformed();
+  if (point > 0x10ffff || surrogate) throw malformedXml(`&${name}; is not a character`);
   return String.fromCodePoint(point);
 }

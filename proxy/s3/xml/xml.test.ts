@@ -2,9 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { parseXml } from './parse.ts';
+import { group, repeated, text, type XmlSchema } from './schema.ts';
 import { element, escapeXml, s3Document } from './write.ts';
 
-const bounds = { roots: ['Root'], tagsMax: 200 };
+const shape = group({ K: repeated(text), Empty: text });
+const bounds: XmlSchema = { roots: ['Root'], tagsMax: 200, shape };
 const parse = (text: string) => parseXml(Buffer.from(text), bounds);
 
 test('text, children and namespaces', () => {
@@ -21,6 +23,9 @@ test.each([
   ['an open element', '<Root>'],
   ['crossed elements', '<Root><a></Root></a>'],
   ['another root', '<Other/>'],
+  ['two roots', '<Root/><Root><K>a</K></Root>'],
+  ['text behind the root', '<Root/>a'],
+  ['text before the root', 'a<Root/>'],
   ['a document type', '<!DOCTYPE Root [<!ENTITY a "b">]><Root>&a;</Root>'],
   ['an outside entity', '<!DOCTYPE Root SYSTEM "file:///etc/passwd"><Root/>'],
   ['an unknown entity', '<Root><K>&nbsp;</K></Root>'],
@@ -30,11 +35,7 @@ test.each([
   ['too much of it', `<Root>${'<a/>'.repeat(200)}</Root>`],
   ['too much depth', `<Root>${'<a>'.repeat(40)}${'</a>'.repeat(40)}</Root>`],
 ])('%s is malformed', (_, text) => {
-  expect(() => {
-    const root = parse(text);
-    // Entities are decoded when the text is asked for.
-    root.childText('K');
-  }).toThrow(S3Failure);
+  expect(() => parse(text)).toThrow(S3Failure);
 });
 
 test.each([

@@ -1,4 +1,5 @@
 /** CreateBucket: a container whose name is taken out of the namespace that all projects share. */
+
 import { isFailure } from '#common';
 import type { CreateContainer, Fields } from '#objects';
 import { mayDo, mayInProject, ownerId, signedCaller } from '../../access/access.ts';
@@ -16,6 +17,7 @@ import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
 import { isBucketName } from '../../request/address.ts';
 import { locationConstraint } from '../../request/region.ts';
 import type { S3Request } from '../../request/request.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
 
 export const createBucket: Operation = async (request, services) => {
@@ -87,6 +89,8 @@ function renamed(error: unknown, bucket: string): unknown {
   return error;
 }
 
+const lockHeader = 'x-amz-bucket-object-lock-enabled';
+
 async function headerFields(
   request: S3Request,
   services: S3Services,
@@ -103,11 +107,15 @@ async function headerFields(
   const acl = await aclOfHeaders(request, services, { owner, bucketOwner: owner });
   if (ownership === 'BucketOwnerEnforced' && acl !== undefined && acl.grants.length > 1)
     throw new S3Failure('InvalidBucketAclWithObjectOwnership');
-  const lock = headers.get('x-amz-bucket-object-lock-enabled')?.toLowerCase() === 'true';
+  const lock = headers.get(lockHeader)?.toLowerCase() || 'false';
+  if (lock !== 'true' && lock !== 'false')
+    throw invalidArgument(lockHeader, lock, `${lockHeader} must be true or false`);
   return {
     ...(ownership === undefined ? {} : { [ownershipField]: ownership }),
     ...(acl === undefined ? {} : { [aclField]: encodeAcl(acl) }),
-    ...(lock ? { versioning: 'enabled', [objectLockDocument.field]: lockWithoutDefault } : {}),
+    ...(lock === 'true'
+      ? { versioning: 'enabled', [objectLockDocument.field]: lockWithoutDefault }
+      : {}),
   };
 }
 
@@ -126,11 +134,9 @@ async function configurationOf(
 ): Promise<Configuration> {
   const document = await readDocument(request, settings.documentBytesMax);
   if (document.length === 0) return { tags: {} };
-  const configuration = parseXml(document, { roots: ['CreateBucketConfiguration'], tagsMax: 500 });
-  const [place = '', policy] = (configuration.childText('LocationConstraint')?.trim() ?? '').split(
-    ':',
-  );
-  if (configuration.children('Bucket').length > 0) throw new S3Failure('NotImplemented');
+  const configuration = parseXml(document, xmlSchemas.createBucket);
+  const constraint = configuration.childText('LocationConstraint')?.trim() ?? '';
+  const [place = '', policy] = constraint.split(/:(.*)/s);
   if (place !== '' && settings.region !== '' && place !== settings.region)
     throw new S3Failure('IllegalLocationConstraintException', {
       message: `The ${place} location constraint is incompatible for the region specific endpoint this request was sent to.`,

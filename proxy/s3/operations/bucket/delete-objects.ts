@@ -11,13 +11,13 @@ import { S3Failure } from '../../reply/s3-failure.ts';
 import { keyBytesMax } from '../../request/address.ts';
 import { bareEtag, parseSeconds } from '../../request/conditions.ts';
 import type { S3Request } from '../../request/request.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
+import { isTrue, malformedXml } from '../../xml/schema.ts';
 import { element, optionalElement, s3Document, wrap } from '../../xml/write.ts';
 import { bypassesGovernance, tellDeleted } from '../object/delete-object.ts';
 
 const keysMax = 1000;
-// Each object may have a key, a version, an ETag and two conditions.
-const tagsMax = keysMax * 12 + 100;
 
 interface Victim {
   readonly key: string;
@@ -31,10 +31,10 @@ export const deleteObjects: Operation = async (request, services) => {
   const container = await findBucket(request.bucket, request, services);
   const document = await readDocument(request, services.settings.documentBytesMax);
   if (document.length === 0) throw new S3Failure('MissingRequestBodyError');
-  const root = parseXml(document, { roots: ['Delete'], tagsMax });
-  const quiet = root.childText('Quiet')?.trim().toLowerCase() === 'true';
+  const root = parseXml(document, xmlSchemas.deleteObjects);
+  const quiet = isTrue(root.childText('Quiet'));
   const nodes = root.children('Object');
-  if (nodes.length === 0 || nodes.length > keysMax) throw new S3Failure('MalformedXML');
+  if (nodes.length > keysMax) throw malformedXml(`a request deletes at most ${keysMax} objects`);
   const victims = nodes.map(parseVictim);
   // Whom nothing is allowed is told so once, rather than for each key.
   const mayAny = victims.some((victim) => mayDelete(request, container, victim));
@@ -48,15 +48,16 @@ export const deleteObjects: Operation = async (request, services) => {
 };
 
 function parseVictim(node: XmlNode): Victim {
-  const key = node.childText('Key');
-  if (key === undefined) throw new S3Failure('MalformedXML');
+  const key = node.childText('Key') ?? '';
   if (key === '') throw new S3Failure('UserKeyMustBeSpecified');
   const etag = node.childText('ETag');
   const modified = node.childText('LastModifiedTime');
   const size = node.childText('Size');
-  if (size !== undefined && !/^\d{1,15}$/.test(size.trim())) throw new S3Failure('MalformedXML');
+  if (size !== undefined && !/^\d{1,15}$/.test(size.trim()))
+    throw malformedXml('Size must be an integer');
   const modifiedAtS = modified === undefined ? undefined : parseSeconds(modified.trim());
-  if (modified !== undefined && modifiedAtS === undefined) throw new S3Failure('MalformedXML');
+  if (modified !== undefined && modifiedAtS === undefined)
+    throw malformedXml('LastModifiedTime must be a date');
   const conditions: WriteConditions = {
     ...(etag === undefined ? {} : { ifMatch: [storedEtag(bareEtag(etag))] }),
     ...(size === undefined ? {} : { ifSize: Number(size) }),

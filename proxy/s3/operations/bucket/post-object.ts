@@ -5,6 +5,7 @@
  * 2. The fields become the headers of a PUT, and the file its body.
  * 3. The answer is what the form asks for: nothing, a document, or a redirect.
  */
+
 import type { ObjectInfo } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
@@ -23,6 +24,7 @@ import { checkedKey } from '../../request/address.ts';
 import type { S3Reply, S3Request } from '../../request/request.ts';
 import { authenticateForm } from '../../sigv4/authenticate-form.ts';
 import { encryptionHeaders, writeKeyOf } from '../../sse.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { element, plainDocument } from '../../xml/write.ts';
 import { versionOf } from '../object/put-object.ts';
@@ -92,7 +94,7 @@ const formHeaders = new Set([
 ]);
 
 function tagsOfField(document: string): string {
-  const root = parseXml(Buffer.from(document), { roots: ['Tagging'], tagsMax: 200 });
+  const root = parseXml(Buffer.from(document), xmlSchemas.tagging);
   return encodeTags(parseTagSet(root, objectTagsMax));
 }
 

@@ -1,4 +1,5 @@
 /** Retention and legal hold of a version. */
+
 import {
   legalHoldField,
   lockInForce,
@@ -8,12 +9,15 @@ import {
 } from '#objects';
 import { readDocument } from '../../body/read-document.ts';
 import { changeObject } from '../../change-object.ts';
+import { wordOf } from '../../config/bucket-document.ts';
 import { checkHasLock, untilDate, untilSeconds } from '../../config/object-lock.ts';
 import type { Operation } from '../../context.ts';
 import { describeStored, wantedOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
+import { malformedXml } from '../../xml/schema.ts';
 import { element, s3Document } from '../../xml/write.ts';
 import { bypassesGovernance } from './delete-object.ts';
 
@@ -52,12 +56,11 @@ export const putObjectRetention: Operation = async (request, services) => {
 
 /** Undefined for an empty document, which takes the retention away. */
 function parseRetention(document: Buffer): Retention | undefined {
-  const root = parseXml(document, { roots: ['Retention'], tagsMax: 20 });
-  const mode = root.childText('Mode')?.trim();
+  const root = parseXml(document, xmlSchemas.retention);
   const until = root.childText('RetainUntilDate')?.trim();
-  if (mode === undefined && until === undefined) return undefined;
-  if ((mode !== 'GOVERNANCE' && mode !== 'COMPLIANCE') || until === undefined)
-    throw new S3Failure('MalformedXML');
+  if (root.child('Mode') === undefined && until === undefined) return undefined;
+  const mode = wordOf(root, 'Mode', ['GOVERNANCE', 'COMPLIANCE']);
+  if (until === undefined) throw malformedXml('Retention has no RetainUntilDate');
   return { mode, until };
 }
 
@@ -99,10 +102,7 @@ export const getObjectLegalHold: Operation = async (request, services) => {
 export const putObjectLegalHold: Operation = async (request, services) => {
   const wanted = wantedOf(request, 's3:PutObjectLegalHold', 's3:PutObjectLegalHold');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const status = parseXml(document, { roots: ['LegalHold'], tagsMax: 20 })
-    .childText('Status')
-    ?.trim();
-  if (status !== 'ON' && status !== 'OFF') throw new S3Failure('MalformedXML');
+  const status = wordOf(parseXml(document, xmlSchemas.legalHold), 'Status', ['ON', 'OFF']);
   const requestLock = { 'x-amz-object-lock-legal-hold': status };
   const { container } = await describeStored(wanted, { ...request, requestLock }, services);
   checkHasLock(container);

@@ -1,4 +1,5 @@
 /** GetObjectTagging, PutObjectTagging, DeleteObjectTagging. */
+
 import type { ObjectInfo } from '#objects';
 import { checkMayDo } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
@@ -14,6 +15,7 @@ import {
 import type { Operation } from '../../context.ts';
 import { describeStored, wantedOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { s3Document } from '../../xml/write.ts';
 
@@ -31,7 +33,7 @@ export const getObjectTagging: Operation = async (request, services) => {
 export const putObjectTagging: Operation = async (request, services) => {
   const wanted = wantedOf(request, 's3:PutObjectTagging', 's3:PutObjectVersionTagging');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const root = parseXml(document, { roots: ['Tagging'], tagsMax: 200 });
+  const root = parseXml(document, xmlSchemas.tagging);
   const requestTags = parseTagSet(root, objectTagsMax);
   const tagged = { ...request, requestTags };
   const { container } = await describeStored(wanted, tagged, services);

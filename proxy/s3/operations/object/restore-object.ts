@@ -1,11 +1,16 @@
 /** RestoreObject: nothing here is ever archived, so nothing is to be restored. */
+import { readDocument } from '../../body/read-document.ts';
 import type { Operation } from '../../context.ts';
 import { describeStored, wantedOf } from '../../find-object.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
+import { parseXml } from '../../xml/parse.ts';
 
 export const restoreObject: Operation = async (request, services) => {
   const wanted = wantedOf(request, 's3:RestoreObject', 's3:RestoreObject');
   await describeStored(wanted, request, services);
+  const document = await readDocument(request, services.settings.documentBytesMax);
+  if (document.length > 0) parseXml(document, xmlSchemas.restore);
   throw new S3Failure('InvalidObjectState', {
     message: "Restore is not allowed for the object's current storage class.",
   });

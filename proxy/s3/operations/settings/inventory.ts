@@ -1,4 +1,5 @@
 /** The inventory configurations of a bucket: each has an id of its own. */
+
 import { isFailure } from '#common';
 import { placeOf } from '#objects';
 import { openBucket } from '../../access/access.ts';
@@ -16,10 +17,11 @@ import { inventoryDuty } from '../../inventory/worker.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import type { S3Request } from '../../request/request.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { element, s3Document, wrap } from '../../xml/write.ts';
 
-const root = 'InventoryConfiguration';
+const [root] = xmlSchemas.inventory.roots;
 
 function idOf(request: S3Request): string {
   const id = request.query.get('id') ?? '';
@@ -44,7 +46,7 @@ export const listInventories: Operation = async (request, services) => {
 export const putInventory: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutInventoryConfiguration');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const inventory = parseInventory(parseXml(document, { roots: [root], tagsMax: 200 }));
+  const inventory = parseInventory(parseXml(document, xmlSchemas.inventory));
   if (inventory.id !== idOf(request)) throw new S3Failure('InvalidConfigurationId');
   try {
     await services.objects.containers.open(container.account, inventory.bucket);

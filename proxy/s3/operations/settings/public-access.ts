@@ -14,10 +14,11 @@ import {
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { s3Document } from '../../xml/write.ts';
 
-const root = 'PublicAccessBlockConfiguration';
+const [root] = xmlSchemas.publicAccess.roots;
 
 export const getPublicAccessBlock: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:GetBucketPublicAccessBlock');
@@ -32,7 +33,7 @@ export const getPublicAccessBlock: Operation = async (request, services) => {
 export const putPublicAccessBlock: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketPublicAccessBlock');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const kept = parsePublicAccess(parseXml(document, { roots: [root], tagsMax: 40 }));
+  const kept = parsePublicAccess(parseXml(document, xmlSchemas.publicAccess));
   await changeSystem(container, services, { [publicAccessField]: kept });
   return emptyReply(200);
 };
@@ -50,14 +51,13 @@ export const getOwnershipControls: Operation = async (request, services) => {
     throw new S3Failure('OwnershipControlsNotFoundError', {
       details: { BucketName: request.bucket },
     });
-  return xmlReply(200, s3Document(ownershipDocument.root, renderOwnership(ownership)));
+  return xmlReply(200, s3Document(xmlSchemas.ownership.roots[0], renderOwnership(ownership)));
 };
 
 export const putOwnershipControls: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketOwnershipControls');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const { root: name, tagsMax } = ownershipDocument;
-  const ownership = ownershipDocument.parse(parseXml(document, { roots: [name], tagsMax }));
+  const ownership = ownershipDocument.parse(parseXml(document, xmlSchemas.ownership));
   if (ownership === 'BucketOwnerEnforced' && isPublicAcl(rightsOf(container).acl))
     throw new S3Failure('InvalidBucketAclWithObjectOwnership');
   await changeSystem(container, services, { [ownershipField]: ownership });

@@ -1,11 +1,14 @@
 /** GetBucketVersioning and PutBucketVersioning. */
+
 import { versioningOf, withVersioning } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
+import { wordOf } from '../../config/bucket-document.ts';
 import { hasLock } from '../../config/object-lock.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { element, s3Document } from '../../xml/write.ts';
 
@@ -20,14 +23,12 @@ export const getBucketVersioning: Operation = async (request, services) => {
 export const putBucketVersioning: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketVersioning');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const root = parseXml(document, { roots: ['VersioningConfiguration'], tagsMax: 20 });
-  const status = root.childText('Status')?.trim();
-  const deletion = root.childText('MfaDelete')?.trim();
-  if (deletion === 'Enabled' || request.head.headers.has('x-amz-mfa'))
+  const root = parseXml(document, xmlSchemas.versioning);
+  if (request.head.headers.has('x-amz-mfa'))
     throw new S3Failure('NotImplemented', { message: 'MFA delete is not implemented.' });
-  if (status === undefined || status === '')
+  if (!root.childText('Status')?.trim())
     throw new S3Failure('IllegalVersioningConfigurationException');
-  if (status !== 'Enabled' && status !== 'Suspended') throw new S3Failure('MalformedXML');
+  const status = wordOf(root, 'Status', ['Enabled', 'Suspended']);
   if (status === 'Suspended' && hasLock(container))
     throw new S3Failure('InvalidBucketState', {
       message:

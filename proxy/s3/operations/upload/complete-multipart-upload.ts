@@ -5,6 +5,7 @@
  * 2. The service matches it with what was uploaded; we see the parts before anything is visible.
  * 3. Compare the checksums told with those of the parts, make the object's own, compare that too.
  */
+
 import { isFailure } from '#common';
 import type { CompleteUpload, UploadRef } from '#objects';
 import { openBucket } from '../../access/access.ts';
@@ -24,13 +25,14 @@ import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
 import { objectLocation } from '../../reply/object-location.ts';
 import { xmlReply } from '../../reply/reply.ts';
-import { S3Failure } from '../../reply/s3-failure.ts';
 import { writtenVersion } from '../../reply/serve-object.ts';
 import { bareEtag, conditionally, writeConditions } from '../../request/conditions.ts';
 import type { S3Request } from '../../request/request.ts';
 import { partNumberMax, uploadRef } from '../../request/upload-id.ts';
 import { encryptionHeaders } from '../../sse.ts';
+import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
+import { malformedXml } from '../../xml/schema.ts';
 import { element, s3Document } from '../../xml/write.ts';
 import { versionOf } from '../object/put-object.ts';
 import { checkClaims, checkSize, checkWhole } from './completion-claims.ts';
@@ -92,21 +94,18 @@ function readCompletion(request: S3Request, bytesMax: number): Promise<Buffer> {
   return readDocument({ ...request, head: { ...request.head, headers } }, bytesMax);
 }
 
-const roots = ['CompleteMultipartUpload', 'CompleteMultipartUploadRequest'];
-// Each part may have a number, an ETag and one checksum, and a newer client one thing more.
-const tagsMax = partNumberMax * 10 + 100;
-
 function parseParts(document: Buffer): readonly CompletedPart[] {
-  const root = parseXml(document, { roots, tagsMax });
+  const root = parseXml(document, xmlSchemas.completion);
   const parts = root.children('Part').map(parsePart);
-  if (parts.length === 0 || parts.length > partNumberMax) throw new S3Failure('MalformedXML');
+  if (parts.length > partNumberMax)
+    throw malformedXml(`an upload has at most ${partNumberMax} parts`);
   return parts;
 }
 
 function parsePart(node: XmlNode): CompletedPart {
   const number = node.childText('PartNumber')?.trim() ?? '';
-  const etag = node.childText('ETag');
-  if (!/^\d{1,9}$/.test(number) || etag === undefined) throw new S3Failure('MalformedXML');
+  const etag = node.childText('ETag') ?? '';
+  if (!/^\d{1,9}$/.test(number)) throw malformedXml('PartNumber must be a positive integer');
   const checksums: Record<string, string> = {};
   for (const algorithm of checksumAlgorithms) {
     const value = node.childText(`Checksum${algorithm.toUpperCase()}`);

@@ -1,0 +1,245 @@
+/** Every XML document of a request: accepted as clients send it, refused with the element's name when one is mistyped. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { run } from '../testing/clients.ts';
+import { type S3World, startS3World } from '../testing/s3-world.ts';
+import { send, texts } from '../testing/signed-client.ts';
+import { xmlSchemas } from './documents.ts';
+import type { Shape } from './schema.ts';
+
+let world: S3World;
+let uploadId = '';
+let etag = '';
+
+beforeAll(async () => {
+  world = await startS3World({ s3: { notificationTargets: 'hook=http://127.0.0.1:9/' } });
+  const headers = { 'x-amz-bucket-object-lock-enabled': 'true' };
+  await send(world, { method: 'PUT', path: '/docs', headers });
+  await send(world, { method: 'PUT', path: '/docs/key', body: 'x' });
+  const begun = await send(world, { method: 'POST', path: '/docs/big?uploads' });
+  [uploadId = ''] = texts(begun, 'UploadId');
+  const path = `/docs/big?uploadId=${uploadId}&partNumber=1`;
+  etag = String((await send(world, { method: 'PUT', path, body: 'x' })).headers.etag);
+});
+afterAll(() => world.close());
+
+/** `Rule(ID(a))` is `<Rule><ID>a</ID></Rule>`. */
+function xml(short: string): string {
+  const open: string[] = [];
+  return short.replace(/\s*([\w-]+)\(|\)/g, (_, name: string | undefined) => {
+    if (name === undefined) return `</${open.pop()}>`;
+    open.push(name);
+    return `<${name}>`;
+  });
+}
+
+function call(request: string, body: string | Buffer) {
+  const [method = '', path = ''] = request.replace('UPLOAD', uploadId).split(' ');
+  return send(world, { method, path, body });
+}
+
+type Sample = readonly [operation: string, request: string, content: string, status?: number];
+const tag = 'Tag(Key(k) Value(v))';
+
+const samples: Readonly<Record<keyof typeof xmlSchemas, Sample>> = {
+  accelerate: ['PutBucketAccelerateConfiguration', 'PUT /docs?accelerate', 'Status(Suspended)'],
+  acl: [
+    'PutBucketAcl',
+    'PUT /docs?acl',
+    'Owner(ID(blue)) AccessControlList(Grant(Grantee(ID(red)) Permission(READ)))',
+  ],
+  completion: [
+    'CompleteMultipartUpload',
+    'POST /docs/big?uploadId=UPLOAD',
+    'Part(PartNumber(1) ETag(ETAG) Size(1))',
+  ],
+  cors: [
+    'PutBucketCors',
+    'PUT /docs?cors',
+    'CORSRule(AllowedMethod(GET) AllowedOrigin(*) MaxAgeSeconds(5))',
+  ],
+  createBucket: ['CreateBucket', 'PUT /other', `LocationConstraint(eu) Tags(${tag})`],
+  deleteObjects: ['DeleteObjects', 'POST /docs?delete', 'Object(Key(a) VersionId(null)) Quiet(1)'],
+  encryption: [
+    'PutBucketEncryption',
+    'PUT /docs?encryption',
+    `Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm(AES256)) BucketKeyEnabled(false))`,
+  ],
+  inventory: [
+    'PutBucketInventoryConfiguration',
+    'PUT /docs?inventory&id=a',
+    `Id(a) IsEnabled(false) Destination(S3BucketDestination(Bucket(arn:aws:s3:::docs) Format(CSV)))
+     Filter(Prefix(a)) IncludedObjectVersions(All) Schedule(Frequency(Daily))`,
+  ],
+  legalHold: ['PutObjectLegalHold', 'PUT /docs/key?legal-hold', 'Status(ON)'],
+  lifecycle: [
+    'PutBucketLifecycleConfiguration',
+    'PUT /docs?lifecycle',
+    `Rule(ID(a) Status(Enabled) Filter(And(Prefix(tmp/) ${tag} ObjectSizeLessThan(9))) Expiration(Days(9))
+     NoncurrentVersionExpiration(NoncurrentDays(1) NewerNoncurrentVersions(3)))`,
+  ],
+  logging: [
+    'PutBucketLogging',
+    'PUT /docs?logging',
+    'LoggingEnabled(TargetBucket(docs) TargetPrefix(log/) TargetObjectKeyFormat(SimplePrefix()))',
+  ],
+  notification: [
+    'PutBucketNotificationConfiguration',
+    'PUT /docs?notification',
+    `TopicConfiguration(Topic(arn:aws:sns:::hook) Event(s3:ObjectCreated:*)
+     Filter(S3Key(FilterRule(Name(prefix) Value(never/)))))`,
+  ],
+  objectLock: [
+    'PutObjectLockConfiguration',
+    'PUT /docs?object-lock',
+    'ObjectLockEnabled(Enabled) Rule(DefaultRetention(Mode(GOVERNANCE) Days(1)))',
+  ],
+  ownership: [
+    'PutBucketOwnershipControls',
+    'PUT /docs?ownershipControls',
+    'Rule(ObjectOwnership(ObjectWriter))',
+  ],
+  publicAccess: ['PutPublicAccessBlock', 'PUT /docs?publicAccessBlock', 'BlockPublicAcls(true)'],
+  requestPayment: ['PutBucketRequestPayment', 'PUT /docs?requestPayment', 'Payer(BucketOwner)'],
+  restore: [
+    'RestoreObject',
+    'POST /docs/key?restore',
+    'Days(1) GlacierJobParameters(Tier(Bulk))',
+    403,
+  ],
+  retention: [
+    'PutObjectRetention',
+    'PUT /docs/key?retention',
+    'Mode(GOVERNANCE) RetainUntilDate(2099-01-01T00:00:00Z)',
+  ],
+  tagging: ['PutBucketTagging', 'PUT /docs?tagging', `TagSet(${tag})`],
+  versioning: ['PutBucketVersioning', 'PUT /docs?versioning', 'Status(Enabled)'],
+  website: [
+    'PutBucketWebsite',
+    'PUT /docs?website',
+    `IndexDocument(Suffix(i.html)) ErrorDocument(Key(e.html))
+     RoutingRules(RoutingRule(Condition(KeyPrefixEquals(a)) Redirect(HostName(b))))`,
+  ],
+};
+
+const kinds = Object.keys(samples).filter((kind) => isKind(kind));
+
+function isKind(name: string): name is keyof typeof xmlSchemas {
+  return Object.hasOwn(xmlSchemas, name);
+}
+
+function put(kind: keyof typeof xmlSchemas, content: string) {
+  return call(samples[kind][1], xml(`${xmlSchemas[kind].roots[0]}(${content})`));
+}
+
+const repeatable = /^(Part|Grant|CORSRule|Allowed\w+|Tag|Object|Event|\w+Rule|Topic\w+)$/;
+
+test.each(kinds)('%s: each element is refused when it is mistyped', async (kind) => {
+  const [, request, content, status = 200] = samples[kind];
+  const document = xml(`${xmlSchemas[kind].roots[0]}(${content.replace('ETAG', etag)})`);
+  const code = kind === 'acl' ? 'MalformedACLError' : 'MalformedXML';
+  for (const [, name = ''] of [...document.matchAll(/<(\w+)>/g)].slice(1)) {
+    const whole = new RegExp(`<${name}>(.*?)</${name}>`, 's');
+    const isOnce = !repeatable.test(name) && !(kind === 'lifecycle' && name === 'Rule');
+    const mistakes = [
+      [`<${name.toLowerCase()}>$1</${name.toLowerCase()}>`, `element ${name.toLowerCase()} in`],
+      [`<${name}>$1<Extra/></${name}>`, 'element Extra in'],
+      [`<${name} Prefix="a">$1</${name}>`, 'attribute Prefix of'],
+      ['$& stray', 'stray'],
+      ...(isOnce ? [['$&$&', `more than one ${name}`]] : []),
+    ];
+    for (const [mistake = '', cause = ''] of mistakes) {
+      const answer = await call(request, document.replace(whole, mistake));
+      expect([answer.code, answer.text]).toEqual([code, expect.stringContaining(cause)]);
+    }
+  }
+  const answer = await call(request, document);
+  expect(answer.status === 204 ? 200 : answer.status, answer.text).toBe(status);
+});
+
+test("the schemas have every element of botocore's service model", async () => {
+  const program = `${import.meta.dirname}/../testing/service-model.py`;
+  const ran = await run(world, ['python3', program, ...kinds.map((kind) => samples[kind][0])]);
+  expect(ran.code, ran.err).toBe(0);
+  const model: Record<string, Record<string, boolean>> = JSON.parse(ran.out);
+  const differing = kinds.flatMap((kind) =>
+    Object.entries(model[samples[kind][0]] ?? { absent: true }).flatMap(([path, isList]) => {
+      const [root, ...names] = path.split('/');
+      let shape: Shape | undefined = xmlSchemas[kind].shape;
+      for (const name of names) if (shape?.offValues === undefined) shape = shape?.children?.[name];
+      const fits =
+        shape?.offValues !== undefined || (shape && (shape.isRepeated ?? false) === isList);
+      return fits && root === xmlSchemas[kind].roots[0] ? [] : [path];
+    }),
+  );
+  // Lists in the model, of which S3 takes one member.
+  expect(differing).toEqual(['ServerSideEncryptionConfiguration/Rule', 'OwnershipControls/Rule']);
+});
+
+const rule = (inner: string) => `Rule(Status(Enabled) ${inner})`;
+const days = 'Expiration(Days(1))';
+const encrypted = 'ApplyServerSideEncryptionByDefault(SSEAlgorithm(AES256))';
+const topic = 'Topic(arn:aws:sns:::hook) Event(s3:ObjectCreated:*)';
+
+describe('values and combinations', () => {
+  test.each([
+    ['lifecycle', rule(`Filter(Prefix(a) And(${tag})) ${days}`), 'Prefix beside And'],
+    ['lifecycle', rule(`Filter(tmp/) ${days}`), 'not the text &quot;tmp/'],
+    ['lifecycle', rule(`Filter() Expiration(Days(1) Prefix(a))`), 'unknown element Prefix'],
+    ['lifecycle', rule('Expiration(Date(2031-02-31))'), '2031-02-31'],
+    ['lifecycle', rule('Expiration(ExpiredObjectDeleteMarker(yes))'), 'true or false'],
+    ['lifecycle', rule('Expiration(Days(1,5))'), 'Days must be an integer'],
+    ['retention', 'Mode(GOVERNANCE) RetainUntilDate(2099-04-31T00:00:00Z)', 'ISO 8601'],
+    ['website', 'IndexDocument(Suffix(i)) ErrorDocument()', 'ErrorDocument has no Key'],
+    ['acl', 'AccessControlList(Grant(Grantee(ID(red) URI(x)) Permission(READ)))', 'ID or URI'],
+    [
+      'notification',
+      `TopicConfiguration(${topic} Filter(S3Key(${'FilterRule(Name(prefix) Value(a))'.repeat(2)})))`,
+      'more than one prefix',
+    ],
+  ] as const)('%s %s is refused', async (kind, content, cause) => {
+    const answer = await put(kind, content);
+    expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(cause)]);
+  });
+
+  test.each([
+    ['lifecycle', rule('Expiration(Days(1) ExpiredObjectAllVersions(true))')],
+    ['lifecycle', rule(`${days} DelMarkerExpiration(Days(1))`)],
+    ['versioning', 'Status(Enabled) ExcludedPrefixes(Prefix(tmp/))'],
+    ['versioning', 'Status(Enabled) MfaDelete(Enabled)'],
+    ['encryption', `Rule(${encrypted} BlockedEncryptionTypes(EncryptionType(SSE-C)))`],
+    ['retention', 'EventHold(ON)'],
+    ['createBucket', 'Location(Name(zone))'],
+  ] as const)('%s %s is not implemented', async (kind, content) => {
+    expect((await put(kind, content)).code).toBe('NotImplemented');
+  });
+
+  test.each([
+    ['lifecycle', rule(`Filter(Prefix() And(Prefix(a) Tag(Key(k)))) ${days}`)],
+    ['lifecycle', rule('Prefix(a) Expiration(Days(1) ExpiredObjectAllVersions(false))')],
+    ['versioning', 'Status(Enabled) MFADelete(Disabled) ExcludeFolders(false)'],
+    ['encryption', `Rule(${encrypted} BlockedEncryptionTypes(EncryptionType(NONE)))`],
+    ['notification', `TopicConfiguration(${topic.replace('Created', 'Removed')} Filter(S3Key()))`],
+  ] as const)('%s %s is harmless', async (kind, content) => {
+    expect((await put(kind, content)).status).toBe(200);
+  });
+});
+
+test('a document keeps its meaning with comments, prefixes, CRLF and a byte order mark', async () => {
+  const inner = xml(rule(`Filter(Prefix(caf<!-- x -->é/)) ${days}`)).replace(
+    /<(\/?)(?=\w)/g,
+    '<$1s:',
+  );
+  const text = `\ufeff<?xml version="1.0"?>\r\n<!-- a -->\r\n<s:LifecycleConfiguration xmlns:s="a">\r\n\t${inner}</s:LifecycleConfiguration>\r\n`;
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    expect((await call('PUT /docs?lifecycle', Buffer.from(text, encoding))).status).toBe(200);
+    expect(texts(await send(world, { path: '/docs?lifecycle' }), 'Prefix')).toEqual(['café/']);
+  }
+  const refused = await call('PUT /docs?lifecycle', Buffer.from(text.slice(1), 'latin1'));
+  expect([refused.code, refused.text]).toEqual(['MalformedXML', expect.stringContaining('UTF-8')]);
+});
+
+test('a mistyped VersionId deletes nothing', async () => {
+  const answer = await put('deleteObjects', 'Object(Key(key)) Object(Key(key) VersionID(null))');
+  expect(answer.code).toBe('MalformedXML');
+  expect((await send(world, { path: '/docs/key' })).text).toBe('x');
+});
