@@ -204,7 +204,9 @@ describe('policies', () => {
 
   test('names of the language are only names', async () => {
     const condition = { Condition: { StringEquals: { __proto__: 'x', constructor: 'y' } } };
-    expect((await put([statement(condition)])).status).toBe(204);
+    expect((await put([statement(condition)])).code).toBe('MalformedPolicy');
+    const tagged = { StringEquals: { 's3:ExistingObjectTag/constructor': 'y' } };
+    expect((await put([statement({ Condition: tagged })])).status).toBe(204);
     expect((await call('GET', '/bucket/secret', { anonymous: true })).code).toBe('AccessDenied');
     expect((await put([statement({ Condition: { constructor: { a: 'b' } } })])).code).toBe(
       'MalformedPolicy',

@@ -1,5 +1,7 @@
 /** The operators of policy conditions. Each compares one value of the request with one of the policy. Pure. */
+
 import { BlockList, isIP } from 'node:net';
+import { parseIsoTime } from '../request/iso-time.ts';
 import { matchesGlob } from './glob.ts';
 
 type Compare = (actual: string, wanted: string) => boolean;
@@ -11,8 +13,9 @@ function numbers(compare: (a: number, b: number) => boolean): Compare {
   };
 }
 
+/** Stored policies may have dates in other forms than ISO 8601. */
 function timeOf(text: string): number {
-  return /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text);
+  return /^\d+$/.test(text) ? Number(text) * 1000 : (parseIsoTime(text) ?? Date.parse(text));
 }
 
 function times(compare: (a: number, b: number) => boolean): Compare {
@@ -99,6 +102,33 @@ export function takesPatterns(operator: string): boolean {
   return known !== undefined && patterns.has(known.compare);
 }
 
+function isNetwork(text: string): boolean {
+  const [, address = '', bits = '0'] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
+  const family = isIP(address);
+  return family !== 0 && Number(bits) <= (family === 4 ? 32 : 128);
+}
+
+const valueTypes: readonly (readonly [RegExp, string, (value: string) => boolean])[] = [
+  [/IpAddress$/, 'an IP address or a CIDR block', isNetwork],
+  [/^Numeric/, 'a number', (value) => /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i.test(value)],
+  [
+    /^Date/,
+    'an ISO 8601 date such as 2030-12-24T00:00:00Z, or seconds since 1970',
+    // Fewer digits are a year or a date without hyphens; more are milliseconds.
+    (value) => /^(0|\d{9,11})$/.test(value) || parseIsoTime(value) !== undefined,
+  ],
+  [/^(Bool|Null)$/, 'true or false', (value) => /^(true|false)$/i.test(value)],
+  [/^Binary/, 'base64', (value) => /^[A-Za-z0-9+/]*={0,2}$/.test(value)],
+  [/^Arn/, 'an ARN', (value) => /^(arn:|\*)/.test(value)],
+];
+
+/** What the operator takes, if the value is something else. */
+export function expectedValue(operator: string, value: string): string | undefined {
+  const name = form.exec(operator)?.[2] ?? '';
+  const [, expected, accepts] = valueTypes.find(([names]) => names.test(name)) ?? [];
+  return accepts?.(value) === false ? expected : undefined;
+}
+
 /** `actual`: what the request has under the key; undefined when it has nothing. */
 export function holds(
   operator: string,
@@ -106,7 +136,8 @@ export function holds(
   wanted: readonly string[],
 ): boolean {
   const [, set, name = '', ifExists] = form.exec(operator) ?? [];
-  if (name === 'Null') return wanted.some((word) => (word === 'true') === (actual === undefined));
+  if (name === 'Null')
+    return wanted.some((word) => (word.toLowerCase() === 'true') === (actual === undefined));
   const known = operatorOf(name);
   if (known === undefined) return false;
   if (actual === undefined) {

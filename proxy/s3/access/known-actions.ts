@@ -56,3 +56,8 @@ export function appliesTo(action: string, resources: readonly string[]): boolean
     return (fit.objects && (hasKey || isOpen)) || (fit.buckets && !hasKey);
   });
 }
+
+/** Actions on an account and on resources other than buckets, which only the policies of users, groups and roles name. */
+export function isAccountAction(action: string): boolean {
+  return /accesspoint|accessgrant|job|storagelens|accountpublicaccessblock|listallmy/i.test(action);
+}

@@ -1,5 +1,8 @@
 /** Policies of buckets, users and sessions: parsed and bounded when they are put, so that evaluating them needs no checks. */
+import { messageOf } from '#common';
+import { repeatedKey } from '../../repeated-key.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { checkStatement, malformedPolicy } from './check-statement.ts';
 import { isKnownOperator } from './condition-operators.ts';
 import { appliesTo, isKnownAction } from './known-actions.ts';
 
@@ -34,14 +37,10 @@ const valuesMax = 2_000;
 export interface PolicyBounds {
   /** A bucket's policy names principals and only resources of that bucket. */
   readonly bucket?: string;
-  /** As it comes: refused too where it could be evaluated, but would mean nothing. */
+  /** A new policy is also refused where it could be evaluated, but not as its author meant. */
   readonly isNew?: boolean;
   /** A role's policy names principals, and no resources: it is about the role itself. */
   readonly trust?: boolean;
-}
-
-function malformed(message: string): S3Failure {
-  return new S3Failure('MalformedPolicy', { message });
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -58,34 +57,42 @@ export function parsePolicy(text: string, bounds: PolicyBounds): readonly Statem
   let document: unknown;
   try {
     document = JSON.parse(text);
-  } catch {
-    throw malformed(
-      text.startsWith('{')
-        ? 'This policy contains invalid Json'
+  } catch (error) {
+    throw malformedPolicy(
+      text.trimStart().startsWith('{')
+        ? `This policy contains invalid Json: ${messageOf(error)}`
         : "Policies must be valid JSON and the first byte must be '{'",
     );
   }
   if (!isObject(document))
-    throw malformed("Policies must be valid JSON and the first byte must be '{'");
+    throw malformedPolicy("Policies must be valid JSON and the first byte must be '{'");
   const { Version: version = '2008-10-17' } = document;
   if (version !== '2012-10-17' && version !== '2008-10-17')
-    throw malformed('The policy must contain a valid version string');
+    throw malformedPolicy('The policy must contain a valid version string');
   for (const name of Object.keys(document))
-    if (!['Version', 'Id', 'Statement'].includes(name)) throw malformed(`Unknown field ${name}`);
+    if (!['Version', 'Id', 'Statement'].includes(name))
+      throw malformedPolicy(`Unknown field ${name}`);
   const given = document.Statement;
   const statements = Array.isArray(given) ? given : given === undefined ? [] : [given];
-  if (statements.length === 0) throw malformed('Missing required field Statement');
-  if (statements.length > statementsMax) throw malformed('Too many statements');
-  if (bounds.isNew === true) checkSids(statements);
-  return statements.map((statement) => parseStatement(statement, bounds));
+  if (statements.length === 0) throw malformedPolicy('Missing required field Statement');
+  if (statements.length > statementsMax) throw malformedPolicy('Too many statements');
+  const parsed = statements.map((statement) => parseStatement(statement, bounds));
+  if (bounds.isNew !== true) return parsed;
+  const repeated = repeatedKey(text);
+  if (repeated !== undefined)
+    throw malformedPolicy(`The key ${repeated} appears twice in one object; merge the two`);
+  checkSids(statements);
+  for (const statement of parsed) checkStatement(statement);
+  return parsed;
 }
 
 function checkSids(statements: readonly unknown[]): void {
   const sids = statements.flatMap((each) =>
-    isObject(each) && each.Sid !== undefined ? [each.Sid] : [],
+    isObject(each) && (each.Sid ?? '') !== '' ? [each.Sid] : [],
   );
+  if (sids.some((sid) => typeof sid === 'object')) throw malformedPolicy('Sid must be a string');
   if (new Set(sids).size !== sids.length)
-    throw malformed('Statement IDs (SID) in a single policy must be unique.');
+    throw malformedPolicy('Statement IDs (SID) in a single policy must be unique.');
 }
 
 const statementFields = new Set([
@@ -94,11 +101,12 @@ const statementFields = new Set([
 ]);
 
 function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
-  if (!isObject(value)) throw malformed('A statement must be an object');
+  if (!isObject(value)) throw malformedPolicy('A statement must be an object');
   for (const name of Object.keys(value))
-    if (!statementFields.has(name)) throw malformed(`Unknown field ${name}`);
+    if (!statementFields.has(name)) throw malformedPolicy(`Unknown field ${name}`);
   if (value.Effect !== 'Allow' && value.Effect !== 'Deny')
-    throw malformed(`Invalid effect: ${String(value.Effect)}`);
+    throw malformedPolicy(`Invalid effect: ${String(value.Effect)}`);
+  if (bounds.isNew === true) checkNoneDropped(value, bounds);
   const [actions, notActions] = either(value, 'Action', 'NotAction');
   const [resources, notResources] =
     bounds.trust === true ? ([['*'], false] as const) : either(value, 'Resource', 'NotResource');
@@ -107,11 +115,11 @@ function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
   if (bounds.bucket !== undefined && bounds.isNew === true && !notActions && !notResources)
     for (const action of actions)
       if (!appliesTo(action, resources))
-        throw malformed('Action does not apply to any resource(s) in statement');
+        throw malformedPolicy('Action does not apply to any resource(s) in statement');
   const principals = parsePrincipals(value, bounds);
   // It would open the bucket to everybody but the named, people without a key among them.
   if (bounds.isNew === true && value.Effect === 'Allow' && principals?.inverted === true)
-    throw malformed('Allow with NotPrincipal is not allowed');
+    throw malformedPolicy('Allow with NotPrincipal is not allowed');
   return {
     allows: value.Effect === 'Allow',
     ...(principals === undefined ? {} : { principals }),
@@ -123,9 +131,24 @@ function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
   };
 }
 
+/** Fields that the rest of this file would not read. */
+function checkNoneDropped(statement: Json, { trust }: PolicyBounds): void {
+  const { Principal, NotPrincipal, Resource, NotResource } = statement;
+  if (Principal !== undefined && NotPrincipal !== undefined)
+    throw malformedPolicy('A statement has either Principal or NotPrincipal, not both');
+  if (trust === true && (NotResource !== undefined || String(Resource ?? '*') !== '*'))
+    throw malformedPolicy('Has prohibited field Resource');
+  const principals = Principal ?? NotPrincipal;
+  if (!isObject(principals)) return;
+  if (Object.values(principals).flatMap(principalList).length === 0)
+    throw malformedPolicy('Invalid principal in policy');
+}
+
 function either(value: Json, name: string, inverse: string): readonly [readonly string[], boolean] {
-  if ((value[name] === undefined) === (value[inverse] === undefined))
-    throw malformed(`Missing required field ${name}`);
+  if (value[name] !== undefined && value[inverse] !== undefined)
+    throw malformedPolicy(`A statement has either ${name} or ${inverse}, not both`);
+  if (value[name] === undefined && value[inverse] === undefined)
+    throw malformedPolicy(`Missing required field ${name}`);
   const inverted = value[name] === undefined;
   const what = name.toLowerCase();
   return [textList(value[inverted ? inverse : name], what), inverted];
@@ -133,10 +156,11 @@ function either(value: Json, name: string, inverse: string): readonly [readonly 
 
 function textList(value: unknown, what: string): readonly string[] {
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];
-  if (list.length === 0 || list.length > valuesMax) throw malformed(`Policy has invalid ${what}`);
+  if (list.length === 0 || list.length > valuesMax)
+    throw malformedPolicy(`Policy has invalid ${what}`);
   return list.map((item) => {
     if (typeof item === 'boolean' || typeof item === 'number') return String(item);
-    if (typeof item !== 'string') throw malformed(`Policy has invalid ${what}`);
+    if (typeof item !== 'string') throw malformedPolicy(`Policy has invalid ${what}`);
     return item;
   });
 }
@@ -149,33 +173,34 @@ function checkAction(action: string, { bucket, isNew }: PolicyBounds): void {
       : /^(s3|s3-object-lambda):[A-Za-z0-9*?]+$/i;
   const isKnown = bucket === undefined || isNew !== true || isKnownAction(action);
   if (action === '*' || (ofService.test(action) && isKnown)) return;
-  throw malformed('Policy has invalid action');
+  throw malformedPolicy(`Policy has invalid action: ${JSON.stringify(action)}`);
 }
 
 function checkResource(resource: string, { bucket }: PolicyBounds): void {
   if (bucket === undefined) {
     if (resource === '*' || resource.startsWith('arn:')) return;
-    throw malformed('Policy has invalid resource');
+    throw malformedPolicy(`Policy has invalid resource: ${JSON.stringify(resource)}`);
   }
   // Neither region nor account is part of a bucket's name; those who write `*` for them mean any.
   const name = /^arn:aws[a-z-]*:s3:\*?:\*?:([^/]*)(\/.*)?$/s.exec(resource)?.[1];
   if (name !== bucket && !(name !== undefined && /[*?]/.test(name)))
-    throw malformed('Policy has invalid resource');
+    throw malformedPolicy(`Policy has invalid resource: ${JSON.stringify(resource)}`);
 }
 
 function parsePrincipals(value: Json, { bucket, trust }: PolicyBounds): PrincipalSet | undefined {
   const inverted = value.Principal === undefined && value.NotPrincipal !== undefined;
   const given = value.Principal ?? value.NotPrincipal;
   if (bucket === undefined && trust !== true) {
-    if (given !== undefined) throw malformed('Policy document should not specify a principal.');
+    if (given !== undefined)
+      throw malformedPolicy('Policy document should not specify a principal.');
     return undefined;
   }
-  if (given === undefined) throw malformed('Missing required field Principal');
+  if (given === undefined) throw malformedPolicy('Missing required field Principal');
   if (given === '*') return { everyone: true, aws: [], canonical: [], inverted };
-  if (!isObject(given)) throw malformed('Invalid principal in policy');
+  if (!isObject(given)) throw malformedPolicy('Invalid principal in policy');
   for (const name of Object.keys(given))
     if (!['AWS', 'CanonicalUser', 'Service', 'Federated'].includes(name))
-      throw malformed('Invalid principal in policy');
+      throw malformedPolicy(`Invalid principal in policy: unknown type ${name}`);
   const aws = given.AWS === undefined ? [] : principalList(given.AWS);
   for (const name of aws) checkPrincipal(name);
   const canonical = given.CanonicalUser === undefined ? [] : principalList(given.CanonicalUser);
@@ -187,7 +212,7 @@ function principalList(value: unknown): readonly string[] {
   // An account's number may be written as one.
   const names = list.filter((name) => typeof name === 'string' || typeof name === 'number');
   if (list.length === 0 || list.length > valuesMax || names.length < list.length)
-    throw malformed('Invalid principal in policy');
+    throw malformedPolicy('Invalid principal in policy');
   return names.map(String);
 }
 
@@ -195,16 +220,16 @@ function checkPrincipal(name: string): void {
   const isArn =
     /^arn:aws[a-z-]*:(iam|sts)::[^:]*:(root|(user|role|assumed-role|federated-user)\/.+)$/;
   if (name === '*' || /^[\w-]{1,64}$/.test(name) || isArn.test(name)) return;
-  throw malformed('Invalid principal in policy');
+  throw malformedPolicy(`Invalid principal in policy: ${JSON.stringify(name)}`);
 }
 
 function parseConditions(value: unknown): readonly Condition[] {
   if (value === undefined) return [];
-  if (!isObject(value)) throw malformed('Invalid Condition');
+  if (!isObject(value)) throw malformedPolicy('Invalid Condition');
   const conditions: Condition[] = [];
   for (const [operator, keys] of Object.entries(value)) {
-    if (!isKnownOperator(operator)) throw malformed(`Invalid Condition type : ${operator}`);
-    if (!isObject(keys)) throw malformed('Invalid Condition');
+    if (!isKnownOperator(operator)) throw malformedPolicy(`Invalid Condition type : ${operator}`);
+    if (!isObject(keys)) throw malformedPolicy('Invalid Condition');
     for (const [key, values] of Object.entries(keys))
       conditions.push({ operator, key: key.toLowerCase(), values: textList(values, 'condition') });
   }

@@ -60,6 +60,8 @@ export function contextOf(
     'aws:principaltype': () => [principalType(caller)],
     'aws:principalaccount': () => one(caller?.identity.projectId),
     'aws:principalarn': () => one(caller && principalOf(caller).arns[0]),
+    'aws:principalisawsservice': () => one(caller && 'false'),
+    'aws:viaawsservice': () => one(caller && 'false'),
     'aws:resourceaccount': () => [container.account.replace(/^AUTH_/, '')],
     's3:resourceaccount': () => [container.account.replace(/^AUTH_/, '')],
     's3:authtype': () => one(request.signature?.kind),

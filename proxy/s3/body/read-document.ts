@@ -1,5 +1,8 @@
 /** A whole small request body (an XML document), bounded, with everything the client vouched for checked. */
+
 import { createHash } from 'node:crypto';
+import { decodeText, messageOf } from '#common';
+import type { S3Code } from '../reply/error-table.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import { openBody } from './open-body.ts';
@@ -24,4 +27,13 @@ export async function readDocument(request: S3Request, bytesMax: number): Promis
       message: 'The Content-MD5 you specified did not match what we received.',
     });
   return whole;
+}
+
+/** A document as text. Bytes in another encoding are refused with the document's own error code. */
+export function textOf(document: Buffer, name: string, code: S3Code): string {
+  try {
+    return decodeText(document, name);
+  } catch (cause) {
+    throw new S3Failure(code, { message: messageOf(cause), cause });
+  }
 }

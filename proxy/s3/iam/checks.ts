@@ -17,20 +17,9 @@ function may(query: Query, action: string, resource: string): boolean {
   return allowed && !denied;
 }
 
-function verdictsOf({ caller, nowMs }: Query, action: string, resource: string) {
+function verdictsOf({ caller, context }: Query, action: string, resource: string) {
   const { identity } = caller;
   const principal = principalOf(caller);
-  const known: Readonly<Record<string, string | undefined>> = {
-    'aws:username': userNameOf(caller),
-    'aws:userid': identity.userId,
-    'aws:principalaccount': identity.projectId,
-    'aws:principalarn': principal.arns[0],
-    'aws:currenttime': new Date(nowMs).toISOString(),
-  };
-  const context = (key: string) => {
-    const value = Object.hasOwn(known, key) ? known[key] : undefined;
-    return value === undefined ? undefined : [value];
-  };
   const question = { principal, action, resource, context };
   const verdictOf = (text: string) => evaluatePolicy(parsePolicy(text, {}), question);
   const { policies = [], sessionPolicy } = identity;
@@ -86,7 +75,7 @@ export function checkPolicy(text: string, bounds: { readonly trust?: boolean } =
   try {
     parsePolicy(text, { ...bounds, isNew: true });
   } catch (error) {
-    if (!(error instanceof S3Failure)) throw error;
+    if (!(error instanceof S3Failure) || error.s3Code === 'NotImplemented') throw error;
     throw new IamFailure('MalformedPolicyDocument', error.message, error);
   }
 }

@@ -12,6 +12,7 @@ const codes = {
   MalformedPolicyDocument: [400, 'invalid'],
   MissingParameter: [400, 'invalid'],
   NoSuchEntity: [404, 'missing'],
+  NotImplemented: [501, 'invalid'],
   ValidationError: [400, 'invalid'],
 } as const satisfies Readonly<Record<string, readonly [number, FailureKind]>>;
 

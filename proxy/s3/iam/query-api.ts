@@ -2,9 +2,11 @@
  * The query APIs at the service's root: sessions (STS) and users (IAM). A form names an action and its parameters; answers and refusals are
  * documents of another shape than S3's.
  */
+
 import { Failure } from '#common';
 import { withProjectId } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
+import { contextOf } from '../access/request-context.ts';
 import { readDocument } from '../body/read-document.ts';
 import type { Operation } from '../context.ts';
 import { renderedError } from '../reply/render-error.ts';
@@ -17,6 +19,7 @@ import type { Accounts } from './accounts.ts';
 import { groupActions } from './group-actions.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Action, Query } from './query.ts';
+import { readForm, refuseRestrictions } from './read-form.ts';
 import { roleActions } from './role-actions.ts';
 import { sessionActions } from './session-actions.ts';
 import { sharedPolicyActions } from './shared-policy-actions.ts';
@@ -50,13 +53,14 @@ export const queryApi: Operation = async (request, { accounts }) => {
     const document = await readDocument(request, formBytesMax);
     // Not even a form: whoever meant a bucket has forgotten its name.
     if (document.length === 0) throw methodNotAllowed('POST', 'service', 'GET');
-    const form = new URLSearchParams(document.toString('utf8'));
+    const form = readForm(document);
     const action = form.get('Action') ?? '';
     const family = families.find(({ actions }) => Object.hasOwn(actions, action));
     if (accounts === undefined || family === undefined)
       throw new IamFailure('InvalidAction', `Could not find operation ${action.slice(0, 100)}`);
     ({ namespace } = family);
     const query = queryOf(request, accounts, form);
+    refuseRestrictions(form);
     // Whoever is shown an ARN may want to use it.
     await accounts.noteNumber(query.caller.account);
     const inner = await run(family.actions, action, query);
@@ -95,8 +99,22 @@ function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams):
       throw new IamFailure('MissingParameter', `The parameter ${name} is missing.`);
     return value;
   };
-  return { accounts, caller, nowMs, find, get };
+  const ofRequest = contextOf(request, caller, undefined);
+  const context = (key: string) => {
+    const parameter = sessionKeys.get(key);
+    if (parameter !== undefined)
+      return find(parameter) === undefined ? undefined : [get(parameter)];
+    // The resource may be another project's role.
+    return key.startsWith('aws:') && key !== 'aws:resourceaccount' ? ofRequest(key) : undefined;
+  };
+  return { accounts, caller, nowMs, context, find, get };
 }
+
+/** Condition keys whose values are parameters of AssumeRole. */
+const sessionKeys = new Map([
+  ['sts:externalid', 'ExternalId'],
+  ['sts:rolesessionname', 'RoleSessionName'],
+]);
 
 function rendered(root: string, namespace: string, inner: string): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="${namespace}">${inner}</${root}>`;

@@ -6,6 +6,8 @@ export interface Query {
   readonly accounts: Accounts;
   readonly caller: Caller;
   readonly nowMs: number;
+  /** The values of condition keys, by their names in lower case. */
+  readonly context: (key: string) => readonly string[] | undefined;
   /** Undefined when it is absent or empty. */
   find(name: string): string | undefined;
   /** Fails `MissingParameter`. */

@@ -87,15 +87,14 @@ async function assumeRole(query: Query): Promise<string> {
 }
 
 /** The trust policy is a policy without resources. `by-name`: it names the caller itself, not just its project or everybody. */
-function trustOf({ caller, nowMs }: Query, trust: string): 'no' | 'yes' | 'by-name' {
+function trustOf({ caller, context }: Query, trust: string): 'no' | 'yes' | 'by-name' {
   try {
     const principal = principalOf(caller);
     const question = {
       principal,
       action: 'sts:AssumeRole',
       resource: '*',
-      context: (key: string) =>
-        key === 'aws:currenttime' ? [new Date(nowMs).toISOString()] : undefined,
+      context,
     };
     const statements = parsePolicy(trust, { trust: true });
     if (evaluatePolicy(statements, question) !== 'allow') return 'no';

@@ -1,5 +1,8 @@
 /** The policy that a form's signer signed: until when, and what its fields may say. Pure. */
+import { repeatedKey } from '../../repeated-key.ts';
+import { textOf } from '../body/read-document.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
+import { parseIsoTime } from '../request/iso-time.ts';
 
 export interface PostPolicy {
   readonly expiresMs: number;
@@ -24,19 +27,22 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 export function parsePostPolicy(base64: string): PostPolicy {
+  const text = textOf(Buffer.from(base64, 'base64'), 'The policy', 'InvalidPolicyDocument');
   let document: unknown;
   try {
-    document = JSON.parse(Buffer.from(base64, 'base64').toString('utf8'));
+    document = JSON.parse(text);
   } catch {
     throw invalid('Invalid JSON.');
   }
   if (!isObject(document)) throw invalid('Invalid JSON.');
-  const { expiration, conditions } = document;
+  const { expiration, conditions, ...others } = document;
+  const unexpected = Object.keys(others)[0] ?? repeatedKey(text);
+  if (unexpected !== undefined) throw invalid(`Unexpected: '${unexpected}'`);
   const expiresMs =
-    typeof expiration === 'string' && /^\d{4}-\d\d-\d\dT/.test(expiration)
-      ? Date.parse(expiration)
-      : Number.NaN;
-  if (Number.isNaN(expiresMs)) throw invalid("Invalid 'expiration' value.");
+    typeof expiration === 'string' && expiration.includes('T')
+      ? parseIsoTime(expiration)
+      : undefined;
+  if (expiresMs === undefined) throw invalid("Invalid 'expiration' value.");
   if (!Array.isArray(conditions)) throw invalid("Invalid 'conditions' value.");
   if (conditions.length > conditionsMax) throw invalid('Too many conditions.');
   const list: PostCondition[] = [];
@@ -44,7 +50,11 @@ export function parsePostPolicy(base64: string): PostPolicy {
   for (const condition of conditions) {
     const range = lengthRange(condition);
     if (range === undefined) list.push(...parseCondition(condition));
-    else lengths = range;
+    else
+      lengths = {
+        min: Math.max(range.min, lengths?.min ?? 0),
+        max: Math.min(range.max, lengths?.max ?? Infinity),
+      };
   }
   return { expiresMs, conditions: list, lengths };
 }
@@ -52,15 +62,10 @@ export function parsePostPolicy(base64: string): PostPolicy {
 function lengthRange(value: unknown): PostPolicy['lengths'] {
   if (!Array.isArray(value) || String(value[0]).toLowerCase() !== 'content-length-range')
     return undefined;
-  const [min, max] = value.slice(1).map(Number);
-  if (
-    value.length !== 3 ||
-    !Number.isInteger(min) ||
-    !Number.isInteger(max) ||
-    min === undefined ||
-    max === undefined ||
-    min < 0
-  )
+  const [min, max] = value
+    .slice(1)
+    .map((bound) => (/^\d+$/.test(String(bound)) ? Number(bound) : undefined));
+  if (value.length !== 3 || min === undefined || max === undefined)
     throw invalid('Invalid content-length-range.');
   return { min, max };
 }

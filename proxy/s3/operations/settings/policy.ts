@@ -10,7 +10,7 @@ import {
 } from '../../access/bucket-rights.ts';
 import { isPublicPolicy } from '../../access/evaluate-policy.ts';
 import { parsePolicy, policyBytesMax } from '../../access/policy-document.ts';
-import { readDocument } from '../../body/read-document.ts';
+import { readDocument, textOf } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
@@ -28,7 +28,7 @@ export const getBucketPolicy: Operation = async (request, services) => {
 export const putBucketPolicy: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketPolicy');
   const document = await readDocument(request, policyBytesMax * 2);
-  const text = new TextDecoder('utf-8').decode(document);
+  const text = textOf(document, 'The policy', 'MalformedPolicy');
   const statements = parsePolicy(text, { bucket: request.bucket, isNew: true });
   if (rightsOf(container).publicAccess.blockPublicPolicy && isPublicPolicy(statements))
     throw new S3Failure('AccessDenied');

@@ -387,3 +387,26 @@ def test_buckets_are_made_by_the_names_that_a_policy_allows():
     name, key = new_user(statement('s3:CreateBucket', resource='arn:aws:s3:::team-*'))
     by(key).create_bucket(Bucket=fresh('team'))
     fails('AccessDenied', by(key).create_bucket, Bucket=fresh('other'))
+
+
+def test_conditions_hold_for_iam_and_sts():
+    def policy(*statements):
+        return json.dumps({'Version': '2012-10-17', 'Statement': statements})
+
+    trusted = {'Effect': 'Allow', 'Principal': '*', 'Action': 'sts:AssumeRole'}
+    trust = policy({**trusted, 'Condition': {'StringEquals': {'sts:ExternalId': 'agreed'}}})
+    role = {'RoleArn': iam.create_role(RoleName=fresh('role'), AssumeRolePolicyDocument=trust)['Role']['Arn'], 'RoleSessionName': 'me'}
+    fails('AccessDenied', sts.assume_role, **role, ExternalId='other')
+    sts.assume_role(**role, ExternalId='agreed')
+    user = iam.create_user(UserName=fresh('user'))['User']['UserName']
+    everything = {'Effect': 'Allow', 'Action': '*', 'Resource': '*'}
+    denied = lambda address: policy(everything, {**everything, 'Effect': 'Deny', 'Condition': {'IpAddress': {'aws:SourceIp': address}}})
+    fails('MalformedPolicyDocument', iam.put_user_policy, UserName=user, PolicyName='p', PolicyDocument=denied('127.0.0.1, ::1'))
+    iam.put_user_policy(UserName=user, PolicyName='p', PolicyDocument=denied('127.0.0.1'))
+    fails('AccessDenied', by(iam.create_access_key(UserName=user)['AccessKey'], 'iam').list_users)
+
+
+def test_restrictions_that_are_not_implemented_are_refused():
+    arn = 'arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess'
+    fails('NotImplemented', iam.create_user, UserName=fresh('user'), PermissionsBoundary=arn)
+    fails('NotImplemented', sts.assume_role, RoleArn=arn, RoleSessionName='me', PolicyArns=[{'arn': arn}])

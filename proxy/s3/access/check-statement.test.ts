@@ -1,0 +1,120 @@
+/** New policies are refused where a name or value would be dropped; stored ones still open. */
+import { describe, expect, test } from 'vitest';
+import { parsePostPolicy } from '../post/post-policy.ts';
+import { holds } from './condition-operators.ts';
+import { type PolicyBounds, parsePolicy } from './policy-document.ts';
+
+const deny = { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::b/*' };
+const policyOf = (...Statement: readonly object[]) =>
+  JSON.stringify({ Version: '2012-10-17', Statement });
+
+function expectRefusedAsNew(text: string, bounds: PolicyBounds, cause: string): void {
+  expect(() => parsePolicy(text, { ...bounds, isNew: true })).toThrow(cause);
+  expect(parsePolicy(text, bounds)).toHaveLength(1);
+}
+
+describe.each([
+  ['a bucket', { bucket: 'b' }, { ...deny, Principal: '*' }],
+  ['a user', {}, deny],
+])('the policy of %s', (_, bounds, base) => {
+  const withCondition = (operator: string, key: string, value: unknown) =>
+    policyOf({ ...base, Condition: { [operator]: { [key]: value } } });
+
+  test.each([
+    ['IpAddress', 'aws:SourceIp', '127.0.0.1, 192.0.2.1', 'CIDR'],
+    ['NotIpAddress', 'aws:SourceIp', ['10.0.0.0/8', '10.0.0.0/33'], '10.0.0.0/33'],
+    ['IpAddressIfExists', 'aws:SourceIp', '10.0.0.0/', 'CIDR'],
+    ['ForAnyValue:IpAddress', 'aws:SourceIp', '10.0.*', 'CIDR'],
+    ['DateGreaterThan', 'aws:CurrentTime', '24.12.2026', 'ISO 8601'],
+    ['DateGreaterThan', 'aws:CurrentTime', '01/02/2026', 'ISO 8601'],
+    ['DateLessThan', 'aws:CurrentTime', '2026-02-30', 'ISO 8601'],
+    ['DateLessThan', 'aws:CurrentTime', '20261224', 'ISO 8601'],
+    ['NumericGreaterThan', 's3:max-keys', '1,000', 'a number'],
+    ['NumericGreaterThan', 's3:max-keys', '', 'a number'],
+    ['Bool', 'aws:SecureTransport', 'no', 'true or false'],
+    ['Null', 's3:x-amz-acl', 1, 'true or false'],
+    ['ArnLike', 'aws:PrincipalArn', 'user/ann', 'an ARN'],
+    ['IpAddress', 'aws:SourceIpp', '10.0.0.1', 'invalid condition key: "aws:sourceipp"'],
+    ['IpAddress', 'asw:SourceIp', '10.0.0.1', 'invalid condition key'],
+    ['IpAddress', 'SourceIp', '10.0.0.1', 'invalid condition key'],
+    ['StringEquals', 's3:x-amz-alc', 'public-read', 'invalid condition key'],
+    ['StringLike', 's3:prefix', `home/\${aws:usrname}/*`, 'aws:usrname'],
+    ['DateLessThan', 'aws:TokenIssueTime', '2026-12-24', 'not implemented'],
+    ['NumericLessThan', 's3:TlsVersion', 1.3, 'not implemented'],
+  ])('%s %s %j is refused', (operator, key, value, cause) => {
+    expectRefusedAsNew(withCondition(operator, key, value), bounds, cause);
+  });
+
+  test.each([
+    ['NotIpAddress', 'AWS:SourceIP', ['192.0.2.7/24', '2001:db8::/32', '::1']],
+    ['DateLessThan', 'aws:CurrentTime', ['2026-12-24', '2026-12-24T10:00+01:00', 1798070400]],
+    ['NumericLessThan', 's3:TlsVersion', '1.2'],
+    ['Bool', 'aws:SecureTransport', [false, 'False']],
+    ['StringNotEquals', 'aws:SourceVpce', 'vpce-1'],
+    ['StringEquals', 's3:ExistingObjectTag/a/b', `\${aws:username, 'none'}\${*}`],
+  ])('%s %s %j is accepted', (operator, key, value) => {
+    const text = withCondition(operator, key, value);
+    expect(parsePolicy(text, { ...bounds, isNew: true })).toHaveLength(1);
+  });
+
+  test('a key that appears twice is refused', () => {
+    const text = withCondition('StringEquals', 's3:prefix', '"a":{').replace(
+      '"Condition":{',
+      '"Condition":{"String\\u0045quals":{"aws:Referer":"x"},',
+    );
+    expectRefusedAsNew(text, bounds, 'StringEquals appears twice');
+  });
+
+  test('empty Sids are no duplicates', () => {
+    const twice = (Sid: string) =>
+      parsePolicy(policyOf({ ...base, Sid }, { ...base, Sid }), { ...bounds, isNew: true });
+    expect(twice('')).toHaveLength(2);
+    expect(() => twice('a')).toThrow('must be unique');
+  });
+});
+
+test.each([
+  [{ ...deny, Action: 's3:GetObjet' }, {}, 's3:getobjet'],
+  [{ Effect: 'Allow', NotAction: 's3:DeleteObjects', Resource: '*' }, {}, 's3:deleteobjects'],
+  [{ ...deny, Resource: 'arn:aws:s3::b/*' }, {}, 'not an ARN'],
+  [{ ...deny, Principal: '*', NotPrincipal: { AWS: 'blue' } }, { bucket: 'b' }, 'not both'],
+  [{ ...deny, Principal: {} }, { bucket: 'b' }, 'Invalid principal'],
+  [{ ...deny, Principal: '*' }, { trust: true }, 'prohibited field Resource'],
+])('%j is refused', (statement, bounds, cause) => {
+  expectRefusedAsNew(policyOf(statement), bounds, cause);
+});
+
+test("a user's policy may allow unknown actions and speak of other services", () => {
+  const text = policyOf(
+    { ...deny, Effect: 'Allow', Action: ['s3:HeadObject', 's3:ListObjects'] },
+    { ...deny, Action: 's3:ListAllMyBuckets', Resource: '*' },
+    { ...deny, Action: 'rds:*', Condition: { StringEquals: { 'rds:DatabaseClass': 'a' } } },
+  );
+  expect(parsePolicy(text, { isNew: true })).toHaveLength(3);
+});
+
+test('Null takes True as Bool does', () => {
+  expect(holds('Null', undefined, ['True'])).toBe(true);
+});
+
+describe('the policy of a form', () => {
+  const parse = (more: object) => {
+    const policy = { expiration: '2030-01-01T00:00:00Z', conditions: [], ...more };
+    return parsePostPolicy(Buffer.from(JSON.stringify(policy)).toString('base64'));
+  };
+  const range = (min: unknown, max: unknown) => ['content-length-range', min, max];
+
+  test.each([
+    [{ Conditions: [] }, "Unexpected: 'Conditions'"],
+    [{ expiration: '2030-02-30T00:00:00Z' }, 'expiration'],
+    [{ conditions: [range(null, 5)] }, 'content-length-range'],
+    [{ conditions: [range(0, '')] }, 'content-length-range'],
+  ])('%j is refused', (more, cause) => {
+    expect(() => parse(more)).toThrow(cause);
+  });
+
+  test('every range of lengths holds', () => {
+    const { lengths } = parse({ conditions: [range(1, '10'), range(0, 99)] });
+    expect(lengths).toEqual({ min: 1, max: 10 });
+  });
+});

@@ -1,0 +1,76 @@
+/**
+ * What a new policy's statement must be beyond well-formed: every name and value in it can be evaluated as its author meant.
+ * Stored policies are not held to this, so that they still open. Pure.
+ */
+import { S3Failure } from '../reply/s3-failure.ts';
+import { standingOfKey } from './condition-keys.ts';
+import { expectedValue } from './condition-operators.ts';
+import { matchesGlob } from './glob.ts';
+import { isAccountAction, isKnownAction } from './known-actions.ts';
+import type { Condition, Statement } from './policy-document.ts';
+
+export function malformedPolicy(message: string): S3Failure {
+  return new S3Failure('MalformedPolicy', { message });
+}
+
+const quoted = (text: string): string => JSON.stringify(text.slice(0, 128));
+
+export function checkStatement(statement: Statement): void {
+  const { actions, notActions, resources, conditions } = statement;
+  for (const condition of conditions) checkValues(condition);
+  // A user's policy may be about other services of AWS, whose names are not known here.
+  if (!notActions && !actions.some(isOfThisServer)) return;
+  checkRestrictingActions(statement);
+  for (const resource of resources) checkArn(resource);
+  for (const condition of conditions) if (!isTlsFloor(condition)) checkKey(condition.key);
+  for (const text of [...resources, ...conditions.flatMap(({ values }) => values)])
+    for (const [, variable = ''] of text.matchAll(/\$\{([^},]*)/g))
+      if (!/^[*?$]$/.test(variable)) checkKey(variable.trim());
+}
+
+function isOfThisServer(action: string): boolean {
+  const [service = ''] = action.split(':');
+  return (
+    ['s3', 'iam'].some((ours) => matchesGlob(service, ours)) ||
+    matchesGlob(action, 'sts:assumerole')
+  );
+}
+
+/** AWS takes unknown actions in a user's policy. They are harmless where they are allowed, but not where they are meant to restrict. */
+function checkRestrictingActions({ allows, actions, notActions }: Statement): void {
+  if (allows !== notActions) return;
+  for (const action of actions)
+    if (action.startsWith('s3:') && !isKnownAction(action) && !isAccountAction(action))
+      throw malformedPolicy(`Policy has invalid action: ${quoted(action)}`);
+}
+
+function checkArn(resource: string): void {
+  if (resource.split(':').length >= 6 || /^[^/]*\*$/.test(resource)) return;
+  throw malformedPolicy(`Policy has invalid resource: ${quoted(resource)} is not an ARN`);
+}
+
+function checkValues({ operator, key, values }: Condition): void {
+  for (const value of values) {
+    const expected = /^\$\{[^}]+\}$/.test(value) ? undefined : expectedValue(operator, value);
+    if (expected !== undefined)
+      throw malformedPolicy(
+        `Invalid value ${quoted(value)} for ${quoted(key)} in the ${operator} condition: expected ${expected}. Write several values as a JSON array.`,
+      );
+  }
+}
+
+/** The usual Deny of TLS before 1.2 needs no value: no listener accepts those versions. */
+function isTlsFloor({ operator, key, values }: Condition): boolean {
+  const isBelow = /^NumericLessThan(IfExists)?$/.test(operator);
+  return key === 's3:tlsversion' && isBelow && values.every((value) => Number(value) <= 1.2);
+}
+
+function checkKey(key: string): void {
+  const standing = standingOfKey(key);
+  if (standing === 'unknown')
+    throw malformedPolicy(`Policy has an invalid condition key: ${quoted(key)}`);
+  if (standing === 'not-implemented')
+    throw new S3Failure('NotImplemented', {
+      message: `The condition key ${quoted(key)} is not implemented.`,
+    });
+}

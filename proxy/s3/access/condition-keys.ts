@@ -1,0 +1,69 @@
+/** The condition keys that a policy may name. A request never has a value for a misspelt key, so a Deny on it would deny nothing. Pure. */
+
+const keys = (prefix: string, names: string): readonly string[] =>
+  names
+    .trim()
+    .toLowerCase()
+    .split(/\s+/)
+    .map((name) => `${prefix}:${name}`);
+
+/** A name that ends with a slash is followed by a tag's key. */
+const known = new Set([
+  // `request-context.ts` has their values.
+  ...keys(
+    'aws',
+    `CurrentTime EpochTime PrincipalAccount PrincipalArn PrincipalIsAWSService PrincipalType Referer ResourceAccount
+     SecureTransport SourceIp UserAgent userid username ViaAWSService`,
+  ),
+  ...keys(
+    's3',
+    `authType delimiter ExistingObjectTag/ if-match if-none-match LocationConstraint max-keys object-lock-legal-hold
+     object-lock-mode object-lock-remaining-retention-days object-lock-retain-until-date prefix RequestObjectTag/
+     RequestObjectTagKeys ResourceAccount signatureAge signatureversion VersionId x-amz-acl x-amz-bucket-namespace
+     x-amz-content-sha256 x-amz-copy-source x-amz-grant-full-control x-amz-grant-read x-amz-grant-read-acp
+     x-amz-grant-write x-amz-grant-write-acp x-amz-metadata-directive x-amz-object-ownership
+     x-amz-server-side-encryption x-amz-server-side-encryption-aws-kms-key-id
+     x-amz-server-side-encryption-customer-algorithm x-amz-storage-class x-amz-website-redirect-location`,
+  ),
+  // Absent here, as in AWS for a request that involves no VPC, organization, MFA device, access point or other service.
+  ...keys(
+    'aws',
+    `AssumedRoot CalledVia CalledViaAWSMCP CalledViaFirst CalledViaLast ChatbotSourceArn Ec2InstanceSourcePrivateIPv4
+     Ec2InstanceSourceVpc FederatedProvider IsMcpServiceAction MultiFactorAuthAge MultiFactorAuthPresent PrincipalOrgID
+     PrincipalOrgPaths PrincipalServiceName PrincipalServiceNamesList ResourceOrgID ResourceOrgPaths SourceAccount SourceArn
+     SourceIdentity SourceOrgID SourceOrgPaths SourceOwner SourceVpc SourceVpcArn SourceVpce ViaAWSMCPService VpceAccount
+     VpceOrgID VpceOrgPaths VpcSourceIp`,
+  ),
+  ...keys(
+    's3',
+    `AccessGrantsInstanceArn AccessGrantScope AccessPointNetworkOrigin AccessPointTag/ DataAccessPointAccount
+     DataAccessPointArn destinationRegion ExistingJobOperation ExistingJobPriority isReplicationPauseRequest
+     JobSuspendedCause RequestJobOperation RequestJobPriority`,
+  ),
+]);
+
+/** AWS would have a value for these, and this server has none. */
+const unevaluated = new Set([
+  ...keys('aws', 'PrincipalTag/ RequestedRegion RequestTag/ ResourceTag/ TagKeys TokenIssueTime'),
+  ...keys('s3', 'BucketTag/ InventoryAccessibleOptionalFields ObjectCreationOperation TlsVersion'),
+]);
+
+/** Services and identity providers whose keys AWS and MinIO allow beside S3's actions; a provider may be a host name. */
+const otherPrefix =
+  /^(codebuild|ec2|glue|iam|identitycenter|identitystore|jwt|kms|lambda|ldap|s3-object-lambda|saml|ssm|sts|svc|[^:]+\.[^:]+):./;
+
+export type KeyStanding = 'known' | 'not-implemented' | 'unknown';
+
+export function standingOfKey(key: string): KeyStanding {
+  const name = key.toLowerCase().replace(/\/.+/s, '/');
+  if (unevaluated.has(name)) return 'not-implemented';
+  const isKnown = known.has(name) || otherPrefix.test(key.toLowerCase()) || isHeaderKey(name);
+  return isKnown ? 'known' : 'unknown';
+}
+
+/** Further request headers that `request-context.ts` answers for. */
+function isHeaderKey(name: string): boolean {
+  return /^s3:x-amz-(meta-.+|checksum-.+|object-lock-.+|tagging(-directive)?|copy-source-.+|server-side-encryption-(context|bucket-key-enabled))$/.test(
+    name,
+  );
+}

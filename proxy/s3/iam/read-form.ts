@@ -1,0 +1,24 @@
+/** The form that carries a call of IAM or STS. */
+import { isUtf8 } from 'node:buffer';
+import { textOf } from '../body/read-document.ts';
+import { IamFailure } from './iam-failure.ts';
+
+/** `URLSearchParams` alone would replace bytes that are not UTF-8, in a policy for instance. */
+export function readForm(document: Buffer): URLSearchParams {
+  const text = textOf(document, 'The request', 'InvalidRequest');
+  for (const [escaped] of text.matchAll(/(?:%[0-9a-f]{2})+/gi))
+    if (!isUtf8(Buffer.from(escaped.replaceAll('%', ''), 'hex')))
+      throw new IamFailure('ValidationError', 'A parameter is not percent-encoded UTF-8.');
+  return new URLSearchParams(text);
+}
+
+/** Parameters that narrow what a user, role or session may do. Ignoring one would grant more than was asked for. */
+const restrictions = /^(PermissionsBoundary|PolicyArns)(\.|$)/;
+
+export function refuseRestrictions(form: URLSearchParams): void {
+  for (const [name, value] of form) {
+    const parameter = restrictions.exec(name)?.[1];
+    if (parameter !== undefined && value !== '')
+      throw new IamFailure('NotImplemented', `The parameter ${parameter} is not implemented.`);
+  }
+}
