@@ -45,8 +45,16 @@ export async function hold(
   const named = Object.fromEntries(
     Object.entries(amounts).map(([name, amount]) => [resourceOf(name), amount]),
   );
+  await worded(core.quotas.reserve(transaction, who, named));
+}
+
+/** Counts a retired server, or one of its volumes, again. */
+export const holdAgain = (core: ComputeCore, transaction: Tx, holder: string): Promise<void> =>
+  worded(core.quotas.reinstate(transaction, holder));
+
+async function worded(reserving: Promise<void>): Promise<void> {
   try {
-    await core.quotas.reserve(transaction, who, named);
+    await reserving;
   } catch (error) {
     if (isFailure(error) && error.code === 'over-quota')
       throw computeFailure('over-quota', { why: sentenceOf(error.facts) }, error);

@@ -49,3 +49,29 @@ test('whoever does not ask deletes at once, also what could still be restored', 
   await remove(other);
   expect(await status(other)).toBeUndefined();
 });
+
+test('a retired server keeps its disk for its own time, and no host or quota', async () => {
+  const used = async () =>
+    (await cloud.call('member', 'GET', '/limits')).body.limits.absolute.totalInstancesUsed;
+  const act = async (id: string, action: string) => {
+    const answer = await cloud.call('member', 'POST', `/servers/${id}/action`, { [action]: null });
+    expect(answer.status).toBe(202);
+    await cloud.settled();
+  };
+  const id = await make();
+  expect((await cloud.call('member', 'DELETE', `/servers/${id}?retire_for=0`)).status).toBe(400);
+  for (const action of ['os-stop', 'shelve']) {
+    await act(id, action);
+    await remove(id, '?retire_for=3600');
+    await cloud.reconcile();
+    await cloud.settled();
+    expect([await status(id), await used()]).toEqual(['SOFT_DELETED', 0]);
+    await act(id, 'restore');
+    expect([await status(id), await used()]).toEqual(['ACTIVE', 1]);
+  }
+  await remove(id, '?retire_for=1');
+  await expect
+    .poll(async () => cloud.reconcile().then(() => status(id)), { timeout: 10_000 })
+    .toBeUndefined();
+  expect(await used()).toBe(0);
+});

@@ -110,6 +110,14 @@ export const computeSettings = declareSettings({
     about:
       'The same for servers that are deleted with `?restorable=true`, as the dashboard does, where `reclaimAfterMs` is 0.',
   },
+  retiredQuotaMultiple: {
+    type: 'integer',
+    default: 5,
+    min: 0,
+    max: 1_000,
+    about:
+      'Retired servers (those that a stack has replaced or removed) do not count against the quota, up to this multiple of it.',
+  },
   createMax: {
     type: 'integer',
     default: 1000,

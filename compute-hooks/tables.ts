@@ -55,6 +55,8 @@ export type ServerRow = {
   readonly launched_at_us: number | null;
   /** What its guest has told, sealed with the owner's key. */
   readonly password: string | null;
+  /** Of a soft-deleted server that has given up its host, ports and quota: when it is deleted for good. */
+  readonly retired_until_us: number | null;
   /** Servers that are gone are kept for their usage. */
   readonly deleted_at_us: number | null;
 };

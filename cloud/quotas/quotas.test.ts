@@ -37,6 +37,26 @@ describe.each(engines)('quotas on %s', (engine) => {
     state = await database.open([quotaMigrations]);
   });
 
+  it('set aside a bounded amount, and count it again only where there is room', async () => {
+    const quotas = rooms();
+    const used = async () => (await quotas.usage('p'))['volume.gigabytes']?.used;
+    const reinstate = (holder: string) => state.transaction((tx) => quotas.reinstate(tx, holder));
+    for (const holder of ['v1', 'v2', 'v3']) {
+      await reserve('p', holder, { 'volume.gigabytes': 80 });
+      await state.transaction((tx) => quotas.setAside(tx, holder, 2));
+    }
+    // Two fit into twice the limit; the third stays counted.
+    expect(await used()).toBe(80);
+    expect(await said(reinstate('v1'))).toContain('limit=100 used=80 requested=80 scope=p');
+    await state.transaction((tx) => quotas.release(tx, 'v3'));
+    await reinstate('v1');
+    await reinstate('v1');
+    expect(await used()).toBe(80);
+    await state.transaction((tx) => quotas.release(tx, 'v1'));
+    await reserve('p', 'v2', { 'volume.gigabytes': 90 });
+    expect(await used()).toBe(90);
+  });
+
   it('count what exists, and refuse what would be too much as a whole', async () => {
     const quotas = rooms();
     await reserve('p', 'v1', { 'volume.volumes': 1, 'volume.gigabytes': 60 });

@@ -42,6 +42,13 @@ export interface Quotas {
   reserve(transaction: AnyTransaction, holder: QuotaHolder, amounts: QuotaAmounts): Promise<void>;
   /** Takes back everything that was reserved for this holder. */
   release(transaction: AnyTransaction, holder: string): Promise<void>;
+  /**
+   * Stops counting the holder's reservations against their scope, for a resource that is deleted but can still be restored. A scope may
+   * have `multiple` times its limits set aside; a holder that does not fit into that stays counted.
+   */
+  setAside(transaction: AnyTransaction, holder: string, multiple: number): Promise<void>;
+  /** Counts again what was set aside; fails like `reserve`, which also does this first. */
+  reinstate(transaction: AnyTransaction, holder: string): Promise<void>;
   /** Name of the lock under which changes of a scope wait for one another instead of being tried again. */
   lockOf(scope: string): string;
   usage(scope: string, service?: string): Promise<Readonly<Record<string, QuotaUsage>>>;
@@ -57,6 +64,10 @@ export interface Quotas {
 }
 
 type Tx = Transaction<QuotaTables>;
+type Reservation = QuotaTables['quota_reservation'];
+
+/** Reservations that are set aside are stored under their scope with this prefix. */
+const asidePrefix = 'aside:';
 
 export function createQuotas(state: State): Quotas {
   return new QuotaRoom(state);
@@ -103,33 +114,59 @@ class QuotaRoom implements Quotas {
     this.check(resource, amount);
     const held = await tx
       .selectFrom('quota_reservation')
-      .select('amount')
+      .select(['amount', 'scope'])
       .where('holder', '=', holder)
       .where('resource', '=', resource)
       .executeTakeFirst();
+    if (held?.scope.startsWith(asidePrefix) === true) {
+      await this.reinstate(tx, holder);
+      return await this.reserveOne(tx, { scope, holder }, resource, amount);
+    }
     const more = amount - (held?.amount ?? 0);
     if (more === 0 && held !== undefined) return;
-    await tx
-      .insertInto('quota_reservation')
-      .values({ holder, resource, scope, amount })
-      .onConflict((conflict) => conflict.columns(['holder', 'resource']).doUpdateSet({ amount }))
-      .execute();
-    const { used } = await tx
-      .insertInto('quota_usage')
-      .values({ scope, resource, used: more })
-      .onConflict((conflict) =>
-        conflict
-          .columns(['scope', 'resource'])
-          .doUpdateSet((set) => ({ used: set('quota_usage.used', '+', more) })),
-      )
-      .returning('used')
-      .executeTakeFirstOrThrow();
+    await this.grow(tx, { holder, resource, scope, amount }, more);
+  }
+
+  private async grow(tx: Tx, reservation: Reservation, more: number): Promise<void> {
+    const { scope, resource } = reservation;
+    const used = await count(tx, reservation, more);
     // The row is ours until the transaction ends: nobody reserves between this look and the commit.
     const limit = await this.limitOf(tx, scope, resource);
     if (more > 0 && limit !== unlimited && used > limit) {
       const facts = { resource, limit, used: used - more, requested: more, scope };
       throw new Failure('conflict', 'over-quota', 'The quota is used up', { facts });
     }
+  }
+
+  async setAside(transaction: AnyTransaction, holder: string, multiple: number): Promise<void> {
+    const tx = roomOf<QuotaTables>(transaction);
+    const rows = await reservationsOf(tx, holder);
+    if (multiple === 0 || rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
+    for (const { scope, resource, amount } of rows) {
+      const limit = await this.limitOf(tx, scope, resource);
+      const aside = await tx
+        .selectFrom('quota_usage')
+        .select('used')
+        .where('scope', '=', asidePrefix + scope)
+        .where('resource', '=', resource)
+        .executeTakeFirst();
+      if (limit !== unlimited && (aside?.used ?? 0) + amount > limit * multiple) return;
+    }
+    await this.release(tx, holder);
+    for (const row of rows) await count(tx, { ...row, scope: asidePrefix + row.scope }, row.amount);
+  }
+
+  async reinstate(transaction: AnyTransaction, holder: string): Promise<void> {
+    const tx = roomOf<QuotaTables>(transaction);
+    const rows = await reservationsOf(tx, holder);
+    if (!rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
+    await this.release(tx, holder);
+    for (const { scope, resource, amount } of rows)
+      await this.grow(
+        tx,
+        { holder, resource, amount, scope: scope.replace(asidePrefix, '') },
+        amount,
+      );
   }
 
   private check(resource: string, amount: number): void {
@@ -250,6 +287,35 @@ class QuotaRoom implements Quotas {
       .filter(([resource]) => isOf(resource, service))
       .map(([resource, defaultLimit]) => ({ resource, defaultLimit }));
   }
+}
+
+const reservationsOf = (tx: Tx, holder: string): Promise<Reservation[]> =>
+  tx
+    .selectFrom('quota_reservation')
+    .selectAll()
+    .where('holder', '=', holder)
+    .orderBy('resource')
+    .execute();
+
+/** Writes a reservation that is larger by `more` than before; returns what its scope uses now. */
+async function count(tx: Tx, reservation: Reservation, more: number): Promise<number> {
+  const { scope, resource, amount } = reservation;
+  await tx
+    .insertInto('quota_reservation')
+    .values(reservation)
+    .onConflict((conflict) => conflict.columns(['holder', 'resource']).doUpdateSet({ amount }))
+    .execute();
+  const { used } = await tx
+    .insertInto('quota_usage')
+    .values({ scope, resource, used: more })
+    .onConflict((conflict) =>
+      conflict
+        .columns(['scope', 'resource'])
+        .doUpdateSet((set) => ({ used: set('quota_usage.used', '+', more) })),
+    )
+    .returning('used')
+    .executeTakeFirstOrThrow();
+  return used;
 }
 
 function isOf(resource: string, service: string | undefined): boolean {

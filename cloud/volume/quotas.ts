@@ -67,8 +67,16 @@ export async function hold(
   const named = Object.fromEntries(
     Object.entries(amounts).map(([name, amount]) => [resourceOf(name), amount]),
   );
+  await worded(core.quotas.reserve(transaction, { scope: projectId, holder }, named));
+}
+
+/** Counts a retired volume again. */
+export const holdAgain = (core: VolumeCore, transaction: Tx, holder: string): Promise<void> =>
+  worded(core.quotas.reinstate(transaction, holder));
+
+async function worded(reserving: Promise<void>): Promise<void> {
   try {
-    await core.quotas.reserve(transaction, { scope: projectId, holder }, named);
+    await reserving;
   } catch (error) {
     if (isFailure(error) && error.code === 'over-quota')
       throw volumeFailure('over-quota', { why: sentenceOf(error.facts) }, error);

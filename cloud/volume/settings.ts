@@ -38,6 +38,14 @@ export const volumeSettings = declareSettings({
     about:
       'How long volumes can be restored that are deleted with `?restorable=true`, as the dashboard does; 0 deletes them at once.',
   },
+  retiredQuotaMultiple: {
+    type: 'integer',
+    default: 5,
+    min: 0,
+    max: 1_000,
+    about:
+      'Retired volumes (those that a stack has replaced or removed) do not count against the quota, up to this multiple of it.',
+  },
   messageDays: {
     type: 'integer',
     default: 30,

@@ -368,6 +368,24 @@ describe('a volume that was deleted so that it can be restored', () => {
     expect((await action(id, 'restore', null)).status).toBe(400);
   });
 
+  it('counts against the quota again only when it is restored, if it was retired', async () => {
+    const used = async () => {
+      const { body } = await cloud.call('member', 'GET', '/limits', undefined, '3.70');
+      return (body as { limits: { absolute: Thing } }).limits.absolute.totalVolumesUsed;
+    };
+    const { id } = await make();
+    const before = Number(await used());
+    expect((await remove(id, '?retire_for=soon')).status).toBe(400);
+    expect((await remove(id, '?retire_for=3600')).status).toBe(202);
+    expect([(await show(id)).status, await used()]).toEqual(['deleted', before - 1]);
+    await action(id, 'restore', null);
+    await cloud.settled();
+    expect([(await show(id)).status, await used()]).toEqual(['available', before]);
+    await remove(id, '?retire_for=1');
+    await cloud.settled();
+    expect([cloud.engine.kept.has(id), await used()]).toEqual([false, before - 1]);
+  });
+
   it('goes at once when it is deleted again, and else when its time is up', async () => {
     const { id } = await make();
     await remove(id);

@@ -1,22 +1,35 @@
 /** The end of deleted servers that could be restored for a while. */
-import type { ComputeCore } from '../core.ts';
+import type { ComputeCore, Db, Tx } from '../core.ts';
 import { beginDelete, keptMs } from '../resources/servers/servers.ts';
 
 const atOnceMax = 100;
 
 export async function reclaimServers(core: ComputeCore): Promise<void> {
-  const due = await core.db
+  for (const { id } of await due(core, core.db).limit(atOnceMax).execute())
+    await core.change(async (transaction) => {
+      // Its owner may have restored it since it was listed.
+      const server = await due(core, transaction).where('id', '=', id).executeTakeFirst();
+      if (server === undefined) return;
+      const caller = { userId: server.user_id, projectId: server.project_id };
+      await beginDelete(core, transaction, { caller, requestId: `req-${core.newId()}` }, server);
+    });
+}
+
+function due(core: ComputeCore, db: Db | Tx) {
+  const nowUs = core.clock.nowUs();
+  return db
     .selectFrom('compute_server')
     .selectAll()
     .where('mode', '=', 'soft-deleted')
     .where('operation_id', 'is', null)
     .where('deleted_at_us', 'is', null)
-    .where('updated_at_us', '<=', core.clock.nowUs() - keptMs(core, true) * 1000)
-    .limit(atOnceMax)
-    .execute();
-  for (const server of due) {
-    const caller = { userId: server.user_id, projectId: server.project_id };
-    const asker = { caller, requestId: `req-${core.newId()}` };
-    await core.change((transaction) => beginDelete(core, transaction, asker, server));
-  }
+    .where((row) =>
+      row.or([
+        row('retired_until_us', '<=', nowUs),
+        row.and([
+          row('retired_until_us', 'is', null),
+          row('updated_at_us', '<=', nowUs - keptMs(core, true) * 1000),
+        ]),
+      ]),
+    );
 }

@@ -9,6 +9,7 @@ import { addSwaps } from './0006-swaps.ts';
 import { addFiles } from './0007-files.ts';
 import { addConsoleStanding } from './0008-console-standing.ts';
 import { addDiskImages } from './0009-disk-images.ts';
+import { addRetirement } from './0010-retirement.ts';
 
 export const computeMigrations: RoomMigrations = {
   room: 'compute',
@@ -22,5 +23,6 @@ export const computeMigrations: RoomMigrations = {
     { number: 7, name: 'files', apply: addFiles },
     { number: 8, name: 'console-standing', apply: addConsoleStanding },
     { number: 9, name: 'disk-images', apply: addDiskImages },
+    { number: 10, name: 'retirement', apply: addRetirement },
   ],
 };

@@ -5,6 +5,7 @@ import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts'
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
+import { holdAgain } from '../quotas.ts';
 import {
   attachedDisk,
   attachmentOf,
@@ -90,8 +91,11 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
           change: 'detach-volume',
           states: [...states, 'shelved_offloaded', 'error'],
           input: { diskId: disk.id },
-          also: async (transaction) =>
-            await core.volumes?.setDetaching(transaction, attachmentOf(disk), true),
+          also: async (transaction) => {
+            // A volume that leaves a retired server counts against the quota again.
+            await holdAgain(core, transaction, disk.volume_id);
+            await core.volumes?.setDetaching(transaction, attachmentOf(disk), true);
+          },
         });
         return { status: 202 };
       },

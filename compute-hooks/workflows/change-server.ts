@@ -16,6 +16,7 @@ import { liveChanges } from './changes/live-migrate.ts';
 import { moveChanges } from './changes/moves.ts';
 import { powerChanges } from './changes/power.ts';
 import { rebuildChanges } from './changes/rebuild.ts';
+import { retireChanges } from './changes/retire.ts';
 import { shelveChanges } from './changes/shelve.ts';
 import { swapChanges } from './changes/swap-volume.ts';
 import { getServer } from './parts.ts';
@@ -62,6 +63,7 @@ const changes: Readonly<Record<string, Change>> = {
   ...moveChanges,
   ...liveChanges,
   ...shelveChanges,
+  ...retireChanges,
   ...imageChanges,
   ...deviceChanges,
   ...swapChanges,

@@ -5,6 +5,7 @@
 import { isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
+import { holdAgain } from '../quotas.ts';
 import { setWorked } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
 
@@ -17,6 +18,7 @@ export async function restoreVolume(core: VolumeCore, volume: VolumeRow): Promis
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has not been deleted so that it can be restored.`,
     });
+  await core.change((transaction) => holdAgain(core, transaction, volume.id));
   await core.operations.cancel(operationId);
 }
 

@@ -1,6 +1,6 @@
 /** Volumes: list, show, change, delete. Making one is `create-volume.ts`, its actions are `volume-actions.ts`. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../api/index.ts';
+import { type ApiReply, type Route, retirementMs } from '../../api/index.ts';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -108,12 +108,13 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         if (force && !request.may('volume:force_delete', await target(request)))
           throw volumeFailure('forbidden-action', { action: 'volume:force_delete' });
         const asked = flagOf(request.query.get('restorable'), 'restorable');
-        const isRestorable = asked && core.settings.restorableMs > 0;
+        const retiredMs = retirementMs(request.query, (why) => volumeFailure('refused', { why }));
+        const isRestorable = retiredMs !== undefined || (asked && core.settings.restorableMs > 0);
         const kept = await core.change(async (transaction) => {
           const row = await theVolume(request, transaction);
           const found = await releaseKept(transaction, row);
           await beginDelete(core, transaction, request, found.row, {
-            ...{ cascade, force, isRestorable },
+            ...{ cascade, force, isRestorable, retiredMs },
           });
           return found.operationId;
         });
@@ -144,6 +145,8 @@ export async function beginDelete(
     readonly withGroup?: boolean;
     /** It goes later, and can be restored until then. */
     readonly isRestorable?: boolean;
+    /** Restorable for this long, and not counted against the quota meanwhile. */
+    readonly retiredMs?: number | undefined;
   },
 ): Promise<void> {
   await refuseFrozen(core, transaction);
@@ -164,13 +167,16 @@ export async function beginDelete(
     throw volumeFailure('invalid-volume', {
       why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not have snapshots that an operation works on.',
     });
+  const { retiredMs } = how;
+  if (retiredMs !== undefined)
+    await core.quotas.setAside(transaction, row.id, core.settings.retiredQuotaMultiple);
   const kind = how.isRestorable === true ? 'volume.discard' : 'volume.delete';
   await begin(core, transaction, request, {
     table: 'volume',
     id: row.id,
     kind,
     workflow: kind,
-    input: { volumeId: row.id },
+    input: { volumeId: row.id, ...(retiredMs === undefined ? {} : { retiredMs }) },
     projectId: row.project_id,
   });
 }

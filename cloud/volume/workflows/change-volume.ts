@@ -60,16 +60,16 @@ function deleteWorkflow(core: VolumeCore): Workflow {
 function discardWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.discard',
-    input: Type.Object(oneVolume),
+    input: Type.Object({ ...oneVolume, retiredMs: Type.Optional(Type.Number()) }),
     pointOfNoReturn: 'remove',
     steps: [
       {
         name: 'keep',
         timeoutMs: minuteMs,
         retriesMax: 10,
-        run: async ({ input: { volumeId }, operation }) => {
+        run: async ({ input: { volumeId, retiredMs }, operation }) => {
           const keptMs = (core.clock.nowUs() - operation.createdAtUs) / 1000;
-          const leftMs = Math.ceil(core.settings.restorableMs - keptMs);
+          const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - keptMs);
           if (leftMs > 0) return { againAfterMs: leftMs };
           return (await isBeingCopied(core, volumeId))
             ? askAgain(operation, core.clock)

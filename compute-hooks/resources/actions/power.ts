@@ -5,6 +5,7 @@ import { record } from '../../operations.ts';
 import type { ServerKind } from '../../status.ts';
 import { beginDelete } from '../servers/servers.ts';
 import { type Action, accepted, beginChange, checked, refuseState } from './action.ts';
+import { restoreAction } from './restore.ts';
 
 function simple(
   policy: string,
@@ -28,7 +29,7 @@ export const powerActions: Readonly<Record<string, Action>> = {
   unpause: simple('os-pause-server:unpause', 'unpause', ['paused']),
   suspend: simple('os-suspend-server:suspend', 'suspend', ['active']),
   resume: simple('os-suspend-server:resume', 'resume', ['suspended']),
-  restore: simple('os-deferred-delete:restore', 'restore', ['soft-delete']),
+  restore: restoreAction,
   reboot: {
     policy: 'os_compute_api:servers:reboot',
     check: checked(

@@ -458,6 +458,7 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
     updated_at_us: now,
     launched_at_us: null,
     password: null,
+    retired_until_us: null,
     deleted_at_us: null,
   };
 }

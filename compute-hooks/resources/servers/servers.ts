@@ -1,6 +1,6 @@
 /** Servers: list, show, change, delete. Making one is `create-server.ts`, its actions are in `actions/`. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, type Route, retirementMs } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -132,9 +132,12 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const asked = flagOf(request.query.get('restorable'), 'restorable');
         const isKept = keptMs(core, asked) > 0;
+        const retiredMs = retirementMs(request.query, refused);
         await core.change(async (transaction) => {
           const row = await theServer(core, request, transaction);
           refuseLocked(request, row);
+          if (retiredMs !== undefined && row.made === 1)
+            return await beginRetire(core, transaction, request, row, retiredMs);
           // Of a server that is shelved or changes its size, nothing is left that could just be started again.
           const canBeKept = row.made === 1 && row.mode === 'normal' && row.host !== null;
           await (isKept && canBeKept ? beginSoftDelete : beginDelete)(
@@ -205,5 +208,27 @@ async function beginSoftDelete(
     action: 'delete',
     workflow: 'server.change',
     input: { serverId: row.id, change: 'soft-delete', input: {} },
+  });
+}
+
+async function beginRetire(
+  core: ComputeCore,
+  transaction: Tx,
+  request: Request,
+  row: ServerRow,
+  retiredMs: number,
+): Promise<void> {
+  if (row.retired_until_us !== null && row.operation_id === null) return;
+  // Until its resize is confirmed or reverted it has allocations on two hosts.
+  if (row.mode === 'resized')
+    throw computeFailure('wrong-state', {
+      ...{ action: 'delete', id: row.id, what: 'vm_state', state: 'resized' },
+    });
+  await begin(core, transaction, request, {
+    server: row,
+    kind: 'server.soft-delete',
+    action: 'delete',
+    workflow: 'server.change',
+    input: { serverId: row.id, change: 'retire', input: { retiredMs } },
   });
 }
