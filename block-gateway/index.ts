@@ -21,6 +21,7 @@ export type {
   BackupStore,
   RestoreRequest,
 } from './volumes/backups/backup-types.ts';
+export { checkChain } from './volumes/backups/check-chain.ts';
 export { deleteBackup } from './volumes/backups/delete-backup.ts';
 export { type ImageFile, type ImageFormat, inspectImage } from './volumes/image-file.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';

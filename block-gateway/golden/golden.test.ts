@@ -13,6 +13,7 @@ import { decodeBootSet, encodeBootSet } from '../volume/reading/boot-set.ts';
 import { decodeSegmentHeader, openLine, placeOfLine } from '../volume/segments/segment-format.ts';
 import { CacheIds, SegmentTable } from '../volume/segments/segments.ts';
 import { decodeBackupObject, encodeBackupObject } from '../volumes/backups/backup-format.ts';
+import { decodeContents, encodeContents } from '../volumes/contents/content-row.ts';
 import * as samples from './samples.ts';
 
 const golden = (name: string) => readFileSync(new URL(`./${name}`, import.meta.url));
@@ -171,6 +172,15 @@ describe('stored formats', () => {
     const kept = { ...samples.head, keptSinceUs: 1_700_000_000_250_000 };
     expect(decodeHead(bytes)).toEqual(kept);
     expect(encodeHead(kept).equals(bytes)).toBe(true);
+  });
+
+  it('the head of a replacement, and the content row of its volume', () => {
+    const { contents } = samples;
+    const replacement = { ...samples.head, contentOf: contents.previous };
+    expect(decodeHead(golden('volume-head-2-content.bin'))).toEqual(replacement);
+    expect(encodeHead(replacement).equals(golden('volume-head-2-content.bin'))).toBe(true);
+    expect(decodeContents(golden('volume-content-1.bin'))).toEqual(contents);
+    expect(encodeContents(contents).equals(golden('volume-content-1.bin'))).toBe(true);
   });
 
   it('a pin', () => {

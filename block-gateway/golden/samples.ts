@@ -192,6 +192,14 @@ export function checkpoint(): Buffer {
   return Buffer.concat(part);
 }
 
+/** Just after a swap; an earlier replacement failed. */
+export const contents = {
+  current: volumeId,
+  previous: '00000000-0000-4000-8000-00000000000a',
+  retired: ['00000000-0000-4000-8000-00000000000b'],
+  ended: ['00000000-0000-4000-8000-00000000000b'],
+};
+
 export function headRow(): Buffer {
   return encodeHead(head);
 }

@@ -15,6 +15,10 @@ export class MemoryBackups implements BackupStore {
     throw new Failure('missing', 'object-missing', 'There is no such object', { facts: { name } });
   }
 
+  async has(name: string): Promise<boolean> {
+    return this.objects.has(name);
+  }
+
   async delete(name: string): Promise<void> {
     this.objects.delete(name);
   }

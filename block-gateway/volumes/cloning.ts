@@ -3,13 +3,12 @@
  * volume lets go of what this attempt took, and never of what another attempt's clone needs.
  */
 import { isFailure, randomHex, randomUuid } from '#common';
-import { isVolumeId, type Manifest, type VolumeHead } from '../volume/head/head.ts';
-import { findHead } from '../volume/head/head-row.ts';
+import type { Manifest, VolumeHead } from '../volume/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
+import { findCurrentHead } from './contents/content-row.ts';
 import { putIndex } from './index-rows.ts';
-import { badVolume, newHead, wholeSize } from './new-volume.ts';
+import { badVolume, type NewContent, newHead, wholeSize } from './new-volume.ts';
 import { attempt, checkReady, requireHead } from './points.ts';
-import type { CreateVolume } from './service.ts';
 import type { MakerParts } from './volume-maker.ts';
 
 /** A pin that clones of a sealed volume share has an id that begins so. */
@@ -37,10 +36,9 @@ export class Cloning {
     this.parts = parts;
   }
 
-  async clone(wanted: CreateVolume, from: From): Promise<VolumeHead> {
+  async clone(wanted: NewContent, from: From): Promise<VolumeHead> {
     const { tables } = this.parts.options;
-    const found = isVolumeId(from.volume) ? await findHead(tables, from.volume) : undefined;
-    const source = requireHead(found, from.volume);
+    const source = requireHead(await findCurrentHead(tables, from.volume), from.volume);
     checkReady(source);
     if (source.sealed === true) return await this.ofSealed(wanted, source);
     if (from.snapshot === undefined)
@@ -54,7 +52,7 @@ export class Cloning {
    * A sealed volume never changes, so all its clones can use one pin. It ends with the last of them, perhaps this very moment: then the next has
    * another id, since whoever ends the old one may do so twice.
    */
-  private async ofSealed(wanted: CreateVolume, source: VolumeHead): Promise<VolumeHead> {
+  private async ofSealed(wanted: NewContent, source: VolumeHead): Promise<VolumeHead> {
     for (let tries = 1; ; tries++) {
       const pin = await this.parts.points.findHidden(source.id, sealedPin);
       try {
@@ -66,7 +64,7 @@ export class Cloning {
     }
   }
 
-  private async make(wanted: CreateVolume, { source, pin, atMs }: Point): Promise<VolumeHead> {
+  private async make(wanted: NewContent, { source, pin, atMs }: Point): Promise<VolumeHead> {
     const { options, engine, points, attempts } = this.parts;
     const { random } = options;
     const id = wanted.id ?? randomUuid(random);
@@ -92,7 +90,7 @@ export class Cloning {
     }
   }
 
-  private async finish(wanted: CreateVolume, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
+  private async finish(wanted: NewContent, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
     const { options, attempts } = this.parts;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? pin.sizeBytes);
     if (sizeBytes < pin.sizeBytes) throw badVolume('The volume is smaller than its source');

@@ -58,14 +58,14 @@ describe('a forged backup', () => {
   it('does not open what another project’s key has sealed', async () => {
     const sealed = await backUp('key-of-p');
     for (const mine of ['key-of-q', null])
-      await expect(restore(sealed, mine)).rejects.toThrow('sealed with another key');
+      await expect(restore(sealed, mine)).rejects.toThrow('encrypted with another key');
     expect((await volumes.list('q')).entries).toEqual([]);
     expect((await restore(sealed, 'key-of-p')).sizeBytes).toBe(sizeBytes);
     expect((await restore(sealed)).sizeBytes).toBe(sizeBytes);
   });
 
   it('does not turn an encrypted volume into one that is not', async () => {
-    await expect(restore(await backUp(), 'key-of-q')).rejects.toThrow('sealed with another key');
+    await expect(restore(await backUp(), 'key-of-q')).rejects.toThrow('encrypted with another key');
   });
 
   it('is refused when it names ranges that its volume lacks, or things that are no content', async () => {

@@ -4,7 +4,7 @@ import { Failure } from '#common';
 import { sameVersion } from '#wire';
 import { Fields, parseObject } from '../volume/fields.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
-import { findHead } from '../volume/head/head-row.ts';
+import { findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 
 const indexTable = 'volume-index';
 const pageRows = 1000;
@@ -21,14 +21,16 @@ function indexRef(project: string, id: string): RowRef {
   return { table: indexTable, partition: project, sort: id };
 }
 
-function rowOf({ id, name, sizeBytes, createdUs }: VolumeHead): RowValue {
-  const entry: IndexEntry = { id, name, sizeBytes, createdUs };
+function rowOf(head: VolumeHead): RowValue {
+  const { name, sizeBytes, createdUs } = head;
+  const entry: IndexEntry = { id: volumeIdOf(head), name, sizeBytes, createdUs };
   const meta = Buffer.from(JSON.stringify({ format: 'pileus-volume-index', version: 1, ...entry }));
   return { meta, bytes: sizeBytes, body: Buffer.alloc(0) };
 }
 
-/** Ahead of the head. */
+/** Ahead of the head. A replacement is not listed: the volume's content row names it. */
 export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> {
+  if (head.contentOf !== undefined) return;
   await tables.put(indexRef(head.project, head.id), rowOf(head));
 }
 
@@ -38,13 +40,15 @@ export async function putIndex(tables: Tables, head: VolumeHead): Promise<void> 
  */
 export async function settleIndex(
   tables: Tables,
-  { project, id }: Pick<VolumeHead, 'project' | 'id'>,
+  changed: Pick<VolumeHead, 'project' | 'id' | 'contentOf'>,
 ): Promise<void> {
+  const { project } = changed;
+  const id = volumeIdOf(changed);
   const ref = indexRef(project, id);
   for (let tries = 0; tries < triesMax; tries++) {
     let isSame = false;
     const seen = await tables.get(ref);
-    const head = await findHead(tables, id);
+    const head = await findCurrentHead(tables, id);
     const isListed = head?.project === project && ['creating', 'ready'].includes(head.state);
     await tables.update(ref, (present) => {
       isSame = sameVersion(present?.version, seen?.version);

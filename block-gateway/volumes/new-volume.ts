@@ -10,8 +10,11 @@ import type { ChangeVolume, CreateVolume } from './service.ts';
 const nameLengthMax = 255;
 const retentionSMax = 366 * 86_400;
 
+/** Content to be made: a new volume's, or with `contentOf` the replacement for that volume's. */
+export type NewContent = CreateVolume & { readonly contentOf?: string };
+
 export interface NewHeadParts {
-  readonly wanted: CreateVolume;
+  readonly wanted: NewContent;
   readonly sizeBytes: number;
   readonly nowUs: number;
   readonly random: Random;
@@ -22,7 +25,7 @@ export interface NewHeadParts {
 
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   const { wanted, sizeBytes, nowUs, random, keys, source } = parts;
-  const { name, project, from, sealed, qos, retentionS, durability } = wanted;
+  const { name, project, from, sealed, qos, retentionS, durability, contentOf } = wanted;
   checkWanted(wanted);
   const id = wanted.id ?? randomUuid(random);
   const filled = from !== undefined && ('stream' in from || 'file' in from);
@@ -40,6 +43,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
         });
   return {
     id,
+    ...(contentOf === undefined ? {} : { contentOf }),
     name,
     project,
     sizeBytes,

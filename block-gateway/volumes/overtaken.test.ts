@@ -10,10 +10,10 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
-import { attempt } from './points.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
+const [c, d] = ['00000000-0000-4000-8000-00000000000c', '00000000-0000-4000-8000-00000000000d'];
 const sectorBytes = 512;
 
 type Request = (volumes: VolumesOfGateway) => Promise<unknown>;
@@ -136,30 +136,56 @@ it('a revert does not take back another one that came after it', async () => {
   await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
   await scene.write(a, 2);
   await scene.at((volumes) => volumes.snapshot(a, { id: 't' }));
-  const wake = await scene.stall((volumes) => volumes.revert(a, { snapshot: 's' }), 3);
+  // After it has read the content row and the head.
+  const wake = await scene.stall((volumes) => volumes.revert(a, { snapshot: 's' }), 5);
   await scene.at((volumes) => volumes.revert(a, { snapshot: 't' }));
   expect(wake).toBeDefined();
   await wake?.();
   expect(await scene.read(a)).toBe(2);
 });
 
-it('a deletion leaves the volume alone that was made under its id afterwards', async () => {
-  let step = 1;
-  for (; ; step++) {
-    const scene = new Scene();
-    await scene.create();
-    const { createdUs } = await scene.at((volumes) => volumes.get(a));
-    const remove: Request = (volumes) => volumes.delete(a, { force: true, createdUs });
-    const wake = await scene.stall(remove, step);
-    if (wake === undefined) break;
-    await scene.at((volumes) => attempt(() => remove(volumes)));
-    await scene.create();
-    await scene.write(a, 2);
-    await wake();
-    expect(await scene.read(a), `step ${step}`).toBe(2);
-  }
-  expect(step).toBeGreaterThan(10);
-});
+/** What the volume service does for a reimage: `a` gets the content of `b`. */
+const replacementOf =
+  (id: string, keep: 'new' | 'old'): Request =>
+  async (volumes) => {
+    const replace = { id, snapshots: [] };
+    await volumes.create({ id: a, name: a, project: 'p', from: { volume: b }, replace });
+    await volumes.settleReplacement(a, id, keep);
+  };
+
+it.each([
+  { keep: 'new', after: 'its repeat' },
+  { keep: 'old', after: 'its repeat' },
+  { keep: 'new', after: 'its undo' },
+  { keep: 'new', after: 'another replacement' },
+] as const)(
+  'a replacement that keeps the $keep content loses nothing that was written after $after',
+  async ({ keep, after }) => {
+    const replace = replacementOf(c, keep);
+    let step = 1;
+    for (; ; step++) {
+      const scene = new Scene();
+      await scene.create();
+      const wake = await scene.stall(replace, step);
+      if (wake === undefined) break;
+      await scene.takeAway();
+      if (after === 'its undo' || keep === 'old')
+        await scene.at((volumes) => volumes.settleReplacement(a, c, 'old'));
+      else await scene.at(replace);
+      if (after === 'another replacement') await scene.at(replacementOf(d, 'new'));
+      await scene.write(a, 2);
+      await scene.at((volumes) => volumes.snapshot(a, { id: 's' }));
+      await wake();
+      expect([await scene.read(a), await scene.read(a, 's')], `step ${step}`).toEqual([2, 2]);
+      const { entries } = await scene.at((volumes) => volumes.list('p'));
+      expect(
+        entries.map(({ id }) => id),
+        `step ${step}`,
+      ).toEqual([a, b]);
+    }
+    expect(step).toBeGreaterThan(10);
+  },
+);
 
 it.each(['nothing', 'one of them'])(
   'snapshots of several volumes stay as the repeat made them, when an earlier try had left %s',

@@ -31,6 +31,7 @@ export function volumeReferrers(store: Store): Referrers {
     'volume-pin-user': 'nothing',
     'volume-attach': 'nothing',
     'volume-boot': 'nothing',
+    'volume-content': 'nothing',
     'volume-index': 'nothing',
     'volume-reader': 'nothing',
   };

@@ -5,7 +5,7 @@
  * the step of a resumed operation does no harm. Calls are refused by `Failure`:
  *   `missing`  volume-missing · snapshot-missing · attachment-missing
  *   `conflict` volume-in-use · volume-not-ready · volume-sealed · snapshot-in-use · volume-name-ambiguous · not-in-retention · reverted ·
- *              volume-rekeyed
+ *              volume-rekeyed · volume-changed · replacement-ended
  *   `invalid`  bad-volume · bad-image · bad-snapshot · bad-qos · shrink · bad-backup
  *   `busy`     too-many-volumes, too-many-snapshots
  *   `denied`   fenced (another gateway took the volume), bad-credentials
@@ -51,6 +51,19 @@ export type VolumeSource =
   /** What lies in blobs of the store, such as an object: they are shared where that can be, and read otherwise. */
   | { readonly bytes: StoredBytes };
 
+/**
+ * Asks for new content for a volume that exists. The content is built beside the old one and then swapped in atomically; the volume keeps its id and its
+ * attachments, and its clients are disconnected. Whether or not the call succeeds, `settleReplacement` must follow.
+ */
+export interface Replacement {
+  /** A UUID that was never used before, other than by a repeat of this request. */
+  readonly id: string;
+  /** The snapshots that may be deleted with the old content. Any other one refuses the replacement (`snapshot-in-use`). */
+  readonly snapshots: readonly string[];
+  /** The snapshot that the new content is a copy of. Writes since that snapshot refuse the replacement (`volume-changed`). */
+  readonly copyOf?: string;
+}
+
 export interface CreateVolume {
   /** A UUID; made up when left out. */
   readonly id?: string;
@@ -66,6 +79,8 @@ export interface CreateVolume {
   readonly encryption?: VolumeEncryption;
   /** For how long any instant can be branched from or read; 0 keeps nothing. */
   readonly retentionS?: number;
+  /** Replaces the content of the volume `id`. */
+  readonly replace?: Replacement;
 }
 
 /** `gone`: deleted, and kept out of sight for what clones share. */
@@ -91,7 +106,7 @@ export interface VolumeInfo {
   readonly oldestMs?: number;
   /** It was made over blobs that something else stored, and shares them. */
   readonly shares?: boolean;
-  /** The volume and the point of it that this one is a clone of. */
+  /** The content, and the point of it, that this one is a clone of. */
   readonly parent?: { readonly volume: string; readonly snapshot: string };
 }
 
@@ -175,8 +190,6 @@ export interface DeleteVolume {
   readonly force?: boolean;
   /** Its snapshots too. */
   readonly cascade?: boolean;
-  /** Only the volume that was made then: another one under its id is `missing`. */
-  readonly createdUs?: number;
 }
 
 export interface VolumeService {
@@ -193,6 +206,11 @@ export interface VolumeService {
    * stand in the way: what they share stays until the last of them is gone.
    */
   delete(id: string, options?: DeleteVolume): Promise<void>;
+  /**
+   * Ends a replacement. `new` deletes the old content; `old` makes it current again if it was swapped out, and deletes the new one. A replacement that is
+   * settled stays as it is.
+   */
+  settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
   /** May be done while it is attached, and is in force at once. `invalid` shrink when smaller than it is. */
   extend(id: string, sizeBytes: number): Promise<VolumeInfo>;
   /**
@@ -247,7 +265,7 @@ export interface VolumeService {
 
   /** Ships a snapshot to a backup store: whole, or what changed since `parent`. The volume itself is not read for what is shared. */
   backup(request: BackupRequest): Promise<BackupRecord>;
-  /** A new volume out of a backup and the ones it builds on. */
+  /** A new volume, or new content for one, out of a backup and the ones it builds on. */
   restore(request: RestoreRequest): Promise<VolumeInfo>;
 
   /** Checkpoints and closes every volume. */

@@ -1,13 +1,14 @@
 /** What the outside sees of a head row and of a pin. */
 import type { VolumeHead } from '../volume/head/head.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
+import { volumeIdOf } from './contents/content-row.ts';
 import type { SnapshotInfo, VolumeInfo } from './service.ts';
 
 export function infoOf(head: VolumeHead): VolumeInfo {
-  const { id, name, project, sizeBytes, createdUs, state, durability, epoch, gateway } = head;
+  const { name, project, sizeBytes, createdUs, state, durability, epoch, gateway } = head;
   const { sealed = false, qos = {}, retentionS = 0, encryption, parent, hold } = head;
   return {
-    id,
+    id: volumeIdOf(head),
     name,
     project,
     sizeBytes,
@@ -27,7 +28,7 @@ export function infoOf(head: VolumeHead): VolumeInfo {
   };
 }
 
-export function snapshotOf(pin: Pin): SnapshotInfo {
-  const { id, volume, name, sizeBytes, createdUs } = pin;
+export function snapshotOf(volume: string, pin: Pin): SnapshotInfo {
+  const { id, name, sizeBytes, createdUs } = pin;
   return { id, volume, name, sizeBytes, createdUs };
 }

@@ -8,14 +8,14 @@ import { putCheckpoint, rawCheckpoint, rawContent } from '../volume/map/raw-chec
 import type { Volume } from '../volume/volume.ts';
 import type { Attempts } from './attempts.ts';
 import type { RestoreRequest } from './backups/backup-types.ts';
-import { readManifest, restoreInto } from './backups/restore.ts';
+import { readManifest } from './backups/check-chain.ts';
+import { restoreInto } from './backups/restore.ts';
 import { Cloning } from './cloning.ts';
 import { fillVolume } from './fill.ts';
 import { type ImageFile, inspectImage, readRaw } from './image-file.ts';
 import { importQcow2 } from './import-qcow2.ts';
-import { badVolume, checkWanted, newHead, wholeSize } from './new-volume.ts';
+import { badVolume, checkWanted, type NewContent, newHead, wholeSize } from './new-volume.ts';
 import type { Points } from './points.ts';
-import type { CreateVolume } from './service.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 import type { VolumesOptions } from './volumes.ts';
 
@@ -43,7 +43,7 @@ export class VolumeMaker {
     this.cloning = new Cloning(parts);
   }
 
-  async create(wanted: CreateVolume): Promise<VolumeHead> {
+  async create(wanted: NewContent): Promise<VolumeHead> {
     checkWanted(wanted);
     const present = await this.attempts.madeBefore(wanted.id);
     if (present !== undefined) return present;
@@ -57,7 +57,7 @@ export class VolumeMaker {
    * A volume over bytes of the store. The head names the hold before there is one, and each attempt has a hold of its own: so whatever becomes of the
    * attempt, who purges the volume releases what it held, and nothing else.
    */
-  private async createOver(wanted: CreateVolume, bytes: StoredBytes): Promise<VolumeHead> {
+  private async createOver(wanted: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
     const { random } = this.options;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? bytes.sizeBytes);
     if (bytes.sizeBytes > sizeBytes) throw badVolume('The source is larger than the volume');
@@ -109,7 +109,7 @@ export class VolumeMaker {
   }
 
   /** A volume with content of its own, or none. */
-  private async createOwn(wanted: CreateVolume, from: OwnSource | undefined): Promise<VolumeHead> {
+  private async createOwn(wanted: NewContent, from: OwnSource | undefined): Promise<VolumeHead> {
     const { disk, settings } = this.options;
     const image =
       from !== undefined && 'file' in from
@@ -123,15 +123,15 @@ export class VolumeMaker {
     return await this.fill(head, (volume) => this.copy(volume, from, image));
   }
 
-  private async newHead(wanted: CreateVolume, sizeBytes: number): Promise<VolumeHead> {
+  private async newHead(wanted: NewContent, sizeBytes: number): Promise<VolumeHead> {
     const { random } = this.options;
     const { keys } = this.parts.engine.context;
     return await newHead({ wanted, sizeBytes, nowUs: this.attempts.nextUs(), random, keys });
   }
 
   /** What a backup and those it builds on hold. */
-  async restore(request: RestoreRequest): Promise<VolumeHead> {
-    const { id, name, project, record } = request;
+  async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {
+    const { id, contentOf, name, project, record } = request;
     const present = await this.attempts.madeBefore(id);
     if (present !== undefined) return present;
     const { keys } = this.parts.engine.context;
@@ -139,8 +139,9 @@ export class VolumeMaker {
     const sizeBytes = wholeSize(request.sizeBytes ?? manifest.sizeBytes);
     if (sizeBytes < manifest.sizeBytes) throw badVolume('The volume is smaller than its backup');
     const { encryption } = manifest;
-    const wanted: CreateVolume = {
+    const wanted: NewContent = {
       ...(id === undefined ? {} : { id }),
+      ...(contentOf === undefined ? {} : { contentOf }),
       name,
       project,
       ...(encryption === undefined

@@ -15,7 +15,7 @@ import {
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from '../volume/ciphers.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
-import { type Durability, isVolumeId, nobody, type VolumeHead } from '../volume/head/head.ts';
+import { type Durability, nobody, type VolumeHead } from '../volume/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../volume/head/head-row.ts';
 import { raiseEpoch } from '../volume/head/raise-epoch.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
@@ -24,14 +24,23 @@ import type { Compress } from '../volume/segments/packing.ts';
 import type { Volume } from '../volume/volume.ts';
 import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
-import { backUp } from './backups/backup.ts';
+import { type BackupSource, backUp, isChangedSince } from './backups/backup.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
+import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
+import { Replacements } from './contents/replacements.ts';
 import { closedElsewhere } from './elsewhere.ts';
 import { exposeVolumes } from './gauges.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import { LeftVolumes, leftHere } from './left-volumes.ts';
 import { newKey } from './new-key.ts';
-import { badVolume, changedHead, checkSnapshot, checkWanted, wholeSize } from './new-volume.ts';
+import {
+  badVolume,
+  changedHead,
+  checkSnapshot,
+  checkWanted,
+  type NewContent,
+  wholeSize,
+} from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
@@ -102,6 +111,7 @@ export interface Ended {
 
 type Detached = (volume: string, ended: Ended) => void;
 
+/** Public methods take the id of a volume. Heads, pins and open volumes are known by the id of a content (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
   private readonly options: VolumesOptions;
@@ -111,6 +121,7 @@ export class VolumesOfGateway implements Volumes {
   private readonly points: Points;
   private readonly reader: PointReader;
   private readonly maker: VolumeMaker;
+  private readonly replacements: Replacements;
   /** Called when an attachment ends: its connections are cut. */
   private readonly detached = new Set<Detached>();
 
@@ -134,6 +145,11 @@ export class VolumesOfGateway implements Volumes {
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
     this.maker = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
+    this.replacements = new Replacements({
+      ...{ tables, points: this.points, held: this.held },
+      disconnect: (id) => this.reconnect(id),
+      isChangedSince: (head, snapshot) => isChangedSince(this.sourceOf(head), snapshot),
+    });
     exposeVolumes(options.metrics, { cache: context.cache, open: this.held });
   }
 
@@ -142,12 +158,34 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async create(wanted: CreateVolume): Promise<VolumeInfo> {
-    return infoOf(await this.maker.create(wanted));
+    return await this.make(wanted, (content) => this.maker.create({ ...wanted, ...content }));
   }
 
+  private async make(
+    { id, replace }: Pick<CreateVolume, 'id' | 'replace'>,
+    build: (content: Pick<NewContent, 'id' | 'contentOf'>) => Promise<VolumeHead>,
+  ): Promise<VolumeInfo> {
+    if (replace !== undefined) return infoOf(await this.replacements.replace(id, replace, build));
+    // A late repeat of the creation may find that the first content was replaced.
+    const present = id === undefined ? undefined : await findCurrentHead(this.options.tables, id);
+    return infoOf(present?.contentOf === undefined ? await build({}) : present);
+  }
+
+  settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void> {
+    return this.replacements.settle(volume, replacement, keep);
+  }
+
+  /** Of the volume's current content. */
   private async head(id: string): Promise<VolumeHead> {
-    const head = isVolumeId(id) ? await findHead(this.options.tables, id) : undefined;
-    return requireHead(head, id);
+    return requireHead(await findCurrentHead(this.options.tables, id), id);
+  }
+
+  private async contentHead(content: string): Promise<VolumeHead> {
+    return requireHead(await findHead(this.options.tables, content), content);
+  }
+
+  private contentOf(id: string): Promise<string> {
+    return currentContent(this.options.tables, id);
   }
 
   async get(id: string): Promise<VolumeInfo> {
@@ -158,7 +196,7 @@ export class VolumesOfGateway implements Volumes {
 
   async find(project: string, idOrName: string): Promise<VolumeInfo | undefined> {
     const { tables } = this.options;
-    const direct = isVolumeId(idOrName) ? await findHead(tables, idOrName) : undefined;
+    const direct = await findCurrentHead(tables, idOrName);
     if (direct?.project === project && direct.state !== 'gone') return infoOf(direct);
     const [id, another] = await idsByName(tables, project, idOrName);
     if (another !== undefined) {
@@ -166,7 +204,7 @@ export class VolumesOfGateway implements Volumes {
         facts: { name: idOrName },
       });
     }
-    const named = id === undefined ? undefined : await findHead(tables, id);
+    const named = id === undefined ? undefined : await findCurrentHead(tables, id);
     return named === undefined ? undefined : infoOf(named);
   }
 
@@ -179,11 +217,16 @@ export class VolumesOfGateway implements Volumes {
 
   async delete(id: string, options: DeleteVolume = {}): Promise<void> {
     const { tables } = this.options;
-    if (options.force !== true) this.held.checkUnused(id);
-    const head = await this.head(id);
-    if ((options.createdUs ?? head.createdUs) !== head.createdUs) throw missingVolume(id);
+    const head = await findCurrentHead(tables, id);
+    if (head === undefined || head.state === 'gone') {
+      // An interrupted deletion, or a replacement for a volume that never had content, may have left rows.
+      await this.replacements.deleteSpares(id);
+      await this.replacements.forget(id);
+      throw missingVolume(id);
+    }
+    if (options.force !== true) this.held.checkUnused(head.id);
     // With the volume its snapshots go, wherever it is open.
-    const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(id);
+    const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(head.id);
     if (snapshot !== undefined) {
       throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots', {
         facts: { volumeId: id, snapshot: snapshot.id },
@@ -191,9 +234,11 @@ export class VolumesOfGateway implements Volumes {
     }
     await this.markDeleting(head);
     await this.cut(id);
-    await this.held.end(id, 'unwanted');
+    await this.replacements.deleteSpares(id);
+    await this.held.end(head.id, 'unwanted');
     await this.points.purge(head);
     await settleIndex(tables, head);
+    await this.replacements.forget(id);
   }
 
   /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
@@ -210,7 +255,7 @@ export class VolumesOfGateway implements Volumes {
     try {
       await this.alter(id, deleting);
     } catch (error) {
-      if (!isFailure(error) || (await this.head(id)).state !== 'deleting') throw error;
+      if (!isFailure(error) || (await this.contentHead(id)).state !== 'deleting') throw error;
     }
   }
 
@@ -220,7 +265,7 @@ export class VolumesOfGateway implements Volumes {
 
   async extend(id: string, wantedBytes: number): Promise<VolumeInfo> {
     const sizeBytes = wholeSize(wantedBytes);
-    const head = await this.alter(id, (present) => {
+    const head = await this.alter((await this.head(id)).id, (present) => {
       if (sizeBytes < present.sizeBytes) {
         throw new Failure('invalid', 'shrink', 'A volume cannot become smaller', {
           facts: { volumeId: id, sizeBytes: present.sizeBytes, wantedBytes: sizeBytes },
@@ -239,24 +284,25 @@ export class VolumesOfGateway implements Volumes {
       await this.atRest(before, async () => {});
     }
     const changed = (present: VolumeHead) => changedHead(present, change, this.options);
-    const head = await this.alter(id, changed, change.durability);
+    const head = await this.alter(before.id, changed, change.durability);
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return infoOf(head);
   }
 
   async rekey(id: string, keyId: string): Promise<VolumeInfo> {
-    const change = await newKey(this.engine.context.keys, await this.head(id), keyId);
-    return infoOf(await this.alter(id, change));
+    const head = await this.head(id);
+    const change = await newKey(this.engine.context.keys, head, keyId);
+    return infoOf(await this.alter(head.id, change));
   }
 
-  /** Changes the head: through the open volume, so that it takes effect at once, or else the row. */
+  /** Changes the head of a content: through the open volume, so that it takes effect at once, or else the row. */
   private async alter(
     id: string,
     change: (head: VolumeHead) => VolumeHead,
     durability?: Durability,
   ): Promise<VolumeHead> {
-    checkReady(await this.head(id));
+    checkReady(await this.contentHead(id));
     let isOpen = this.held.has(id);
     if (!isOpen) {
       const head = await changeHead(this.options.tables, id, (present) => {
@@ -275,10 +321,10 @@ export class VolumesOfGateway implements Volumes {
     work: (head: VolumeHead) => Promise<T>,
   ): Promise<T> {
     const { held } = this;
-    const now = await held.whileClosed(id, () => this.head(id));
+    const now = await held.whileClosed(id, () => this.contentHead(id));
     // An earlier process left it open, or the store could not be reached when it was closed. After another revert it may be in use again.
     if (now.gateway !== '' && now.revertedBy === revertedBy) await held.within(id, async () => {});
-    return await held.whileClosed(id, async () => await work(await this.head(id)));
+    return await held.whileClosed(id, async () => await work(await this.contentHead(id)));
   }
 
   /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */
@@ -288,7 +334,7 @@ export class VolumesOfGateway implements Volumes {
 
   async usage(id: string): Promise<VolumeUsage> {
     const head = await this.head(id);
-    const snapshots = (await this.points.snapshots(id)).length;
+    const snapshots = (await this.points.snapshots(head.id)).length;
     const nowMs = this.options.clock.nowUs() / 1000;
     const shared = { sizeBytes: head.sizeBytes, snapshots, oldestMs: oldestInstantMs(head, nowMs) };
     if (head.sealed === true) {
@@ -300,7 +346,7 @@ export class VolumesOfGateway implements Volumes {
         await point.release();
       }
     }
-    return await this.held.within(id, async (volume) => {
+    return await this.held.within(head.id, async (volume) => {
       const { liveBytes, storedBytes } = volume.stats();
       return { ...shared, liveBytes, storedBytes };
     });
@@ -315,44 +361,50 @@ export class VolumesOfGateway implements Volumes {
     const { name = '', id: snapshot = randomUuid(this.options.random) } = wanted;
     checkSnapshot(snapshot, name);
     const when = wanted.atMs === undefined ? {} : { atMs: wanted.atMs };
-    return snapshotOf(await this.points.pin(head, { id: snapshot, name, state: 'live', ...when }));
+    const pin = await this.points.pin(head, { id: snapshot, name, state: 'live', ...when });
+    return snapshotOf(id, pin);
   }
 
   async snapshotTogether(wanted: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]> {
     const heads: VolumeHead[] = [];
+    const byContent = new Map<string, string>();
     for (const [id, snapshot] of wanted) {
       checkSnapshot(snapshot, '');
       const head = await this.head(id);
       checkReady(head);
       heads.push(head);
+      byContent.set(head.id, snapshot);
     }
-    return (await this.points.snapshotTogether(heads, wanted)).map(snapshotOf);
+    const volumes = new Map(heads.map((head) => [head.id, volumeIdOf(head)]));
+    const pins = await this.points.snapshotTogether(heads, byContent);
+    return pins.map((pin) => snapshotOf(volumes.get(pin.volume) ?? pin.volume, pin));
   }
 
   async findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined> {
-    const pin = await this.points.findSnapshot(volume, snapshot);
-    return pin === undefined ? undefined : snapshotOf(pin);
+    const pin = await this.points.findSnapshot(await this.contentOf(volume), snapshot);
+    return pin === undefined ? undefined : snapshotOf(volume, pin);
   }
 
   async listSnapshots(volume: string): Promise<readonly SnapshotInfo[]> {
-    return (await this.points.snapshots(volume))
+    return (await this.points.snapshots(await this.contentOf(volume)))
       .sort((a, b) => a.createdUs - b.createdUs)
-      .map(snapshotOf);
+      .map((pin) => snapshotOf(volume, pin));
   }
 
   async deleteSnapshot(volume: string, snapshot: string): Promise<void> {
-    await this.points.hide(volume, snapshot);
+    await this.points.hide(await this.contentOf(volume), snapshot);
   }
 
   async revert(
-    id: string,
+    volume: string,
     to: { readonly snapshot: string } | { readonly atMs: number },
     revertId?: string,
   ): Promise<VolumeInfo> {
-    this.held.checkUnused(id);
     const { random, tables, clock } = this.options;
     const user = `revert-${randomUuid(random)}`;
-    const before = await this.head(id);
+    const before = await this.head(volume);
+    const { id } = before;
+    this.held.checkUnused(id);
     checkReady(before);
     if (before.sealed === true) throw badVolume('A sealed volume is never changed');
     if (revertId !== undefined && revertsOf(before).includes(revertId)) return infoOf(before);
@@ -374,16 +426,31 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async open(id: string): Promise<OpenVolume> {
+    for (;;) {
+      const content = (await this.head(id)).id;
+      const opened = await this.openContent(content);
+      try {
+        if ((await this.contentOf(id)) === content) return opened;
+      } catch (error) {
+        opened.release();
+        throw error;
+      }
+      // Replaced meanwhile: writes to this content would be lost.
+      opened.release();
+    }
+  }
+
+  private async openContent(id: string): Promise<OpenVolume> {
     const { clock, gateway, settings } = this.options;
     // Closing takes a moment more.
     const waitMs = settings.idleCloseMs + settings.leaseMs;
     if (!this.held.has(id))
-      await closedElsewhere({ clock, gateway, waitMs, head: () => this.head(id) });
+      await closedElsewhere({ clock, gateway, waitMs, head: () => this.contentHead(id) });
     return await this.held.open(id);
   }
 
   private async openNow(id: string): Promise<Volume> {
-    checkReady(await this.head(id));
+    checkReady(await this.contentHead(id));
     const volume = await this.engine.open(id, (head) =>
       this.left.check(head, this.options.gateway),
     );
@@ -393,11 +460,14 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async openReadOnly(id: string, at?: PointName): Promise<OpenPoint> {
-    const head = await this.head(id);
+    return await this.openPoint(await this.head(id), at);
+  }
+
+  private async openPoint(head: VolumeHead, at: PointName): Promise<OpenPoint> {
     checkReady(head);
     if (at !== undefined && 'snapshot' in at) {
-      const pin = await this.points.findSnapshot(id, at.snapshot);
-      if (pin === undefined) throw missingSnapshot(id, at.snapshot);
+      const pin = await this.points.findSnapshot(head.id, at.snapshot);
+      if (pin === undefined) throw missingSnapshot(volumeIdOf(head), at.snapshot);
     }
     return await this.reader.open(head, at);
   }
@@ -432,7 +502,7 @@ export class VolumesOfGateway implements Volumes {
   ): Promise<void> {
     await this.attachments.forget(volume, attachment);
     for (const tell of this.detached) tell(volume, { attachment });
-    if (options.force === true) await this.fence(volume);
+    if (options.force === true) await this.fence(await this.contentOf(volume));
   }
 
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials> {
@@ -472,13 +542,20 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async backup(request: BackupRequest): Promise<BackupRecord> {
-    const head = await this.head(request.volume);
-    const open = (snapshot: string) => this.openReadOnly(head.id, { snapshot });
-    return await backUp({ context: this.engine.context, head, open }, request);
+    return await backUp(this.sourceOf(await this.head(request.volume)), request);
+  }
+
+  private sourceOf(head: VolumeHead): BackupSource {
+    const open = async (snapshot: string | undefined) =>
+      this.openPoint(
+        await this.contentHead(head.id),
+        snapshot === undefined ? undefined : { snapshot },
+      );
+    return { context: this.engine.context, head, open };
   }
 
   async restore(request: RestoreRequest): Promise<VolumeInfo> {
-    return infoOf(await this.maker.restore(request));
+    return await this.make(request, (content) => this.maker.restore({ ...request, ...content }));
   }
 
   async close(): Promise<void> {

@@ -43,8 +43,6 @@ export interface EngineVolume {
   readonly id: string;
   readonly name: string;
   readonly sizeBytes: number;
-  /** Tells it from other volumes that had its id. */
-  readonly createdUs: number;
   /** `ready`, or what is being done to it. */
   readonly state: string;
   /** It is the disk of an image, and only read. */
@@ -77,6 +75,7 @@ export interface EngineCredentials {
 export interface EngineBackupStore {
   put(name: string, chunks: readonly Buffer[]): Promise<void>;
   get(name: string): Promise<Buffer>;
+  has(name: string): Promise<boolean>;
   delete(name: string): Promise<void>;
 }
 
@@ -103,6 +102,15 @@ export interface EngineEncryption {
   readonly cipher: 'aes-256-xts';
 }
 
+/** New content for a volume that exists: built beside the old one, then swapped in. `settleReplacement` must follow, also after a failure. */
+export interface EngineReplacement {
+  readonly id: string;
+  /** The snapshots that may be deleted with the old content; any other one refuses the replacement. */
+  readonly snapshots: readonly string[];
+  /** The snapshot that the new content is a copy of; writes since then refuse the replacement. */
+  readonly copyOf?: string;
+}
+
 export interface VolumeEngine {
   get(id: string): Promise<EngineVolume>;
   /** A project's volumes by id, a page of them behind the marker. */
@@ -121,12 +129,11 @@ export interface VolumeEngine {
     readonly durability?: 'local' | 'replicated';
     readonly encryption?: EngineEncryption;
     readonly sealed?: boolean;
+    readonly replace?: EngineReplacement;
   }): Promise<EngineVolume>;
-  /** With `createdUs`, a volume that was made at another time is `missing`. */
-  delete(
-    id: string,
-    options?: { readonly force?: boolean; readonly createdUs?: number },
-  ): Promise<void>;
+  /** `new` deletes the old content; `old` brings it back and deletes the new one. */
+  settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
+  delete(id: string, options?: { readonly force?: boolean }): Promise<void>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,
@@ -158,12 +165,20 @@ export interface VolumeEngine {
     readonly id: string;
     readonly volume: string;
     readonly snapshot: string;
+    /** If this one can no longer be restored, the backup is a full one, and `onFull` is told why. */
     readonly parent?: EngineBackupRecord;
+    readonly onFull?: (reason: string) => void;
     readonly store: EngineBackupStore;
     readonly prefix: string;
     readonly onProgress?: (progress: EngineProgress) => void;
     readonly signal?: AbortSignal;
   }): Promise<EngineBackupRecord>;
+  /** Fails when an object of the backup, or of one that it builds on, is missing. */
+  checkBackup(request: {
+    readonly record: EngineBackupRecord;
+    readonly store: EngineBackupStore;
+    readonly signal?: AbortSignal;
+  }): Promise<void>;
   /** Removes a backup's objects; what later backups of its chain need is refused (`conflict`). */
   deleteBackup(request: {
     readonly record: EngineBackupRecord;
@@ -173,6 +188,7 @@ export interface VolumeEngine {
     readonly record: EngineBackupRecord;
     readonly store: EngineBackupStore;
     readonly id?: string;
+    readonly replace?: EngineReplacement;
     readonly name: string;
     readonly project: string;
     readonly sizeBytes?: number;

@@ -1,11 +1,7 @@
 /** Volumes that get another type or another key: what is refused, what becomes of them, and what when the process dies at any point of it. */
 import { expect, it } from 'vitest';
-import { roomOf } from '#cloud/state';
-import { Failure } from '#common';
 import { examineWorkflow } from '../operations/testing/examine.ts';
-import type { VolumeTables } from './tables.ts';
 import { newRemains, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
-import { removeData } from './workflows/change-volume.ts';
 
 it('seals a volume, gives it another key, and unseals it', async () => {
   const cloud = await startVolumeCloud();
@@ -55,59 +51,6 @@ it('seals a volume, gives it another key, and unseals it', async () => {
   await retype(202, '__DEFAULT__', 'on-demand');
   expect(await show()).toMatchObject({ status: 'available', encrypted: false });
   expect([cloud.keys.size, keyOf(), cloud.engine.kept.size]).toEqual([0, undefined, 1]);
-  await cloud.close();
-});
-
-it('leaves the sealed volume alone when a controller wakes that was about to delete the old one', async () => {
-  const remains = newRemains();
-  const { engine } = remains;
-  const asked = Promise.withResolvers<Parameters<typeof engine.delete>>();
-  const stalled = Promise.withResolvers<void>();
-  const gateway: typeof engine = {
-    ...engine,
-    delete: (...request) => {
-      asked.resolve(request);
-      return stalled.promise;
-    },
-  };
-  const first = await startVolumeCloud({}, 'sqlite', { remains, gateway });
-  const id = await volumeOf(first, '__DEFAULT__');
-  const action = { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } };
-  await first.call('member', 'POST', `/volumes/${id}/action`, action, '3.70');
-  const request = await asked.promise;
-  const closing = first.close();
-  stalled.reject(new Failure('closed', 'gateway-closed', 'The gateway is stopping'));
-  await closing;
-  const second = await startVolumeCloud({}, 'sqlite', { remains });
-  await second.settled();
-  const [keyId] = second.keys;
-  expect([...engine.kept.values()]).toMatchObject([{ id, keyId }]);
-
-  await expect(engine.delete(...request)).rejects.toMatchObject({ kind: 'missing' });
-
-  expect([...engine.kept.values()]).toMatchObject([{ id, keyId }]);
-  await second.close();
-  await remains.database.remove();
-});
-
-it('leaves the snapshots of the sealed volume alone when a controller wakes that was about to empty the old one', async () => {
-  const cloud = await startVolumeCloud();
-  const { engine, state } = cloud;
-  const id = await volumeOf(cloud, '__DEFAULT__');
-  const old = await engine.get(id);
-  const action = { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } };
-  await cloud.call('member', 'POST', `/volumes/${id}/action`, action, '3.70');
-  await cloud.settled();
-  const { body } = await cloud.call('member', 'POST', '/snapshots', {
-    snapshot: { volume_id: id },
-  });
-  await cloud.settled();
-
-  await state.transaction((transaction) =>
-    removeData({ db: roomOf<VolumeTables>(transaction), engine }, id, old.createdUs),
-  );
-
-  expect([...(engine.kept.get(id)?.snapshots.keys() ?? [])]).toEqual([body.snapshot.id]);
   await cloud.close();
 });
 

@@ -6,8 +6,10 @@ import { type Authenticate, volumeService } from './service.ts';
 import { consistentType } from './volume-facts.ts';
 import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
+import { convertWorkflow } from './workflows/convert.ts';
 import { createVolumeWorkflow } from './workflows/create-volume.ts';
 import { groupWorkflows } from './workflows/groups.ts';
+import { reimageWorkflow } from './workflows/reimage.ts';
 import { rekeyWorkflow } from './workflows/rekey.ts';
 import { retypeWorkflows } from './workflows/retype.ts';
 import { snapshotWorkflows } from './workflows/snapshots.ts';
@@ -31,7 +33,9 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   options.operations.add([
     createVolumeWorkflow(core),
     ...volumeWorkflows(core),
+    reimageWorkflow(core),
     ...retypeWorkflows(core),
+    convertWorkflow(core),
     rekeyWorkflow(core),
     ...snapshotWorkflows(core),
     ...backupWorkflows(core),

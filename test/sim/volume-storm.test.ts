@@ -4,22 +4,13 @@
  * `PILEUS_TEST_SEED` and `PILEUS_TEST_CALLS` make another storm of it.
  */
 import { expect, it } from 'vitest';
-import { deleteBackup } from '#block-gateway';
-import {
-  createMetrics,
-  isFailure,
-  MemoryDisk,
-  silentLogger,
-  systemClock,
-  systemRandom,
-} from '#common';
-import { snapshotBytes } from '#server/roles/volumes/volume-bytes';
+import { isFailure, systemRandom } from '#common';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { orphansOf } from '../../block-gateway/testing/reclaim.ts';
-import { smallSettings } from '../../block-gateway/testing/world.ts';
-import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
+import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 import { projects, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
 import { settledRows, storm } from '../../cloud/volume/testing/storm.ts';
+import { gatewayOver } from './gateway-cloud.ts';
 
 const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 const calls = Number(process.env.PILEUS_TEST_CALLS ?? 1000);
@@ -46,15 +37,7 @@ async function write(volumes: VolumesOfGateway, id: string): Promise<number> {
 
 it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed ${seed})`, async () => {
   const store = new MemoryStore();
-  const volumes = await createVolumes({
-    ...{ tables: store.tables, blobs: store.blobs, disk: new MemoryDisk(), folder: '/log' },
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: createMetrics() },
-    ...{ settings: smallSettings, gateway: 'gateway-1', secret: Buffer.alloc(32, 5) },
-  });
-  const gateway = Object.assign(Object.create(volumes) as VolumesOfGateway, {
-    deleteBackup,
-    contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
-  });
+  const { volumes, gateway } = await gatewayOver(store);
   const limits = { volumesPerProject: 1000, snapshotsPerProject: 1000 };
   const cloud = await startVolumeCloud(limits, 'sqlite', { gateway });
   const statuses = await storm(cloud, {

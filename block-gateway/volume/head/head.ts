@@ -70,6 +70,8 @@ export interface Lent {
 
 export interface VolumeHead extends Manifest, Lent {
   readonly id: string;
+  /** The id of the volume whose content this is, when it replaced that volume's first content. */
+  readonly contentOf?: string;
   readonly name: string;
   readonly project: string;
   readonly sizeBytes: number;
@@ -164,7 +166,9 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const sinceUs = fields.maybeWhole('sinceUs');
   const revertedUs = fields.maybeWhole('revertedUs');
   const revertedBy = fields.maybeText('revertedBy');
+  const contentOf = fields.maybeText('contentOf');
   return {
+    ...(contentOf === undefined ? {} : { contentOf }),
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),
     ...(encryption === undefined ? {} : { encryption: decodeEncryption(new Fields(encryption)) }),

@@ -1,4 +1,5 @@
 /** Backups: what is asked for, what is remembered, and where they go. */
+import type { Replacement } from '../service.ts';
 
 /** A place for backups: a container, an S3 bucket, another cluster. Names are made of letters, digits, `-`, `_`, `.` and `/`. */
 export interface BackupStore {
@@ -6,6 +7,7 @@ export interface BackupStore {
   put(name: string, chunks: readonly Buffer[]): Promise<void>;
   /** The whole object; `missing` when there is none. At most `backupObjectBytesMax`. */
   get(name: string): Promise<Buffer>;
+  has(name: string): Promise<boolean>;
   /** Deleting what is not there is fine. */
   delete(name: string): Promise<void>;
 }
@@ -42,27 +44,34 @@ export interface BackupRequest {
   readonly id: string;
   readonly volume: string;
   readonly snapshot: string;
-  /** The backup before, for an incremental one; its snapshot must still exist. */
+  /** The backup before, for an incremental one; its snapshot must still exist. If it can no longer be restored, a full backup is made instead. */
   readonly parent?: BackupRecord;
+  /** Told why the backup is a full one although it was given a parent. */
+  readonly onFull?: (reason: string) => void;
   readonly store: BackupStore;
   readonly prefix: string;
   readonly onProgress?: (progress: BackupProgress) => void;
   readonly signal?: AbortSignal;
 }
 
-export interface RestoreRequest {
+/** A backup with those that it builds on. */
+export interface BackupChain {
   readonly record: BackupRecord;
   readonly store: BackupStore;
-  /** The new volume. */
-  readonly id?: string;
-  readonly name: string;
-  readonly project: string;
-  readonly sizeBytes?: number;
   /**
    * The key that the backup must be sealed with, null for none. Whoever owns the store can change what lies in it, and must not be able
    * to name a key of somebody else. Left out, any is good: for operators.
    */
   readonly keyId?: string | null;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface RestoreRequest extends BackupChain {
+  /** The new volume, or with `replace` the one whose content is replaced. */
+  readonly id?: string;
+  readonly replace?: Replacement;
+  readonly name: string;
+  readonly project: string;
+  readonly sizeBytes?: number;
   readonly onProgress?: (progress: BackupProgress) => void;
-  readonly signal?: AbortSignal;
 }

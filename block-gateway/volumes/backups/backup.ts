@@ -10,6 +10,7 @@ import { dataEntry, EntryList, entriesMax, zeroEntry } from '../../volume/map/en
 import type { Pin } from '../../volume/points/pin-rows.ts';
 import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
 import { sectorBytes } from '../../volume/units.ts';
+import { volumeIdOf } from '../contents/content-row.ts';
 import type { OpenPoint } from '../service.ts';
 import {
   backupDataBytesMax,
@@ -20,19 +21,20 @@ import {
 } from './backup-format.ts';
 import type { BackupRecord, BackupRequest } from './backup-types.ts';
 import { type ChangedRange, changedRanges } from './changed-ranges.ts';
+import { findChainFault } from './check-chain.ts';
 
 export interface BackupSource {
   readonly context: EngineContext;
   readonly head: VolumeHead;
-  readonly open: (snapshot: string) => Promise<OpenPoint>;
+  /** Without a snapshot, the volume as it is now. */
+  readonly open: (snapshot: string | undefined) => Promise<OpenPoint>;
 }
 
 /** The snapshot whole, or what changed since the parent's. */
-export async function backUp(source: BackupSource, request: BackupRequest): Promise<BackupRecord> {
+export async function backUp(source: BackupSource, wanted: BackupRequest): Promise<BackupRecord> {
   const { head, open } = source;
+  const request = await withSoundParent(head, wanted);
   const { parent, snapshot } = request;
-  if (parent !== undefined && parent.volume !== head.id)
-    throw new Failure('invalid', 'bad-backup', 'The parent is a backup of another volume');
   const now = await open(snapshot);
   try {
     if (parent === undefined) return await shipPoint(source, request, now);
@@ -47,6 +49,20 @@ export async function backUp(source: BackupSource, request: BackupRequest): Prom
   }
 }
 
+/** A chain is restored with one key, so a key rotation begins a new chain, as a missing object does. */
+async function withSoundParent(head: VolumeHead, request: BackupRequest): Promise<BackupRequest> {
+  const { parent: record, ...full } = request;
+  if (record === undefined) return request;
+  if (record.volume !== volumeIdOf(head))
+    throw new Failure('invalid', 'bad-backup', 'The parent is a backup of another volume');
+  const { store, signal } = request;
+  const keyId = head.encryption?.keyId ?? null;
+  const fault = await findChainFault({ record, store, keyId, signal });
+  if (fault === undefined) return request;
+  request.onFull?.(fault.message);
+  return full;
+}
+
 async function shipPoint(
   source: BackupSource,
   request: BackupRequest,
@@ -54,13 +70,38 @@ async function shipPoint(
   before?: OpenPoint,
 ): Promise<BackupRecord> {
   const { context, head } = source;
-  const { blobs, keys, clock } = context;
-  const isWhole = wholeSegments(head, now, before);
-  const parts = { blobs, volumeId: head.id, now: now.volume, before: before?.volume, isWhole };
-  const ranges = changedRanges(parts);
+  const { keys, clock } = context;
+  const ranges = changesOf(source, now, before);
   const ciphers = await Ciphers.open(keys, head.encryption);
   const { pin, volume: point } = now;
   return await ship({ request, head, pin, point, ciphers, ranges, nowUs: clock.nowUs() });
+}
+
+/** Whether the volume was written to after the snapshot. Data that reclaim moved does not count. */
+export async function isChangedSince(source: BackupSource, snapshot: string): Promise<boolean> {
+  const before = await source.open(snapshot);
+  try {
+    const now = await source.open(undefined);
+    try {
+      if (now.pin.sizeBytes !== before.pin.sizeBytes) return true;
+      for await (const _range of changesOf(source, now, before)) return true;
+      return false;
+    } finally {
+      await now.release();
+    }
+  } finally {
+    await before.release();
+  }
+}
+
+function changesOf(
+  { context: { blobs }, head }: BackupSource,
+  now: OpenPoint,
+  before: OpenPoint | undefined,
+): AsyncIterable<ChangedRange> {
+  const points = { now: now.volume, before: before?.volume };
+  const isWhole = wholeSegments(head, now, before);
+  return changedRanges({ blobs, volumeId: head.id, ...points, isWhole });
 }
 
 /** After a revert to an instant nobody remembers for long which segment was cut, so then none counts as whole. */
@@ -111,7 +152,7 @@ async function ship(parts: Shipping): Promise<BackupRecord> {
   const { parent } = request;
   return {
     id: request.id,
-    volume: head.id,
+    volume: volumeIdOf(head),
     snapshot: pin.id,
     sizeBytes: pin.sizeBytes,
     createdUs: nowUs,

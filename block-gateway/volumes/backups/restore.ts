@@ -5,33 +5,14 @@ import { dataEntry, holdsData, zeroEntry } from '../../volume/map/entries.ts';
 import { ExtentMap, type Found } from '../../volume/map/extent-map.ts';
 import { sectorBytes } from '../../volume/units.ts';
 import type { Volume } from '../../volume/volume.ts';
-import {
-  type BackupManifest,
-  type BackupObject,
-  decodeBackupManifest,
-  decodeBackupObject,
-  manifestName,
-  objectName,
-} from './backup-format.ts';
+import { type BackupObject, decodeBackupObject, objectName } from './backup-format.ts';
 import type { RestoreRequest } from './backup-types.ts';
+import { readManifest, readObject } from './check-chain.ts';
 
 const extentSectorsMax = 65_536;
 
 /** What a backup is put into. */
 type Target = Pick<Volume, 'sizeBytes' | 'write'>;
-
-export async function readManifest(
-  request: RestoreRequest,
-  prefix: string,
-): Promise<BackupManifest> {
-  const manifest = decodeBackupManifest(await request.store.get(manifestName(prefix)));
-  const { keyId } = request;
-  if (keyId !== undefined && keyId !== (manifest.encryption?.keyId ?? null))
-    throw new Failure('denied', 'backup-key', 'The backup is sealed with another key', {
-      facts: { prefix },
-    });
-  return manifest;
-}
 
 export async function restoreInto(
   volume: Target,
@@ -51,7 +32,7 @@ export async function restoreInto(
     for (let number = 1; number <= manifest.objects; number++) {
       if (signal?.aborted === true)
         throw new Failure('closed', 'restore-cancelled', 'The restore was cancelled');
-      const source = await request.store.get(objectName(prefixes[index] ?? '', number));
+      const source = await readObject(request.store, objectName(prefixes[index] ?? '', number));
       const object = decodeBackupObject(source, { volume: manifest.volume, number }, cipher);
       checkRanges(object, volume.sizeBytes / sectorBytes);
       await restoring.apply(object);

@@ -24,10 +24,7 @@ export const volumeKinds = {
 const volumeFailed: Readonly<Record<string, string>> = {
   'volume.create': 'error',
   'volume.download': 'error',
-  'volume.restore': 'error_restoring',
   'volume.delete': 'error_deleting',
-  'volume.revert': 'error',
-  'volume.reimage': 'error',
 };
 
 export interface AttachmentFacts {
@@ -46,7 +43,10 @@ export function volumeStatus(
     const failed = volumeFailed[volume.operation_kind ?? ''];
     if (failed !== undefined) return failed;
   }
-  if (volume.made === 0) return 'error';
+  if (volume.made === 0)
+    return volume.failure !== null && volume.operation_kind === 'volume.restore'
+      ? 'error_restoring'
+      : 'error';
   if (transferring) return 'awaiting-transfer';
   const at = (stage: AttachmentStage) => attachments.some((each) => each.stage === stage);
   if (at('detaching')) return 'detaching';

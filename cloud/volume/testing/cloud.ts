@@ -52,12 +52,18 @@ export interface Remains {
   readonly database: TestDatabase;
   readonly engine: MemoryEngine;
   readonly keys: Set<string>;
+  readonly images: Map<string, ImageSource>;
+  readonly imageVolumes: Map<string, string>;
+  readonly objects: Map<string, Buffer>;
 }
 
 export const newRemains = (engineName: EngineName = 'sqlite'): Remains => ({
   database: new TestDatabase(engineName),
   engine: memoryEngine(),
   keys: new Set(),
+  images: new Map(),
+  imageVolumes: new Map(),
+  objects: new Map(),
 });
 
 /** With remains it goes on from them, and leaves them when it is closed. */
@@ -71,11 +77,9 @@ export async function startVolumeCloud(
     readonly gateway?: VolumeEngine;
   } = {},
 ): Promise<VolumeCloud> {
-  const { database, engine, keys } = life.remains ?? newRemains(engineName);
-  const images = new Map<string, ImageSource>();
-  const imageVolumes = new Map<string, string>();
+  const { database, engine, keys, images, imageVolumes, objects } =
+    life.remains ?? newRemains(engineName);
   const filled = new Map<string, { volume: string; snapshot: string }>();
-  const objects = new Map<string, Buffer>();
   const { state, operations, made, call, settled, close } = await startServiceCloud({
     database,
     migrations: [volumeMigrations, usageMigrations],
@@ -125,6 +129,7 @@ export async function startVolumeCloud(
               objects.set(`${project}/${container}/${name}`, Buffer.concat(chunks));
             },
             get: async (name) => found(objects.get(`${project}/${container}/${name}`), name),
+            has: async (name) => objects.has(`${project}/${container}/${name}`),
             delete: async (name) => {
               objects.delete(`${project}/${container}/${name}`);
             },

@@ -5,7 +5,6 @@ import type { EngineCredentials, EngineSource, VolumeEngine } from '../engine.ts
 interface Kept {
   readonly id: string;
   readonly name: string;
-  readonly createdUs: number;
   readonly state: string;
   readonly sealed: boolean;
   project: string;
@@ -25,7 +24,8 @@ export interface MemoryEngine extends VolumeEngine {
 
 export function memoryEngine(): MemoryEngine {
   const kept = new Map<string, Kept>();
-  let makings = 0;
+  /** By the id of a replacement that is not settled: the content that it swapped out. */
+  const replaced = new Map<string, Kept | undefined>();
   const the = (id: string): Kept => {
     const found = kept.get(id);
     if (found !== undefined) return found;
@@ -39,27 +39,45 @@ export function memoryEngine(): MemoryEngine {
       entries: [...kept.values()].filter((one) => one.project === project),
       next: undefined,
     }),
-    create: async ({ id, name, project, sizeBytes, from, qos, encryption, sealed = false }) => {
+    create: async ({
+      id,
+      name,
+      project,
+      sizeBytes,
+      from,
+      qos,
+      encryption,
+      sealed = false,
+      replace,
+    }) => {
       check('create');
       if (from !== undefined && 'volume' in from) the(from.volume);
+      if (replace !== undefined && !replaced.has(replace.id)) {
+        replaced.set(replace.id, kept.get(id));
+        kept.delete(id);
+      }
       const made: Kept = kept.get(id) ?? {
         id,
-        ...{ name, state: 'ready', sealed, createdUs: ++makings },
+        ...{ name, state: 'ready', sealed },
         project,
         sizeBytes,
         from,
         snapshots: new Map(),
-        attachments: new Map(),
+        attachments: replaced.get(replace?.id ?? '')?.attachments ?? new Map(),
         qos: qos ?? {},
         keyId: encryption?.keyId,
       };
       kept.set(id, made);
       return made;
     },
-    delete: async (id, { createdUs = the(id).createdUs } = {}) => {
+    settleReplacement: async (volume, replacement, keep) => {
+      const old = replaced.get(replacement);
+      if (!replaced.delete(replacement) || keep === 'new') return;
+      if (old === undefined) kept.delete(volume);
+      else kept.set(volume, old);
+    },
+    delete: async (id) => {
       check('delete');
-      if (the(id).createdUs !== createdUs)
-        throw new Failure('missing', 'volume-missing', 'There is no such volume');
       if (the(id).snapshots.size > 0)
         throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots');
       kept.delete(id);
@@ -126,10 +144,11 @@ export function memoryEngine(): MemoryEngine {
         shippedBytes: 0,
       };
     },
+    checkBackup: async ({ record, store }) => void (await store.get(`${record.prefix}/manifest`)),
     deleteBackup: async ({ record, store }) => store.delete(`${record.prefix}/manifest`),
-    restore: async ({ record, store, id = '', project, sizeBytes }) => {
+    restore: async ({ record, store, id = '', sizeBytes = record.sizeBytes, ...wanted }) => {
       await store.get(`${record.prefix}/manifest`);
-      return engine.create({ id, name: id, project, sizeBytes: sizeBytes ?? record.sizeBytes });
+      return engine.create({ ...wanted, id, sizeBytes });
     },
   };
   function check(call: string): void {

@@ -2,21 +2,22 @@
  * Backups: a pin (a snapshot of the engine), then the bytes that changed since the backup before, shipped to the object store. The pin
  * stays for the next incremental backup and goes with this one, or with the volume.
  */
-import Type from 'typebox';
-import { declareWorkflow, type Workflow } from '#cloud/operations';
+import Type, { type Static } from 'typebox';
+import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
-import type { VolumeCore } from '../core.ts';
+import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
 import { findRow, setWorked } from '../rows.ts';
+import { tell } from '../status/messages.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { BackupRow, VolumeTables } from '../tables.ts';
-import { parseRecord, sharersOf, storeOf } from './backup-records.ts';
-import { emptyVolume } from './change-volume.ts';
-import { makeVolume, shipTimeoutMs, theRow } from './create-volume.ts';
+import { parseRecord, recordOf, sharersOf, storeOf } from './backup-records.ts';
+import { makeVolume, shipTimeoutMs } from './create-volume.ts';
 import { missingIsDone } from './missing.ts';
+import { replacementSteps } from './replace-content.ts';
 
 const input = Type.Object({ backupId: Type.String(), volumeId: Type.String() });
 const minuteMs = 60_000;
@@ -62,6 +63,7 @@ function createWorkflow(core: VolumeCore): Workflow {
           const row = await theBackup(core, backupId);
           await holdKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           const parent = row.parent_id === null ? undefined : await theBackup(core, row.parent_id);
+          let whyFull: string | undefined;
           const record = await core.engine.backup({
             id: backupId,
             volume: volumeId,
@@ -69,6 +71,9 @@ function createWorkflow(core: VolumeCore): Workflow {
             store: storeOf(core, row),
             prefix: prefixOf(row),
             ...(parent?.record_json ? { parent: parseRecord(parent.record_json) } : {}),
+            onFull: (reason) => {
+              whyFull = reason;
+            },
             signal,
             onProgress: ({ doneBytes, totalBytes }) => progress(doneBytes, totalBytes, 'bytes'),
           });
@@ -81,6 +86,8 @@ function createWorkflow(core: VolumeCore): Workflow {
                 .set({ record_json: JSON.stringify(record), updated_at_us: core.clock.nowUs() })
                 .where('id', '=', backupId)
                 .execute();
+              if (whyFull !== undefined)
+                await recordFull(core, transaction, { row, operation, reason: whyFull });
             },
           };
         },
@@ -91,6 +98,28 @@ function createWorkflow(core: VolumeCore): Workflow {
       await finish(core, transaction, 'volume_backup', backupId, operation);
       await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
     },
+  });
+}
+
+/** A backup that was asked for as an incremental one, and has no parent after all. */
+async function recordFull(
+  core: VolumeCore,
+  transaction: Tx,
+  full: { readonly row: BackupRow; readonly operation: Operation; readonly reason: string },
+): Promise<void> {
+  const { row, operation, reason } = full;
+  await transaction
+    .updateTable('volume_backup')
+    .set({ parent_id: null })
+    .where('id', '=', row.id)
+    .execute();
+  await follow(core, transaction, 'backup', row.id);
+  await tell(core, transaction, {
+    projectId: row.project_id,
+    resource: { type: 'BACKUP', id: row.id },
+    event: 'VOLUME_BACKUP_BACKUP_CREATE',
+    text: `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`,
+    requestId: operation.requestId ?? '',
   });
 }
 
@@ -138,42 +167,30 @@ function deleteWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** Into a volume that is there: its content goes, and the backup's takes its place under the same id. */
+/** Into a volume that exists. */
 function restoreWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'backup.restore',
     input,
-    pointOfNoReturn: 'empty',
-    steps: [
+    ...replacementSteps<Static<typeof input>>(
+      core,
       {
-        name: 'empty',
-        timeoutMs: 10 * minuteMs,
-        retriesMax: 10,
-        run: ({ input: { volumeId }, memory }) => emptyVolume(core, volumeId, memory),
-      },
-      {
-        name: 'fill',
         timeoutMs: shipTimeoutMs,
-        retriesMax: 10,
-        run: async ({ input: { backupId, volumeId }, progress, signal }) => {
-          const { encryption_key_id, volume_json } = await theBackup(core, backupId);
-          const before = await theRow(core, volumeId);
-          const row = { ...before, encryption_key_id };
-          await makeVolume(core, row, { kind: 'backup', backupId }, { progress, signal });
-          if (before.encryption_key_id !== encryption_key_id)
-            await releaseKey(core, before.encryption_key_id, { kind: 'volumes', id: volumeId });
-          return {
-            commit: async (untyped) => {
-              await roomOf<VolumeTables>(untyped)
-                .updateTable('volume')
-                .set({ encryption_key_id, ...restoredColumns(volume_json) })
-                .where('id', '=', volumeId)
-                .execute();
-            },
-          };
+        retriesMax: 3,
+        run: async ({ input: { backupId }, signal }) => {
+          await core.engine.checkBackup({ ...(await recordOf(core, backupId)), signal });
+          return undefined;
         },
       },
-    ],
+      {
+        columns: async ({ backupId }) => {
+          const { encryption_key_id, volume_json } = await theBackup(core, backupId);
+          return { encryption_key_id, ...restoredColumns(volume_json) };
+        },
+        fill: (row, replace, { input: { backupId }, progress, signal }) =>
+          makeVolume(core, row, { kind: 'backup', backupId }, { progress, signal, replace }),
+      },
+    ),
     ended: async (untyped, operation, { backupId, volumeId }) => {
       const transaction = roomOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume', volumeId, operation);

@@ -1,13 +1,6 @@
-/** What happens to volumes that are there: deletion, growth, going back, another image. */
+/** What happens to volumes that are there: deletion, growth, going back. */
 import Type from 'typebox';
-import {
-  askAgain,
-  declareWorkflow,
-  type Memory,
-  type Step,
-  type StepResult,
-  type Workflow,
-} from '#cloud/operations';
+import { askAgain, declareWorkflow, type Step, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
@@ -16,20 +9,14 @@ import { findRow, type Reader, setWorked } from '../rows.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { makeVolume, theRow } from './create-volume.ts';
+import { theRow } from './create-volume.ts';
 import { missingIsDone } from './missing.ts';
 
 const oneVolume = { volumeId: Type.String() };
 const minuteMs = 60_000;
 
 export function volumeWorkflows(core: VolumeCore): readonly Workflow[] {
-  return [
-    deleteWorkflow(core),
-    discardWorkflow(core),
-    extendWorkflow(core),
-    revertWorkflow(core),
-    reimageWorkflow(core),
-  ];
+  return [deleteWorkflow(core), discardWorkflow(core), extendWorkflow(core), revertWorkflow(core)];
 }
 
 const removeStep = (core: VolumeCore): Step<{ readonly volumeId: string }> => ({
@@ -103,60 +90,27 @@ async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<bool
   return copy !== undefined;
 }
 
-/**
- * The step that deletes a volume's data, so that the next one makes it anew under the same id. Its first run only notes which volume that is. So a
- * controller that stood still in this step, and wakes when another has finished the operation, leaves the new volume and its snapshots alone.
- */
-export async function emptyVolume(
-  core: VolumeCore,
-  volumeId: string,
-  memory: Memory,
-): Promise<StepResult> {
-  const { oldCreatedUs } = memory;
-  if (oldCreatedUs === undefined)
-    return { remember: { oldCreatedUs: await createdUsOf(core, volumeId) }, againAfterMs: 0 };
-  if (typeof oldCreatedUs === 'number') await removeData(core, volumeId, oldCreatedUs);
-  return { commit: (transaction) => forgetPins(roomOf(transaction), volumeId) };
-}
-
-/** Null when the engine has no such volume. */
-async function createdUsOf(
-  core: Pick<VolumeCore, 'engine'>,
-  volumeId: string,
-): Promise<number | null> {
-  let createdUs: number | null = null;
-  await missingIsDone(async () => {
-    ({ createdUs } = await core.engine.get(volumeId));
-  });
-  return createdUs;
-}
-
-/**
- * Snapshots and the pins of backups go first, then the volume. Backups themselves stay where they were shipped to. With `createdUs` nothing goes of a
- * volume that was made at another time.
- */
-export async function removeData(
-  core: Pick<VolumeCore, 'db' | 'engine'>,
-  volumeId: string,
-  createdUs?: number,
-): Promise<void> {
-  const pins = await core.db
-    .selectFrom('volume_backup')
-    .select('pin_id as id')
-    .where('volume_id', '=', volumeId)
-    .where('pin_id', '<>', '')
-    .execute();
+/** Snapshots and the pins of backups go first, then the volume. Backups themselves stay where they were shipped to. */
+export async function removeData(core: VolumeCore, volumeId: string): Promise<void> {
   const snapshots = await core.db
     .selectFrom('volume_snapshot')
     .select('id')
     .where('volume_id', '=', volumeId)
     .execute();
-  // After the rows were read: while the old volume is there, they are its own.
-  if (createdUs !== undefined && (await createdUsOf(core, volumeId)) !== createdUs) return;
-  for (const { id } of [...snapshots, ...pins])
+  for (const id of [...snapshots.map(({ id }) => id), ...(await pinsOf(core, volumeId))])
     await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
-  const which = createdUs === undefined ? {} : { createdUs };
-  await missingIsDone(() => core.engine.delete(volumeId, { force: true, ...which }));
+  await missingIsDone(() => core.engine.delete(volumeId, { force: true }));
+}
+
+/** The engine's snapshots that the volume's backups keep for the next incremental one. */
+export async function pinsOf({ db }: VolumeCore, volumeId: string): Promise<string[]> {
+  const rows = await db
+    .selectFrom('volume_backup')
+    .select('pin_id')
+    .where('volume_id', '=', volumeId)
+    .where('pin_id', '<>', '')
+    .execute();
+  return rows.map(({ pin_id }) => pin_id);
 }
 
 /** Everything that is known of a volume, and what it counted. */
@@ -183,7 +137,7 @@ export async function removeRows(
 }
 
 /** Backups of a volume whose data went can still be restored, but no incremental one can build on them. */
-async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
+export async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
   await transaction
     .updateTable('volume_backup')
     .set({ pin_id: '' })
@@ -240,50 +194,6 @@ function revertWorkflow(core: VolumeCore): Workflow {
         run: async ({ input: { volumeId, snapshotId }, operation }) => {
           await core.engine.revert(volumeId, { snapshot: snapshotId }, operation.id);
           return undefined;
-        },
-      },
-    ],
-    ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
-  });
-}
-
-/** The old content goes; the same volume is made of the image anew. */
-function reimageWorkflow(core: VolumeCore): Workflow {
-  return declareWorkflow({
-    name: 'volume.reimage',
-    input: Type.Object({
-      ...oneVolume,
-      imageId: Type.String(),
-      imageMetadata: Type.Record(Type.String(), Type.String()),
-    }),
-    pointOfNoReturn: 'empty',
-    steps: [
-      {
-        name: 'empty',
-        timeoutMs: minuteMs,
-        retriesMax: 5,
-        run: ({ input: { volumeId }, memory }) => emptyVolume(core, volumeId, memory),
-      },
-      {
-        name: 'fill',
-        timeoutMs: minuteMs,
-        retriesMax: 5,
-        run: async ({ input: wanted, operation, signal, progress }) => {
-          const { volumeId, imageId, imageMetadata } = wanted;
-          const row = await theRow(core, volumeId);
-          const source = { kind: 'image', imageId } as const;
-          const made = await makeVolume(core, row, source, { signal, progress });
-          if (!made) return askAgain(operation, core.clock);
-          return {
-            commit: async (transaction) => {
-              await roomOf<VolumeTables>(transaction)
-                .updateTable('volume')
-                .set({ image_metadata_json: JSON.stringify(imageMetadata), bootable: 1 })
-                .where('id', '=', volumeId)
-                .execute();
-            },
-          };
         },
       },
     ],

@@ -4,7 +4,7 @@ import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
-import type { EngineTerms } from '../engine.ts';
+import type { EngineReplacement, EngineTerms } from '../engine.ts';
 import { ensureVolumeKey, holdBackupKey, releaseKey } from '../key-holders.ts';
 import { findRow, type Reader, setWorked } from '../rows.ts';
 import { engineQos, engineTerms, unfitSpec } from '../specs.ts';
@@ -85,23 +85,22 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-/** The engine's volume behind a row; made or adopted. False while the disk of its image is still being made. */
+/** The engine's volume behind a row, or with `replace` new content for it; made or adopted. False while the disk of its image is still being made. */
 export async function makeVolume(
   core: VolumeCore,
   row: VolumeRow,
   from: CreateInput['source'],
-  step: { readonly signal: AbortSignal; readonly progress: Report },
+  step: {
+    readonly signal: AbortSignal;
+    readonly progress: Report;
+    readonly replace?: EngineReplacement;
+  },
 ): Promise<boolean> {
   const terms = await termsOf(core, row.type_id);
   if (from.kind === 'backup') await holdBackupKey(core, row);
   else await ensureVolumeKey(core, row);
-  const common = {
-    id: row.id,
-    name: row.name ?? row.id,
-    project: row.project_id,
-    sizeBytes: row.size_gib * 2 ** 30,
-    ...encryptionFor(row),
-  };
+  const { replace } = step;
+  const common = { ...contentFor(row), ...(replace === undefined ? {} : { replace }) };
   if (from.kind !== 'backup') {
     const source = await engineSource(core, from);
     if (source === undefined) return false;
@@ -119,8 +118,16 @@ export async function makeVolume(
   return true;
 }
 
-export function encryptionFor({ encryption_key_id: keyId }: VolumeRow) {
-  return keyId === null ? {} : { encryption: { keyId, cipher: 'aes-256-xts' } as const };
+/** What the engine is told of a volume when it makes content for it. */
+export function contentFor(row: VolumeRow) {
+  const { id, encryption_key_id: keyId } = row;
+  return {
+    id,
+    name: row.name || id,
+    project: row.project_id,
+    sizeBytes: row.size_gib * 2 ** 30,
+    ...(keyId === null ? {} : { encryption: { keyId, cipher: 'aes-256-xts' } as const }),
+  };
 }
 
 /** What a type promises of its volumes. */

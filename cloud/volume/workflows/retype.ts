@@ -1,24 +1,23 @@
 /**
- * Another type for a volume that is there. Limits change in place. Between types of which one is encrypted the bytes are written again:
- *   1. A copy of the volume is made, sealed with a key of its own, or no longer sealed.
- *   2. The volume goes, with the key it had; what was cloned from it stays.
- *   3. The volume is made anew of the copy, under the id it has, and shares its bytes.
+ * Another type for a volume that is there. Limits change in place. Between types of which one is encrypted the volume is migrated: its content is replaced
+ * by a copy that is encrypted with a new key, or not at all.
  */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { type AnyTransaction, roomOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
+import type { EngineBytes } from '../engine.ts';
+import { ensureVolumeKey } from '../key-holders.ts';
 import { hold, volumeAmounts } from '../quotas.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
-import { emptyVolume, typeNameOf } from './change-volume.ts';
-import { encryptionFor, shipTimeoutMs, termsOf, theRow } from './create-volume.ts';
+import { typeNameOf } from './change-volume.ts';
+import { contentFor, termsOf, theRow } from './create-volume.ts';
 import { missingIsDone } from './missing.ts';
+import { replacementSteps } from './replace-content.ts';
 
 const minuteMs = 60_000;
-const keyId = Type.Union([Type.String(), Type.Null()]);
 const types = {
   volumeId: Type.String(),
   fromTypeId: Type.String(),
@@ -26,8 +25,11 @@ const types = {
   multiattach: Type.Boolean(),
 };
 
+export const migration = { ...types, toKeyId: Type.Union([Type.String(), Type.Null()]) };
+type Migration = Static<Type.TObject<typeof migration>>;
+
 export function retypeWorkflows(core: VolumeCore): readonly Workflow[] {
-  return [retypeWorkflow(core), convertWorkflow(core)];
+  return [retypeWorkflow(core), migrateWorkflow(core)];
 }
 
 function retypeWorkflow(core: VolumeCore): Workflow {
@@ -59,80 +61,56 @@ function retypeWorkflow(core: VolumeCore): Workflow {
   });
 }
 
-function convertWorkflow(core: VolumeCore): Workflow {
+function migrateWorkflow(core: VolumeCore): Workflow {
+  const input = Type.Object(migration);
   return declareWorkflow({
-    name: 'volume.convert',
-    input: Type.Object({ ...types, copyId: Type.String(), fromKeyId: keyId, toKeyId: keyId }),
-    pointOfNoReturn: 'empty',
-    steps: [
+    name: 'volume.migrate',
+    input,
+    ...replacementSteps<Migration>(
+      core,
       {
-        name: 'copy',
-        timeoutMs: shipTimeoutMs,
-        retriesMax: 5,
-        run: async ({ input: { volumeId, copyId, toKeyId }, operation }) => {
-          const row = { ...(await theRow(core, volumeId)), encryption_key_id: toKeyId };
-          await ensureVolumeKey(core, row);
+        timeoutMs: minuteMs,
+        retriesMax: 3,
+        run: async ({ input: { volumeId }, operation }) => {
           await core.engine.snapshot(volumeId, { id: operation.id });
-          await core.engine.create({
-            ...{ id: copyId, name: copyId, project: row.project_id },
-            sizeBytes: row.size_gib * 2 ** 30,
-            from: { bytes: await core.engine.contents(volumeId, operation.id) },
-            ...encryptionFor(row),
-          });
           return undefined;
         },
-        undo: async ({ input: { volumeId, copyId, toKeyId }, operation }) => {
-          await missingIsDone(() => core.engine.delete(copyId, { force: true }));
+        undo: async ({ input: { volumeId }, operation }) => {
           await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
-          await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
           return undefined;
         },
       },
       {
-        name: 'empty',
-        timeoutMs: 10 * minuteMs,
-        retriesMax: 10,
-        run: async ({ input: { volumeId }, operation, memory }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
-          return await emptyVolume(core, volumeId, memory);
-        },
-      },
-      {
-        name: 'make',
-        timeoutMs: minuteMs,
-        retriesMax: 10,
-        run: async ({ input: { volumeId, copyId, toTypeId, toKeyId, multiattach } }) => {
-          const row = { ...(await theRow(core, volumeId)), encryption_key_id: toKeyId };
+        columns: async (wanted) => migratedColumns(wanted),
+        fill: async (row, replace, { operation: { id: snapshot } }) => {
+          await ensureVolumeKey(core, row);
           await core.engine.create({
-            ...{ id: volumeId, name: row.name ?? volumeId, project: row.project_id },
-            sizeBytes: row.size_gib * 2 ** 30,
-            from: { volume: copyId },
-            ...encryptionFor(row),
-            ...(await termsOf(core, toTypeId)),
+            ...contentFor(row),
+            ...(await termsOf(core, row.type_id)),
+            from: { bytes: snapshotBytes(core, row, snapshot) },
+            replace: { ...replace, copyOf: snapshot },
           });
-          return {
-            commit: (transaction) =>
-              setVolume(core, transaction, volumeId, {
-                type_id: toTypeId,
-                encryption_key_id: toKeyId,
-                multiattach: multiattach ? 1 : 0,
-              }),
-          };
+          return true;
         },
       },
-      {
-        name: 'release',
-        timeoutMs: minuteMs,
-        retriesMax: 10,
-        run: async ({ input: { volumeId, copyId, fromKeyId } }) => {
-          await missingIsDone(() => core.engine.delete(copyId, { force: true }));
-          await releaseKey(core, fromKeyId, { kind: 'volumes', id: volumeId });
-          return undefined;
-        },
-      },
-    ],
-    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
+    ),
+    ended: (transaction, operation, wanted) => settleType(core, transaction, operation, wanted),
   });
+}
+
+/** Looked up only when they are read: a step that is repeated after the swap no longer finds the snapshot, and does not need it. */
+function snapshotBytes(core: VolumeCore, row: VolumeRow, snapshot: string): EngineBytes {
+  return {
+    sizeBytes: row.size_gib * 2 ** 30,
+    hold: async () => undefined,
+    async *read() {
+      yield* (await core.engine.contents(row.id, snapshot)).read();
+    },
+  };
+}
+
+export function migratedColumns({ toTypeId, toKeyId, multiattach }: Migration): Partial<VolumeRow> {
+  return { type_id: toTypeId, encryption_key_id: toKeyId, multiattach: multiattach ? 1 : 0 };
 }
 
 async function setVolume(
@@ -147,7 +125,7 @@ async function setVolume(
 }
 
 /** While it was being decided the volume counted towards both types. */
-async function settleType(
+export async function settleType(
   core: VolumeCore,
   untyped: AnyTransaction,
   operation: Operation,

@@ -136,6 +136,7 @@ export const words: Words = {
     'volume.revert': 'إعادة القرص إلى لقطة',
     'volume.reimage': 'كتابة صورة على القرص',
     'volume.retype': 'تغيير نوع القرص',
+    'volume.migrate': 'تغيير نوع القرص',
     'volume.rekey': 'تغيير مفتاح القرص',
     'volume.upload': 'إنشاء صورة من القرص',
     'volume.convert': 'قراءة القرص من ملف',

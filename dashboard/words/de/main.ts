@@ -141,6 +141,7 @@ export const words: Words = {
     'volume.revert': 'Datenträger auf Schnappschuss zurücksetzen:',
     'volume.reimage': 'Abbild auf Datenträger schreiben:',
     'volume.retype': 'Art des Datenträgers ändern:',
+    'volume.migrate': 'Art des Datenträgers ändern:',
     'volume.rekey': 'Schlüssel des Datenträgers ändern:',
     'volume.upload': 'Abbild vom Datenträger machen:',
     'volume.convert': 'Datenträger aus Datei lesen:',

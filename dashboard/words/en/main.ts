@@ -137,6 +137,7 @@ export const words = {
     'volume.revert': 'Take disk back to a snapshot',
     'volume.reimage': 'Write an image onto disk',
     'volume.retype': 'Change kind of disk',
+    'volume.migrate': 'Change kind of disk',
     'volume.rekey': 'Change key of disk',
     'volume.upload': 'Make an image of disk',
     'volume.convert': 'Read disk from a file',

@@ -35,6 +35,7 @@ export function folderBackups(root: string): BackupStore {
       if (size > backupObjectBytesMax) throw tooLarge(name);
       return await fs.promises.readFile(path);
     },
+    has: (name) => systemDisk.exists(pathOf(name)),
     async delete(name) {
       await fs.promises.rm(pathOf(name), { force: true });
     },
@@ -60,6 +61,7 @@ export function containerBackups(
       for await (const piece of object.read(0, object.info.size)) pieces.push(piece);
       return Buffer.concat(pieces);
     },
+    has: (name) => isFound(() => objects.objects.get(refOf(name))),
     async delete(name) {
       try {
         await objects.objects.delete(refOf(name));
@@ -68,6 +70,16 @@ export function containerBackups(
       }
     },
   };
+}
+
+export async function isFound(get: () => Promise<unknown>): Promise<boolean> {
+  try {
+    await get();
+    return true;
+  } catch (error) {
+    if (!isFailure(error, 'missing')) throw error;
+    return false;
+  }
 }
 
 function missing(name: string): Failure {

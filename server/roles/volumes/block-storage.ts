@@ -1,5 +1,5 @@
 /** The volume service over the block gateway; backups are objects of the project they belong to. */
-import { deleteBackup } from '#block-gateway';
+import { checkChain, deleteBackup } from '#block-gateway';
 import { authenticatorFor } from '#cloud/identity';
 import {
   type BackupStores,
@@ -19,6 +19,7 @@ import type { Controller } from '../controller.ts';
 import type { Gateway } from '../gateway.ts';
 import { serviceProject } from '../images/image.ts';
 import { imageContainer } from '../images/image-store.ts';
+import { isFound } from './backup-stores.ts';
 import { type BackupTargets, checkPlace, findPlace } from './backup-targets.ts';
 import { s3Backups } from './s3-backups.ts';
 import { snapshotBytes } from './volume-bytes.ts';
@@ -67,9 +68,10 @@ export async function openBlockStorage(
   });
 }
 
-/** The gateway's volumes, the removal of what they have shipped, and their bytes. */
+/** The gateway's volumes, the check and removal of what they have shipped, and their bytes. */
 function engineOf(volumes: Gateway['volumes']): VolumeEngine {
   return Object.assign(Object.create(volumes) as Gateway['volumes'], {
+    checkBackup: checkChain,
     deleteBackup,
     contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
   });
@@ -117,6 +119,8 @@ function backupStore(objects: ObjectService, account: string, name: string): Eng
       for await (const chunk of found.read(0, found.info.size)) chunks.push(Buffer.from(chunk));
       return Buffer.concat(chunks);
     },
+    has: (object) =>
+      isFound(async () => objects.objects.get({ container: await open(), name: object })),
     delete: async (object) => {
       await objects.objects.delete({ container: await open(), name: object });
     },

@@ -41,6 +41,11 @@ export function s3Backups(
       refuse(answer, [200], name);
       return answer.body;
     },
+    has: async (name) => {
+      const answer = await ask('HEAD', pathOf(name));
+      refuse(answer, [200, 404], name);
+      return answer.status === 200;
+    },
     delete: async (name) => refuse(await ask('DELETE', pathOf(name)), [200, 204, 404], name),
   };
 }
@@ -92,7 +97,7 @@ async function request(
   const undici = await import('undici');
   const answer = await undici.request(`${origin}${path}`, {
     dispatcher: await dispatcherOf(target),
-    method: method as 'GET' | 'PUT' | 'DELETE',
+    method: method as 'GET' | 'HEAD' | 'PUT' | 'DELETE',
     headers,
     ...(sent === undefined ? {} : { body: Readable.from(inPieces(sent), { objectMode: false }) }),
     headersTimeout: requestTimeoutMs,

@@ -28,6 +28,11 @@ export class SlowBackups implements BackupStore {
     return await this.inner.get(name);
   }
 
+  async has(name: string): Promise<boolean> {
+    await this.wait();
+    return await this.inner.has(name);
+  }
+
   async delete(name: string): Promise<void> {
     await this.wait();
     await this.inner.delete(name);

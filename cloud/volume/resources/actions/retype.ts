@@ -70,19 +70,14 @@ async function beginRetype(
     // Until it is decided the volume counts towards both types.
     const amounts = volumeAmounts(type.name, volume.size_gib);
     await hold(core, transaction, volume.project_id, volumeId, amounts);
-    const keys = {
-      copyId: core.newId(),
-      fromKeyId: volume.encryption_key_id,
-      toKeyId: encrypted ? core.newId() : null,
-    };
     await begin(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.retype',
-      workflow: converts ? 'volume.convert' : 'volume.retype',
+      workflow: converts ? 'volume.migrate' : 'volume.retype',
       input: {
         ...{ volumeId, fromTypeId: before.id, toTypeId: type.id, multiattach },
-        ...(converts ? keys : {}),
+        ...(converts ? { toKeyId: encrypted ? core.newId() : null } : {}),
       },
       projectId: volume.project_id,
     });

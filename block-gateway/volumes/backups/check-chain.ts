@@ -1,0 +1,85 @@
+/** Whether a backup can still be restored, as far as that can be told without reading its data. The store's owner may delete any object at any time. */
+import { Failure, isFailure } from '#common';
+import {
+  type BackupManifest,
+  decodeBackupManifest,
+  manifestName,
+  objectName,
+} from './backup-format.ts';
+import type { BackupChain, BackupStore } from './backup-types.ts';
+
+const checksAtOnce = 16;
+
+/**
+ * Reads the manifest of the backup and of each one that it builds on, and looks for every object that they list. Fails `missing`, `corrupt` or
+ * `denied` (backup-key).
+ */
+export async function checkChain(chain: BackupChain): Promise<void> {
+  const { record, store, signal } = chain;
+  for (const prefix of [record.prefix, ...record.chain]) {
+    const { objects } = await readManifest(chain, prefix);
+    for (let first = 1; first <= objects; first += checksAtOnce) {
+      if (signal?.aborted === true)
+        throw new Failure('closed', 'backup-cancelled', 'The check of the backup was cancelled');
+      const length = Math.min(checksAtOnce, objects - first + 1);
+      const names = Array.from({ length }, (_, index) => objectName(prefix, first + index));
+      await Promise.all(names.map((name) => checkPresent(store, name)));
+    }
+  }
+}
+
+/** Why no backup can build on this one; undefined when one can. A store that does not answer is a failure, not a reason. */
+export async function findChainFault(chain: BackupChain): Promise<Failure | undefined> {
+  try {
+    await checkChain(chain);
+    return undefined;
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    if (error.kind === 'missing' || error.kind === 'corrupt' || error.code === 'backup-key')
+      return error;
+    throw error;
+  }
+}
+
+export async function readManifest(chain: BackupChain, prefix: string): Promise<BackupManifest> {
+  const manifest = decodeManifestAt(await readObject(chain.store, manifestName(prefix)), prefix);
+  const { keyId } = chain;
+  if (keyId !== undefined && keyId !== (manifest.encryption?.keyId ?? null))
+    throw new Failure('denied', 'backup-key', 'The backup is encrypted with another key', {
+      facts: { prefix },
+    });
+  return manifest;
+}
+
+export async function readObject(store: BackupStore, name: string): Promise<Buffer> {
+  try {
+    return await store.get(name);
+  } catch (error) {
+    throw isFailure(error, 'missing') ? missingObject(name, error) : error;
+  }
+}
+
+function decodeManifestAt(source: Buffer, prefix: string): BackupManifest {
+  try {
+    return decodeBackupManifest(source);
+  } catch (error) {
+    if (!isFailure(error, 'corrupt')) throw error;
+    throw new Failure('corrupt', 'backup-manifest', "The backup's manifest is damaged", {
+      facts: { prefix },
+      cause: error,
+    });
+  }
+}
+
+async function checkPresent(store: BackupStore, name: string): Promise<void> {
+  if (!(await store.has(name))) throw missingObject(name);
+}
+
+function missingObject(object: string, cause?: unknown): Failure {
+  return new Failure(
+    'missing',
+    'backup-missing',
+    'An object of the backup was deleted from its container; use another backup',
+    { facts: { object }, cause },
+  );
+}

@@ -1,0 +1,171 @@
+/**
+ * Replacing the content of a volume:
+ *   1. The content row names the new content, so that deleting the volume finds it.
+ *   2. The new content is built beside the old one, which stays in use.
+ *   3. One compare-and-set makes it current. The old content is kept.
+ *   4. The caller settles the replacement: either the old content is deleted, or it becomes current again and the new one is deleted.
+ *
+ * Every step may be repeated, also by a controller that was paused while another one finished the work.
+ */
+import type { Tables } from '#cluster';
+import { Failure, isFailure } from '#common';
+import { isVolumeId, type VolumeHead } from '../../volume/head/head.ts';
+import { findHead } from '../../volume/head/head-row.ts';
+import { settleIndex } from '../index-rows.ts';
+import { badVolume } from '../new-volume.ts';
+import type { OpenVolumes } from '../open-volumes.ts';
+import type { Points } from '../points.ts';
+import type { Replacement } from '../service.ts';
+import {
+  type Contents,
+  contentRef,
+  decodeContents,
+  encodeContents,
+  findContents,
+  findCurrentHead,
+  volumeIdOf,
+} from './content-row.ts';
+import { confirmed, deleted, staged, swapped, undone, withoutSpares } from './transitions.ts';
+
+export interface ReplacementParts {
+  readonly tables: Tables;
+  readonly points: Points;
+  readonly held: OpenVolumes;
+  /** Closes the connections of the volume's clients, which get the current content when they reconnect. */
+  readonly disconnect: (volumeId: string) => void;
+  readonly isChangedSince: (head: VolumeHead, snapshot: string) => Promise<boolean>;
+}
+
+export class Replacements {
+  private readonly parts: ReplacementParts;
+
+  constructor(parts: ReplacementParts) {
+    this.parts = parts;
+  }
+
+  /** Steps 1 to 3. A volume that has no content, because its creation failed, gets one. */
+  async replace(
+    volumeId: string | undefined,
+    replacement: Replacement,
+    build: (content: { readonly id: string; readonly contentOf: string }) => Promise<VolumeHead>,
+  ): Promise<VolumeHead> {
+    const { id } = replacement;
+    if (volumeId === undefined || !isVolumeId(volumeId) || !isVolumeId(id) || id === volumeId)
+      throw badVolume('A replacement needs the UUID of its volume and a UUID of its own');
+    await this.checkReplaceable(volumeId, replacement);
+    await this.change(volumeId, (contents) => staged(contents, id));
+    const head = await build({ id, contentOf: volumeId });
+    await this.checkReplaceable(volumeId, replacement);
+    try {
+      await this.switchContent(volumeId, (contents) => swapped(contents, id));
+    } catch (error) {
+      if (isFailure(error) && error.code === 'replacement-ended')
+        await this.deleteIfUnnamed(volumeId, id);
+      throw error;
+    }
+    return head;
+  }
+
+  /** Step 4. */
+  async settle(volumeId: string, id: string, keep: 'new' | 'old'): Promise<void> {
+    if (keep === 'new') await this.change(volumeId, (contents) => confirmed(contents, id));
+    else await this.switchContent(volumeId, (contents) => undone(contents, id));
+    await this.deleteRetired(volumeId);
+  }
+
+  /** For a volume that is being deleted: everything but its current content. */
+  async deleteSpares(volumeId: string): Promise<void> {
+    if ((await findContents(this.parts.tables, volumeId)) === undefined) return;
+    await this.change(volumeId, withoutSpares);
+    await this.deleteRetired(volumeId);
+  }
+
+  /** The last step of a volume's deletion. */
+  async forget(volumeId: string): Promise<void> {
+    const { tables } = this.parts;
+    const seen = await findContents(tables, volumeId);
+    if (seen === undefined) return;
+    await tables.update(contentRef(volumeId), (row) =>
+      row !== undefined && decodeContents(row.meta).current === seen.current ? 'delete' : 'keep',
+    );
+  }
+
+  /** Refuses when the old content holds data that the caller does not know of. */
+  private async checkReplaceable(volumeId: string, replacement: Replacement): Promise<void> {
+    const { tables, points, held, isChangedSince } = this.parts;
+    const { id, snapshots, copyOf } = replacement;
+    const old = await findCurrentHead(tables, volumeId);
+    if (old?.state !== 'ready' || old.id === id) return;
+    const unknown = (await points.snapshots(old.id)).find(
+      (pin) => pin.id !== copyOf && !snapshots.includes(pin.id),
+    );
+    if (unknown !== undefined)
+      throw new Failure(
+        'conflict',
+        'snapshot-in-use',
+        'The volume has a snapshot that would be lost with its content; delete the snapshot first',
+        { facts: { volumeId, snapshot: unknown.id } },
+      );
+    if (copyOf === undefined) return;
+    if (await isChangedSince(old, copyOf))
+      throw new Failure(
+        'conflict',
+        'volume-changed',
+        'The volume was written to while it was being copied; disconnect its clients and try again',
+        { facts: { volumeId } },
+      );
+    held.checkUnused(old.id);
+  }
+
+  /** A change that may make another content current. An earlier try may have stopped after the write, so clients and index follow in any case. */
+  private async switchContent(
+    volumeId: string,
+    change: (contents: Contents) => Contents,
+  ): Promise<void> {
+    const { tables, disconnect } = this.parts;
+    const { before, after } = await this.change(volumeId, change);
+    if (before.current !== after.current || after.previous !== undefined) disconnect(volumeId);
+    for (const content of new Set([before.current, after.current])) {
+      const head = await findHead(tables, content);
+      if (head !== undefined) await settleIndex(tables, head);
+    }
+  }
+
+  private async change(
+    volumeId: string,
+    change: (contents: Contents) => Contents,
+  ): Promise<{ readonly before: Contents; readonly after: Contents }> {
+    const first: Contents = { current: volumeId, retired: [], ended: [] };
+    let outcome = { before: first, after: first };
+    await this.parts.tables.update(contentRef(volumeId), (row) => {
+      const before = row === undefined ? first : decodeContents(row.meta);
+      const after = change(before);
+      outcome = { before, after };
+      if (after === before) return 'keep';
+      return { meta: encodeContents(after), bytes: 0, body: Buffer.alloc(0) };
+    });
+    return outcome;
+  }
+
+  private async deleteRetired(volumeId: string): Promise<void> {
+    for (const id of (await findContents(this.parts.tables, volumeId))?.retired ?? []) {
+      await this.deleteContent(volumeId, id);
+      await this.change(volumeId, (contents) => deleted(contents, id));
+    }
+  }
+
+  /** The controller that ended a replacement may have looked for its content before that was built. */
+  private async deleteIfUnnamed(volumeId: string, id: string): Promise<void> {
+    const { current, next, previous } = (await findContents(this.parts.tables, volumeId)) ?? {};
+    if (![current, next, previous].includes(id)) await this.deleteContent(volumeId, id);
+  }
+
+  /** With its snapshots. Clones keep what they share. */
+  private async deleteContent(volumeId: string, id: string): Promise<void> {
+    const { tables, points, held } = this.parts;
+    const head = await findHead(tables, id);
+    if (head === undefined || volumeIdOf(head) !== volumeId) return;
+    await held.end(id, 'unwanted');
+    await points.purge(head);
+  }
+}

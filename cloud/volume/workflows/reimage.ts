@@ -1,0 +1,43 @@
+/** A volume's content is replaced by a clone of an image's disk. */
+import Type, { type Static } from 'typebox';
+import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
+import { roomOf } from '#cloud/state';
+import type { VolumeCore } from '../core.ts';
+import { finish } from '../status/operations.ts';
+import type { VolumeTables } from '../tables.ts';
+import { makeVolume } from './create-volume.ts';
+import { replacementSteps } from './replace-content.ts';
+
+const input = Type.Object({
+  volumeId: Type.String(),
+  imageId: Type.String(),
+  imageMetadata: Type.Record(Type.String(), Type.String()),
+});
+
+export function reimageWorkflow(core: VolumeCore): Workflow {
+  return declareWorkflow({
+    name: 'volume.reimage',
+    input,
+    ...replacementSteps<Static<typeof input>>(
+      core,
+      {
+        timeoutMs: 60_000,
+        retriesMax: 3,
+        run: async ({ input: { imageId }, operation }) =>
+          (await core.images.volumeOf(imageId)) === undefined
+            ? askAgain(operation, core.clock)
+            : undefined,
+      },
+      {
+        columns: async ({ imageMetadata }) => ({
+          image_metadata_json: JSON.stringify(imageMetadata),
+          bootable: 1,
+        }),
+        fill: (row, replace, { input: { imageId }, signal, progress }) =>
+          makeVolume(core, row, { kind: 'image', imageId }, { signal, progress, replace }),
+      },
+    ),
+    ended: (transaction, operation, { volumeId }) =>
+      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+  });
+}

@@ -1,0 +1,131 @@
+/**
+ * The steps of every operation that replaces a volume's content: restore, reimage and a retype that copies.
+ *   1. `prepare` checks or makes the source.
+ *   2. `fill` has the engine build the new content beside the old one and swap it in. The volume's row changes when this step is recorded.
+ *   3. `release` deletes the old content and lets go of its key.
+ *
+ * Only `release` is past the point of no return. A failure or a cancellation before it brings the old content back.
+ */
+import { askAgain, type Step, type StepContext } from '#cloud/operations';
+import { type AnyTransaction, roomOf } from '#cloud/state';
+import { isFailure } from '#common';
+import type { VolumeCore } from '../core.ts';
+import type { EngineReplacement } from '../engine.ts';
+import { releaseKey } from '../key-holders.ts';
+import { setWorked } from '../rows.ts';
+import { follow } from '../status/usage.ts';
+import type { VolumeRow, VolumeTables } from '../tables.ts';
+import { forgetPins, pinsOf } from './change-volume.ts';
+import { shipTimeoutMs, theRow } from './create-volume.ts';
+
+const minuteMs = 60_000;
+const releaseTriesMax = 5;
+
+export interface OneVolume {
+  readonly volumeId: string;
+}
+
+export interface Filling<I> {
+  /** The columns that change with the content. */
+  columns(input: I): Promise<Partial<VolumeRow>>;
+  /** `row` has those columns already. False while the source is still being made. */
+  fill(row: VolumeRow, replace: EngineReplacement, step: StepContext<I>): Promise<boolean>;
+}
+
+/** For `declareWorkflow`. */
+export function replacementSteps<I extends OneVolume>(
+  core: VolumeCore,
+  prepare: Omit<Step<I>, 'name'>,
+  filling: Filling<I>,
+): { readonly steps: readonly Step<I>[]; readonly pointOfNoReturn: string } {
+  const first: Step<I> = {
+    ...prepare,
+    name: 'prepare',
+    undo: async (step) => {
+      await prepare.undo?.(step);
+      const { input, operation } = step;
+      if (await hasContent(core, input.volumeId)) return undefined;
+      // Its creation had failed, or an earlier release, which deleted the content first, began this operation.
+      return {
+        commit: (transaction) =>
+          setWorked(roomOf(transaction), 'volume', input.volumeId, { made: 0 }, operation.id),
+      };
+    },
+  };
+  const steps = [first, fillStep(core, filling), releaseStep(core)];
+  return { steps, pointOfNoReturn: 'release' };
+}
+
+export function fillStep<I extends OneVolume>(core: VolumeCore, filling: Filling<I>): Step<I> {
+  return {
+    name: 'fill',
+    timeoutMs: shipTimeoutMs,
+    retriesMax: 3,
+    run: async (step) => {
+      const { input, operation } = step;
+      const before = await theRow(core, input.volumeId);
+      const columns = await filling.columns(input);
+      const replace = { id: operation.id, snapshots: await pinsOf(core, before.id) };
+      const row = { ...before, ...columns };
+      if (!(await filling.fill(row, replace, step))) return askAgain(operation, core.clock);
+      const keepsKey = row.encryption_key_id === before.encryption_key_id;
+      return {
+        remember: { oldKeyId: keepsKey ? null : before.encryption_key_id },
+        commit: (transaction) => recordSwap(core, transaction, before.id, columns),
+      };
+    },
+    undo: async ({ input, operation }) => {
+      const row = await theRow(core, input.volumeId);
+      await core.engine.settleReplacement(row.id, operation.id, 'old');
+      const { encryption_key_id: keyId } = await filling.columns(input);
+      if (keyId !== row.encryption_key_id)
+        await releaseKey(core, keyId, { kind: 'volumes', id: row.id });
+      return undefined;
+    },
+  };
+}
+
+export function releaseStep(core: VolumeCore): Step<OneVolume> {
+  return {
+    name: 'release',
+    timeoutMs: 10 * minuteMs,
+    retriesMax: releaseTriesMax,
+    run: async ({ input: { volumeId }, operation, memory: { oldKeyId }, attempt }) => {
+      try {
+        await core.engine.settleReplacement(volumeId, operation.id, 'new');
+      } catch (error) {
+        if (!isFailure(error) || attempt < releaseTriesMax) throw error;
+        // The volume is complete. Its next replacement or its deletion deletes what is left.
+        core.log.warn({ err: error, volume: volumeId }, 'replaced content could not be deleted');
+      }
+      if (typeof oldKeyId === 'string')
+        await releaseKey(core, oldKeyId, { kind: 'volumes', id: volumeId });
+      return undefined;
+    },
+  };
+}
+
+async function recordSwap(
+  core: VolumeCore,
+  untyped: AnyTransaction,
+  volumeId: string,
+  columns: Partial<VolumeRow>,
+): Promise<void> {
+  const transaction = roomOf<VolumeTables>(untyped);
+  await transaction
+    .updateTable('volume')
+    .set({ ...columns, made: 1, updated_at_us: core.clock.nowUs() })
+    .where('id', '=', volumeId)
+    .execute();
+  await forgetPins(transaction, volumeId);
+  await follow(core, transaction, 'volume', volumeId);
+}
+
+async function hasContent({ engine }: VolumeCore, volumeId: string): Promise<boolean> {
+  try {
+    return (await engine.get(volumeId)).state === 'ready';
+  } catch (error) {
+    if (!isFailure(error, 'missing')) throw error;
+    return false;
+  }
+}

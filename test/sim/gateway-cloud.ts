@@ -1,0 +1,27 @@
+/** The volume API over the real gateway, with the store in memory. */
+import { checkChain, deleteBackup, type KeyStore } from '#block-gateway';
+import type { VolumeEngine } from '#cloud/volume';
+import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
+import { snapshotBytes } from '#server/roles/volumes/volume-bytes';
+import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
+import { smallSettings } from '../../block-gateway/testing/world.ts';
+import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
+
+/** A gateway, and the same as the volume service is given it. */
+export async function gatewayOver(
+  store: MemoryStore,
+  keys?: KeyStore,
+): Promise<{ readonly volumes: VolumesOfGateway; readonly gateway: VolumeEngine }> {
+  const volumes = await createVolumes({
+    ...{ tables: store.tables, blobs: store.blobs, disk: new MemoryDisk(), folder: '/log' },
+    ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: createMetrics() },
+    ...{ settings: smallSettings, gateway: 'gateway-1', secret: Buffer.alloc(32, 5) },
+    ...(keys === undefined ? {} : { keys }),
+  });
+  const gateway = Object.assign(Object.create(volumes) as VolumesOfGateway, {
+    checkBackup: checkChain,
+    deleteBackup,
+    contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
+  });
+  return { volumes, gateway };
+}

@@ -1,0 +1,333 @@
+/** Restore, reimage and retype over the real gateway: a volume has its old content or its new one, whatever fails and wherever the controller dies. */
+import { describe, expect, it } from 'vitest';
+import { Failure, randomUuid, systemRandom } from '#common';
+import type { OperationRow } from '../../cloud/operations/record.ts';
+import { examineWorkflow } from '../../cloud/operations/testing/examine.ts';
+import { projects } from '../../cloud/volume/testing/cloud.ts';
+import { bytes, VolumeScene } from './volume-scene.ts';
+
+const act = (scene: VolumeScene, action: object) =>
+  scene.begin('POST', `/volumes/${scene.volumeId}/action`, action);
+
+const replacements = {
+  restore: {
+    byte: bytes.backup,
+    begin: (scene: VolumeScene) =>
+      scene.begin('POST', `/backups/${scene.backupId}/restore`, {
+        restore: { volume_id: scene.volumeId },
+      }),
+  },
+  reimage: {
+    byte: bytes.image,
+    begin: (scene: VolumeScene) => act(scene, { 'os-reimage': { image_id: scene.imageId } }),
+  },
+  retype: {
+    byte: bytes.present,
+    begin: (scene: VolumeScene) =>
+      act(scene, { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } }),
+  },
+};
+type Kind = keyof typeof replacements;
+const kinds: readonly Kind[] = ['restore', 'reimage', 'retype'];
+
+async function replace(scene: VolumeScene, kind: Kind): Promise<void> {
+  await replacements[kind].begin(scene);
+  await scene.cloud.settled();
+}
+
+async function expectOnly(scene: VolumeScene, byte: number): Promise<void> {
+  expect((await scene.show()).status).toBe('available');
+  expect(await scene.read()).toBe(byte);
+  expect(scene.contents()).toHaveLength(1);
+  expect(await scene.listed()).toEqual([scene.volumeId]);
+}
+
+const deleteObjects = (scene: VolumeScene, ending: string) => {
+  const { objects } = scene.remains;
+  for (const name of objects.keys()) if (name.endsWith(ending)) objects.delete(name);
+};
+
+/** The next time that the engine has swapped, `then` happens before the step goes on. */
+function afterSwap(scene: VolumeScene, then: () => Promise<void>): void {
+  const { gateway, volumes } = scene;
+  const andThen = async <T>(made: Promise<T>) => {
+    await made;
+    await then();
+    return made;
+  };
+  gateway.create = (wanted) => andThen(volumes.create(wanted));
+  gateway.restore = (request) => andThen(volumes.restore(request));
+}
+
+describe.each(kinds)('a %s', (kind) => {
+  it('keeps the id and the attachments; snapshots, clones and backups follow the swap', async () => {
+    const scene = await VolumeScene.start();
+    const { volumeId, volumes } = scene;
+    const { byte } = replacements[kind];
+    const cloneOf = async (source: object) =>
+      (await scene.ask('POST', '/volumes', { volume: source })).volume.id;
+    const before = await cloneOf({ source_volid: volumeId });
+    const { exportName } = await volumes.attach({ volume: volumeId, id: 'operator' });
+    const disconnected: string[] = [];
+    volumes.onDetach((id) => disconnected.push(id));
+
+    await replace(scene, kind);
+
+    expect(disconnected).toEqual([volumeId]);
+    expect(await volumes.attachments.authenticate(exportName)).toMatchObject({ volume: volumeId });
+    expect(await volumes.find(projects.one, volumeId)).toMatchObject({ id: volumeId });
+    const { snapshot } = await scene.ask('POST', '/snapshots', {
+      snapshot: { volume_id: volumeId },
+    });
+    expect(await volumes.listSnapshots(volumeId)).toMatchObject([{ volume: volumeId }]);
+    await scene.backUp();
+    await scene.write(bytes.later, 8192);
+    const incremental = await scene.backUp({ incremental: true });
+    expect(incremental).toMatchObject({ status: 'available', is_incremental: true });
+    const { restore } = await scene.ask('POST', `/backups/${incremental.id}/restore`, {
+      restore: {},
+    });
+    const after = [await cloneOf({ snapshot_id: snapshot.id }), restore.volume_id, volumeId];
+    for (const id of after) expect(await scene.read(id)).toBe(byte);
+    expect(await scene.read(restore.volume_id, 8192)).toBe(bytes.later);
+    expect(await scene.read(before)).toBe(bytes.present);
+    expect((await volumes.usage(volumeId)).liveBytes).toBe(8192);
+    await scene.end();
+  });
+
+  it('is completed wherever its controller dies', async () => {
+    await examineWorkflow(async () => {
+      const scene = await VolumeScene.start();
+      await scene.cloud.close();
+      return {
+        open: (reached) => scene.open(reached),
+        start: async (operations) => {
+          await replacements[kind].begin(scene);
+          return (await operations.findLatest({ type: 'volume', id: scene.volumeId }))?.id ?? '';
+        },
+        check: async ({ state }, diedAt) => {
+          await scene.open();
+          expect({ diedAt, state }).toEqual({ diedAt, state: 'succeeded' });
+          await expectOnly(scene, replacements[kind].byte);
+        },
+        remove: () => scene.end(),
+      };
+    });
+  }, 120_000);
+
+  it('that fails after the swap brings the old content back', async () => {
+    const scene = await VolumeScene.start();
+    const before = await scene.show();
+    afterSwap(scene, () => Promise.reject(new Failure('unreachable', 'no-quorum', 'No quorum')));
+    await replace(scene, kind);
+    await expectOnly(scene, bytes.present);
+    expect(await scene.show()).toEqual(before);
+    expect([await scene.messages(), scene.remains.keys.size]).toEqual([['No quorum'], 0]);
+    expect(await scene.backUp({ incremental: true })).toMatchObject({ is_incremental: true });
+    await scene.end();
+  });
+
+  it('spares a snapshot that was made on the command line', async () => {
+    const scene = await VolumeScene.start();
+    await scene.volumes.snapshot(scene.volumeId, { id: 'by-operator' });
+    await replace(scene, kind);
+    await expectOnly(scene, bytes.present);
+    expect(await scene.messages()).toEqual([expect.stringContaining('snapshot=by-operator')]);
+    await scene.volumes.deleteSnapshot(scene.volumeId, 'by-operator');
+    await scene.end();
+  });
+});
+
+interface Fault {
+  readonly kind: Kind;
+  readonly when: string;
+  readonly type?: string;
+  readonly cause: (scene: VolumeScene) => unknown;
+  readonly says: string;
+}
+
+const faults: readonly Fault[] = [
+  {
+    ...{ kind: 'restore', when: 'the manifest is gone', says: 'was deleted from its container' },
+    cause: (scene) => deleteObjects(scene, '/manifest'),
+  },
+  {
+    ...{ kind: 'restore', when: 'an object is gone', says: '/00000001' },
+    cause: (scene) => deleteObjects(scene, '/00000001'),
+  },
+  {
+    ...{ kind: 'restore', when: 'an object is damaged', says: 'not valid' },
+    cause: ({ remains }) => {
+      for (const [name, body] of remains.objects) if (name.endsWith('/00000001')) body.fill(9, 100);
+    },
+  },
+  {
+    ...{ kind: 'restore', when: 'the target is down', says: 'out of reach' },
+    cause: ({ gateway }) => {
+      const away = new Failure('unreachable', 'backup-target-away', 'The target is out of reach');
+      gateway.checkBackup = () => Promise.reject(away);
+    },
+  },
+  {
+    ...{
+      kind: 'restore',
+      when: "the backup's key is gone",
+      type: 'safe',
+      says: 'key of the backup',
+    },
+    cause: async (scene) => {
+      await act(scene, { 'pileus:rotate-key': {} });
+      await scene.cloud.settled();
+    },
+  },
+  {
+    ...{ kind: 'restore', when: 'the store is full', says: 'full' },
+    cause: ({ store }) => {
+      const { update } = store.tables;
+      const full = new Failure('busy', 'device-full', 'The device is full');
+      store.tables.update = async (ref, ...rest) => {
+        if (ref.table === 'volume' && (await store.tables.get(ref)) === undefined) throw full;
+        return await update(ref, ...rest);
+      };
+    },
+  },
+  {
+    ...{ kind: 'reimage', when: 'the image is deleted', says: 'no such' },
+    cause: ({ remains }) => remains.imageVolumes.clear(),
+  },
+  {
+    ...{ kind: 'reimage', when: "the image's disk is deleted", says: 'no such volume' },
+    cause: ({ remains, imageId }) => remains.imageVolumes.set(imageId, randomUuid(systemRandom)),
+  },
+  {
+    ...{ kind: 'retype', when: 'the volume is written to meanwhile', says: 'was written to' },
+    cause: (scene) => {
+      const { contents } = scene.gateway;
+      scene.gateway.contents = async (volume, snapshot) => {
+        await scene.write(bytes.later, 8192);
+        return await contents(volume, snapshot);
+      };
+    },
+  },
+];
+
+it.each(faults)('a $kind ends and leaves the volume as it was when $when', async (fault) => {
+  const scene = await VolumeScene.start(fault.type);
+  await fault.cause(scene);
+  const keys = [...scene.remains.keys];
+  await replace(scene, fault.kind);
+  await expectOnly(scene, bytes.present);
+  expect(await scene.messages()).toEqual([expect.stringContaining(fault.says)]);
+  expect([...scene.remains.keys]).toEqual(keys);
+  expect((await scene.ask('GET', `/backups/${scene.backupId}`)).backup.status).toBe('available');
+  await scene.end();
+});
+
+it('a reimage gives content to a volume whose creation failed', async () => {
+  const scene = await VolumeScene.start();
+  const { imageId, remains } = scene;
+  remains.imageVolumes.clear();
+  const { volume } = await scene.ask('POST', '/volumes', {
+    volume: { size: 1, imageRef: imageId },
+  });
+  scene.volumeId = volume.id;
+  await replace(scene, 'reimage');
+  expect((await scene.show()).status).toBe('error');
+  remains.imageVolumes.set(imageId, imageId);
+  await replace(scene, 'reimage');
+  expect([(await scene.show()).status, await scene.read()]).toEqual(['available', bytes.image]);
+  await scene.end();
+});
+
+describe('an operation of a release that deleted the old content first', () => {
+  /** Stores the operation as that release left it, and lets this one go on with it. */
+  async function resume(scene: VolumeScene, kind: Kind, left: Partial<OperationRow>) {
+    await scene.cloud.close();
+    const dead = Promise.withResolvers<void>();
+    await scene.open(() => {
+      dead.resolve();
+      throw new Failure('closed', 'lease-lost', 'The process has died');
+    });
+    await replacements[kind].begin(scene);
+    await dead.promise;
+    const db = scene.cloud.state.db.$extendTables<{ operation: OperationRow }>();
+    const open = db.selectFrom('operation').selectAll().where('ended_at_us', 'is', null);
+    const { id, input } = await open.executeTakeFirstOrThrow();
+    const merged = JSON.stringify({ ...JSON.parse(input), ...JSON.parse(left.input ?? '{}') });
+    await db
+      .updateTable('operation')
+      .set({ ...left, input: merged })
+      .where('id', '=', id)
+      .execute();
+    await scene.cloud.close();
+    await (await scene.open()).settled();
+  }
+  const emptied = (scene: VolumeScene) => scene.volumes.delete(scene.volumeId, { cascade: true });
+
+  it.each([
+    ['restore', 0],
+    ['restore', 1],
+    ['reimage', 0],
+    ['reimage', 1],
+  ] as const)('is completed: a %s at step %i', async (kind, step) => {
+    const scene = await VolumeScene.start();
+    await emptied(scene);
+    await resume(scene, kind, { step, memory: '{"oldCreatedUs":1}' });
+    await expectOnly(scene, replacements[kind].byte);
+    await scene.end();
+  });
+
+  it('ends in an error when its backup is gone as well', async () => {
+    const scene = await VolumeScene.start();
+    await emptied(scene);
+    deleteObjects(scene, '/manifest');
+    await resume(scene, 'restore', { step: 1 });
+    expect((await scene.show()).status).toBe('error_restoring');
+    await scene.end();
+  });
+
+  it.each([0, 1, 2])('is completed: a retype at step %i', async (step) => {
+    const scene = await VolumeScene.start();
+    const { volumeId, volumes } = scene;
+    const [copyId, toKeyId] = [randomUuid(systemRandom), 'new-key'];
+    if (step > 0) {
+      scene.remains.keys.add(toKeyId);
+      await volumes.snapshot(volumeId, { id: 'copied' });
+      await volumes.create({
+        ...{ id: copyId, name: copyId, project: projects.one },
+        encryption: { keyId: toKeyId, cipher: 'aes-256-xts' },
+        from: { bytes: await scene.gateway.contents(volumeId, 'copied') },
+      });
+      await emptied(scene);
+    }
+    const input = JSON.stringify({ copyId, fromKeyId: null, toKeyId });
+    await resume(scene, 'retype', { workflow: 'volume.convert', step, input });
+    expect(await scene.show()).toMatchObject({ status: 'available', encryption_key_id: toKeyId });
+    expect([await scene.read(), await scene.listed()]).toEqual([bytes.present, [volumeId]]);
+    await scene.end();
+  });
+});
+
+describe('an incremental backup', () => {
+  it.each([
+    { when: 'the first manifest of its chain is gone', ending: '/manifest' },
+    { when: 'an object of the first backup is gone', ending: '/00000001' },
+    { when: 'the volume has another key', ending: undefined },
+  ])('becomes a full one when $when', async ({ ending }) => {
+    const scene = await VolumeScene.start('safe');
+    expect(await scene.backUp({ incremental: true })).toMatchObject({ is_incremental: true });
+    if (ending !== undefined) deleteObjects(scene, `${scene.backupId}${ending}`);
+    else {
+      await act(scene, { 'pileus:rotate-key': {} });
+      await scene.cloud.settled();
+    }
+    await scene.write(bytes.later, 8192);
+    const backup = await scene.backUp({ incremental: true });
+    expect(backup).toMatchObject({ status: 'available', is_incremental: false });
+    expect(await scene.messages()).toEqual([expect.stringContaining('is a full backup')]);
+    const { restore } = await scene.ask('POST', `/backups/${backup.id}/restore`, { restore: {} });
+    const found = [await scene.read(restore.volume_id), await scene.read(restore.volume_id, 8192)];
+    expect(found).toEqual([bytes.present, bytes.later]);
+    await scene.end();
+  });
+});
