@@ -223,6 +223,8 @@ export class Repair {
     if (pass.refilling.size === 0) return;
     for (let partition = chunk.first; partition < chunk.first + chunk.count; partition++) {
       const owners = this.parts.layout.primariesOf(partition);
+      // Its only replica is lost, and waiting brings nothing back.
+      if (owners.length === 1) continue;
       const others = owners.filter(
         (device) => pass.reachable.has(device) && !pass.refilling.has(device),
       );

@@ -133,13 +133,13 @@ async function openOne(
 ): Promise<DeviceStore> {
   const path = folder.path('devices', deviceName(id));
   await systemDisk.makeDirectory(path);
-  const hasPeers = context.settings.cloud.replicas > 1;
+  const hasPeers = () => isReplicated(loadMap(folder));
   return openDevice({
     folder: path,
     deviceId: identityOf(context.clusterId, id),
     clusterId: context.clusterId,
     // With one copy of everything there is nobody to refill it from.
-    replaced: mark !== undefined && hasPeers,
+    replaced: mark !== undefined && hasPeers(),
     hasPeers,
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
@@ -150,6 +150,11 @@ async function openOne(
     log: context.log.child({ room: 'storage', device: deviceName(id) }),
     metrics: context.metrics,
   });
+}
+
+/** By the ring, since `cloud.replicas` only shapes the first one. A node that has no map yet assumes replicas. */
+function isReplicated(map: ClusterMap | undefined): boolean {
+  return map === undefined || Math.max(map.ring.replicaCount, map.next?.replicaCount ?? 0) > 1;
 }
 
 /** A disk mounted in another's place, or another cluster's, is noticed by this. */
