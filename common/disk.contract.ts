@@ -77,7 +77,13 @@ export function diskContract(
       await expect(readWhole(disk, joinPath(folder, 'x', 'f'), 1)).rejects.toMatchObject({
         code: 'file-too-large',
       });
+      const id = disk.identify(joinPath(folder, 'x', 'f'));
       await disk.rename(joinPath(folder, 'x', 'f'), joinPath(folder, 'x', 'g'));
+      expect(['f', 'g', 'g/below'].map((name) => disk.identify(`${folder}/x/${name}`))).toEqual([
+        undefined,
+        id ?? 'an id',
+        undefined,
+      ]);
       expect(await disk.list(joinPath(folder, 'x'))).toEqual([
         { name: 'g', isDirectory: false },
         { name: 'y', isDirectory: true },

@@ -63,6 +63,8 @@ export interface DiskSpace {
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   exists(path: string): Promise<boolean>;
+  /** Which file or directory a path names now; undefined when there is none. While a file is open, no other has its value. Blocks for one `stat`. */
+  identify(path: string): string | undefined;
   /** Creates the directory and its parents; existing ones are fine. */
   makeDirectory(path: string): Promise<void>;
   /** The entries of a directory, by name; `missing` when there is none. */
@@ -331,6 +333,16 @@ export const systemDisk: Disk = {
       return true;
     } catch (error) {
       if (systemCodeOf(error) === 'ENOENT') return false;
+      throw diskFailure(error, path);
+    }
+  },
+
+  identify(path) {
+    try {
+      const { dev, ino } = fs.statSync(path, { bigint: true });
+      return `${dev}:${ino}`;
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR'].includes(systemCodeOf(error) ?? '')) return undefined;
       throw diskFailure(error, path);
     }
   },

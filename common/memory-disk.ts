@@ -54,6 +54,8 @@ class Content {
 
 /** A file's bytes apart from its name: what is on the platter, and what was done since the last sync. */
 class Inode {
+  private static made = 0;
+  readonly id = String(++Inode.made);
   private durable = new Content();
   private current = new Content();
   private changes: Change[] = [];
@@ -218,6 +220,11 @@ export class MemoryDisk implements Disk {
 
   async exists(path: string): Promise<boolean> {
     return this.names.has(path);
+  }
+
+  identify(path: string): string | undefined {
+    const found = this.names.get(path);
+    return found instanceof Inode ? found.id : found;
   }
 
   async makeDirectory(path: string): Promise<void> {

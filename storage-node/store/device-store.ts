@@ -57,6 +57,7 @@ import type { Committer } from './committer.ts';
 import type { Compaction } from './compaction.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
 import type { Fences } from './fences.ts';
+import type { FileGuard } from './file-guard.ts';
 import type { DeviceIdentity } from './identity.ts';
 import { IndexCheck } from './index-check.ts';
 import type { Ledger } from './ledger.ts';
@@ -92,6 +93,7 @@ export interface DeviceParts {
   readonly compaction: Compaction;
   readonly surveys: Surveys;
   readonly refill: RefillMark;
+  readonly guard: FileGuard;
   readonly identity: DeviceIdentity;
 }
 
@@ -161,6 +163,7 @@ export class DiskDevice implements DeviceStore {
   }
 
   private async upkeepStep() {
+    this.checkFiles();
     const { committer, index, space, slots, compaction } = this.parts;
     if (committer.sinceCheckpointBytes >= this.settings.checkpointBytes) {
       const { sinceCheckpointBytes } = committer;
@@ -201,6 +204,11 @@ export class DiskDevice implements DeviceStore {
       this.makingRoom = undefined;
     });
     return this.makingRoom;
+  }
+
+  /** Throws when files of the device are lost. */
+  checkFiles(): void {
+    this.parts.guard.check();
   }
 
   private checkReadable(): void {
@@ -352,7 +360,9 @@ export class DiskDevice implements DeviceStore {
 
   async status(): Promise<DeviceStatus> {
     const { space } = this.parts;
-    if (!space.closed) await space.refresh();
+    if (space.closed) return this.statusNow();
+    this.checkFiles();
+    await space.refresh();
     return this.statusNow();
   }
 

@@ -62,6 +62,18 @@ export async function ensureIdentity(
   return identity;
 }
 
+/** Whether the folder holds this device's disk now. */
+export async function hasIdentity(
+  disk: Disk,
+  folder: string,
+  own: DeviceIdentity,
+): Promise<boolean> {
+  const path = joinPath(folder, 'device.json');
+  if (!(await disk.exists(path))) return false;
+  const found = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
+  return found.device === own.device && found.mark === own.mark;
+}
+
 function refuseOther(path: string, what: string, found: string, expected?: string): void {
   if (expected === undefined || expected === found) return;
   throw new Failure('conflict', 'other-device', `The folder belongs to another ${what}`, {

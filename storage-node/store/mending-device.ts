@@ -4,6 +4,8 @@
  * 1. it is closed; whoever asks meanwhile is told `busy` device-reindexing and asks another;
  * 2. the index is thrown away and the device opened again, which reads the whole log;
  * 3. `status` goes on saying what was found and when.
+ *
+ * A device that lost files is closed and refuses every call, reads included: a copy in a deleted file must not count as a replica.
  */
 import { type Clock, Failure, isFailure, type Logger } from '#common';
 import type { DeviceService, DeviceStatus } from '#wire';
@@ -34,6 +36,8 @@ export class MendingDevice implements DeviceStore {
   private mending: Promise<void> | undefined;
   private mendedMs = Number.NEGATIVE_INFINITY;
   private notice: string | undefined;
+  private loss: Failure | undefined;
+  private closingLost: Promise<void> | undefined;
 
   constructor(parts: MendingParts, opened: DiskDevice) {
     this.parts = parts;
@@ -48,11 +52,28 @@ export class MendingDevice implements DeviceStore {
     this.parts.logger.error({ reason }, 'the index is damaged and is made anew from the log');
     this.mending = this.mend(reason)
       .catch((error: unknown) => {
-        if (!isFailure(error, 'closed')) throw error;
+        if (isFailure(error, 'unreachable'))
+          this.parts.logger.error({ err: error }, 'the index cannot be rebuilt');
+        else if (!isFailure(error, 'closed')) throw error;
       })
       .finally(() => {
         this.mending = undefined;
       });
+  }
+
+  /** Takes the device out of service. `record` notes on the disk what the next start must know. */
+  lost(loss: Failure, record: (identity: DeviceIdentity) => Promise<void>): void {
+    const { now } = this;
+    if (now === undefined || this.stop.signal.aborted) return;
+    this.parts.logger.error({ err: loss }, 'the device lost files and is out of service');
+    this.loss = loss;
+    this.now = undefined;
+    this.stop.abort();
+    this.closingLost = record(this.identity)
+      .finally(() => now.abandon())
+      .catch((error: unknown) =>
+        this.parts.logger.error({ err: error }, 'the failed device did not close cleanly'),
+      );
   }
 
   private async mend(reason: string): Promise<void> {
@@ -60,6 +81,8 @@ export class MendingDevice implements DeviceStore {
     const { signal } = this.stop;
     const waitMs = this.mendedMs + betweenMs - clock.monotonicMs();
     if (waitMs > 0) await clock.sleep(waitMs, signal);
+    // Opening a folder that was emptied or unmounted would create a new device in it.
+    this.now?.checkFiles();
     const foundAt = new Date(clock.nowUs() / 1000).toISOString();
     this.notice = `its index was damaged (${reason}) at ${foundAt} and is made anew`;
     const { now } = this;
@@ -83,9 +106,9 @@ export class MendingDevice implements DeviceStore {
   /** What was under way when the device was closed is told why. */
   private ask<T>(work: (device: DiskDevice) => Promise<T>): Promise<T> {
     const device = this.now;
-    if (device === undefined) return Promise.reject(reindexing());
+    if (device === undefined) return Promise.reject(this.loss ?? reindexing());
     return work(device).catch((error: unknown) => {
-      throw this.now === device ? error : reindexing();
+      throw this.now === device ? error : (this.loss ?? reindexing());
     });
   }
 
@@ -120,6 +143,7 @@ export class MendingDevice implements DeviceStore {
   readonly compactNow: DeviceStore['compactNow'] = () => this.ask((device) => device.compactNow());
 
   async status(): Promise<DeviceStatus> {
+    if (this.loss !== undefined) throw this.loss;
     const status = (await this.now?.status()) ?? this.lastStatus;
     return this.notice === undefined ? status : { ...status, notice: this.notice };
   }
@@ -127,6 +151,7 @@ export class MendingDevice implements DeviceStore {
   async close(): Promise<void> {
     this.stop.abort();
     await this.mending;
+    await this.closingLost;
     await this.now?.close();
   }
 }

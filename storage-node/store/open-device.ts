@@ -6,6 +6,7 @@ import {
   type Clock,
   crc32c,
   type Disk,
+  type Failure,
   Gate,
   joinPath,
   LentBuffers,
@@ -26,9 +27,11 @@ import { Committer } from './committer.ts';
 import { Compaction } from './compaction.ts';
 import { type DeviceParts, type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
+import { FileGuard } from './file-guard.ts';
 import { Forgetting } from './forgetting.ts';
 import { Holdings } from './holdings.ts';
 import { type DeviceIdentity, ensureIdentity } from './identity.ts';
+import { checkLog, markLostLog } from './lost-log.ts';
 import { MendingDevice } from './mending-device.ts';
 import { type OpenedIndex, openIndex } from './open-index.ts';
 import { openSlots } from './open-slots.ts';
@@ -60,8 +63,8 @@ export interface OpenDeviceOptions {
   readonly newMark?: string;
   /** An empty folder stands in the place of one that was filled: it answers no reader until it is refilled. */
   readonly replaced?: boolean;
-  /** Others hold copies of all that is here: when it finds out that it has forgotten something, it answers no reader until it is refilled. */
-  readonly hasPeers?: boolean;
+  /** Others hold copies of all that is here: when it finds out that it has forgotten something, it answers no reader until it is refilled. A function where that can change. */
+  readonly hasPeers?: boolean | (() => boolean);
   /** Where the index is kept; LevelDB in the folder unless told otherwise. */
   readonly index?: IndexPlace;
 }
@@ -73,8 +76,16 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
     if (device === undefined) early = reason;
     else device.damaged(reason);
   };
-  const open = (anew: boolean) => openOnce({ ...options, anew, onIndexDamage });
-  const { clock, log: logger } = options;
+  const { clock, disk, folder, log: logger, hasPeers: peers = false } = options;
+  const hasPeers = typeof peers === 'function' ? peers : () => peers;
+  const open = (anew: boolean) => {
+    const onLoss = (loss: Failure) =>
+      device?.lost(loss, async (identity) => {
+        if (guard.isLogLost() && hasPeers()) await markLostLog(disk, folder, identity);
+      });
+    const guard: FileGuard = new FileGuard({ disk, folder, onLoss });
+    return openOnce({ ...options, anew, onIndexDamage, guard, hasPeers: hasPeers() });
+  };
   device = new MendingDevice({ open, clock, logger }, await open(false));
   if (early !== undefined) device.damaged(early);
   return device;
@@ -83,6 +94,8 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
 interface OpenOnceOptions extends OpenDeviceOptions {
   /** Throw the index away first. */
   readonly anew: boolean;
+  readonly guard: FileGuard;
+  readonly hasPeers: boolean;
   readonly onIndexDamage: (reason: string) => void;
 }
 
@@ -95,6 +108,8 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     ...(options.mark === undefined ? {} : { mark: options.mark }),
   };
   const refill = await RefillMark.open(disk, folder, options.replaced === true);
+  const logFolder = joinPath(folder, 'log');
+  const hasLog = await disk.exists(logFolder);
   const identity = await ensureIdentity(disk, folder, {
     ...{ expected, random, newMark: options.newMark },
   });
@@ -105,24 +120,27 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
       writeBufferBytes: settings.indexWriteBufferBytes,
       onDamage: onIndexDamage,
     });
-  const logFolder = joinPath(folder, 'log');
+  if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(place, {
     ...{ logger: options.log, anew: options.anew, batchEntries: settings.indexBatchEntries },
-    hasLog: await disk.exists(logFolder),
+    hasLog,
   });
   try {
     const log = await Log.open({
-      disk,
+      disk: options.guard.disk,
       folder: logFolder,
       deviceId: identity.device,
       fileBytes: settings.logFileBytes,
       aheadBytes: settings.logAheadBytes,
     });
-    return await assemble(options, { identity, opened, log, refill });
+    const found = { identity, opened, log, refill };
+    if ((await checkLog(found, options)) === 'matches') return await assemble(options, found);
   } catch (error) {
     await opened.index.close();
     throw error;
   }
+  await opened.index.close();
+  return openOnce({ ...options, anew: true });
 }
 
 interface Opened {
@@ -140,7 +158,7 @@ export function seedOf(identity: DeviceIdentity): number {
 }
 
 async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDevice> {
-  const { settings, disk, clock, folder } = options;
+  const { settings, disk, clock, folder, guard } = options;
   const { opened, log, identity, refill } = from;
   const { index, ledger } = opened;
   const space = new Space({ disk, clock, folder, reserveBytes: settings.reserveBytes });
@@ -180,14 +198,14 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     },
     opened.link,
   );
-  if (recovered.gaps > 0 && options.hasPeers === true) await refill.begin();
+  if (recovered.gaps > 0 && options.hasPeers) await refill.begin();
   if (recovered.records > 0)
     options.log.info({ folder, records: recovered.records }, 'the index was brought up to the log');
   await log.resume(recovered.end);
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
     {
-      ...{ disk, folder: joinPath(folder, 'blobs'), batch: 8 },
+      ...{ disk: guard.disk, folder: joinPath(folder, 'blobs'), batch: 8 },
       freeMax: settings.freeSlotsMax,
       freeBytesMax: settings.freeSlotBytesMax,
       openMax: settings.openBlobFilesMax,
@@ -260,7 +278,9 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     identity,
     surveys,
     refill,
+    guard,
   };
+  guard.watchFolder();
   const { log: logger, metrics, onIndexDamage: onDamage } = options;
   return new DiskDevice(parts, { settings, clock, logger, metrics, onIndexDamage: onDamage });
 }

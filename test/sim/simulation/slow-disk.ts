@@ -54,6 +54,10 @@ export class SlowDisk implements Disk {
     return this.inner.exists(path);
   }
 
+  identify(path: string): string | undefined {
+    return this.inner.identify(path);
+  }
+
   makeDirectory(path: string): Promise<void> {
     return this.inner.makeDirectory(path);
   }

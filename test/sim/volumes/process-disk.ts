@@ -29,6 +29,7 @@ export function diskOf(owner: Party, disk: Disk, { time, random }: WireParts): D
   return {
     open: (path: string, mode: OpenMode) => living(async () => fileOf(await disk.open(path, mode))),
     exists: (path) => living(() => disk.exists(path)),
+    identify: (path) => disk.identify(path),
     makeDirectory: (path) => living(() => disk.makeDirectory(path)),
     list: (path) => living(() => disk.list(path)),
     rename: (from, to) => living(() => disk.rename(from, to)),

@@ -1,0 +1,147 @@
+/**
+ * Detects that a device's files were deleted, moved or replaced while it runs. An open file keeps accepting writes after its name is gone, and
+ * those writes are lost at the next start.
+ *
+ * 1. After each sync of a log or blob file, its path must still name that file. Otherwise the write fails and is not acknowledged.
+ * 2. `check` looks at the device's fixed paths and, in rotation, at the files that are open, which covers an idle device.
+ *
+ * The first loss is final until the device is opened again.
+ */
+import { type Disk, type DiskFile, Failure, joinPath, type OpenMode } from '#common';
+
+export interface FileGuardOptions {
+  readonly disk: Disk;
+  readonly folder: string;
+  /** Called once, at the first loss. */
+  readonly onLoss: (loss: Failure) => void;
+}
+
+interface Watched {
+  readonly path: string;
+  readonly id: string | undefined;
+}
+
+/** Open files that one `check` looks at. */
+const filesPerCheck = 32;
+
+export class FileGuard {
+  /** For the log and the blob files: a sync fails once the file is no longer at its path. */
+  readonly disk: Disk;
+  private readonly options: FileGuardOptions;
+  /** The least recently checked comes first. */
+  private readonly files = new Map<string, Watched>();
+  private fixed: readonly Watched[] = [];
+  private loss: Failure | undefined;
+
+  constructor(options: FileGuardOptions) {
+    this.options = options;
+    const { disk } = options;
+    this.disk = {
+      open: (path, mode) => this.open(path, mode),
+      remove: (path) => {
+        // A removal by the device itself is no loss.
+        this.files.delete(path);
+        return disk.remove(path);
+      },
+      identify: (path) => disk.identify(path),
+      exists: (path) => disk.exists(path),
+      makeDirectory: (path) => disk.makeDirectory(path),
+      list: (path) => disk.list(path),
+      rename: (from, to) => disk.rename(from, to),
+      removeTree: (path) => disk.removeTree(path),
+      syncDirectory: (path) => disk.syncDirectory(path),
+      space: (path) => disk.space(path),
+    };
+  }
+
+  private async open(path: string, mode: OpenMode): Promise<DiskFile> {
+    const file = await this.options.disk.open(path, mode);
+    if (mode === 'read') return file;
+    try {
+      return this.guarded(file, { path, id: this.options.disk.identify(path) });
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  /** Call when the device is open. LevelDB holds `LOCK` open, so its inode number is not reused. */
+  watchFolder(): void {
+    const { disk, folder } = this.options;
+    this.fixed = ['log', 'index/LOCK', 'blobs']
+      .map((name) => joinPath(folder, name))
+      .map((path) => ({ path, id: disk.identify(path) }))
+      .filter(({ id }) => id !== undefined);
+  }
+
+  /** Throws when files are lost. */
+  check(): void {
+    if (this.loss !== undefined) throw this.loss;
+    const { disk, folder } = this.options;
+    const identity = joinPath(folder, 'device.json');
+    if (disk.identify(identity) === undefined) throw this.lose(identity);
+    for (const watched of this.fixed) this.verify(watched);
+    for (const watched of firstOf(this.files.values(), filesPerCheck)) {
+      this.files.delete(watched.path);
+      this.files.set(watched.path, watched);
+      this.verify(watched);
+    }
+  }
+
+  /** Whether a log file that is open now is no longer at its path. */
+  isLogLost(): boolean {
+    const prefix = `${joinPath(this.options.folder, 'log')}/`;
+    return [...this.files.values()].some(
+      (watched) => watched.path.startsWith(prefix) && !this.isInPlace(watched),
+    );
+  }
+
+  private guarded(file: DiskFile, watched: Watched): DiskFile {
+    this.files.set(watched.path, watched);
+    const synced = <T>(result: T): T => {
+      this.verify(watched);
+      return result;
+    };
+    return {
+      path: file.path,
+      write: (chunks, position) => file.write(chunks, position),
+      writeSynced: (chunks, position) => file.writeSynced(chunks, position).then(synced),
+      writeDirect: (chunks, position, how) => file.writeDirect(chunks, position, how).then(synced),
+      sync: () => file.sync().then(synced),
+      read: (target, position) => file.read(target, position),
+      readNow: (target, position) => file.readNow(target, position),
+      readCached: (target, position) => file.readCached(target, position),
+      truncate: (size) => file.truncate(size),
+      size: () => file.size(),
+      close: () => {
+        if (this.files.get(watched.path) === watched) this.files.delete(watched.path);
+        return file.close();
+      },
+    };
+  }
+
+  private isInPlace({ path, id }: Watched): boolean {
+    return id !== undefined && this.options.disk.identify(path) === id;
+  }
+
+  private verify(watched: Watched): void {
+    if (this.loss !== undefined) throw this.loss;
+    if (!this.isInPlace(watched)) throw this.lose(watched.path);
+  }
+
+  private lose(path: string): Failure {
+    this.loss = new Failure(
+      'unreachable',
+      'device-files-lost',
+      `${path} was deleted, replaced or unmounted while the device was in use. Mount the disk again if it was unmounted, then restart the node, which restores what is missing from the other replicas`,
+    );
+    this.options.onLoss(this.loss);
+    return this.loss;
+  }
+}
+
+function firstOf<T>(items: Iterable<T>, count: number): T[] {
+  const first: T[] = [];
+  for (const item of items) if (first.push(item) === count) break;
+  return first;
+}

@@ -1,0 +1,47 @@
+/** A device whose log is gone or was set back has forgotten writes that it acknowledged. It must not answer readers until it is refilled. */
+import { type Disk, Failure, type Logger } from '#common';
+import type { Log } from '../log/log.ts';
+import { type DeviceIdentity, hasIdentity } from './identity.ts';
+import type { OpenedIndex } from './open-index.ts';
+import { RefillMark } from './refill-mark.ts';
+
+interface Found {
+  readonly opened: OpenedIndex;
+  readonly log: Log;
+  readonly refill: RefillMark;
+}
+
+interface Place {
+  readonly folder: string;
+  readonly hasPeers: boolean;
+  readonly log: Logger;
+}
+
+/**
+ * Compares the log with what the index says of it. Unless they match, the log is closed and the index has to be rebuilt. Without other replicas
+ * the device does not open: a rebuild would delete the blob files, which are still of use when the log is put back.
+ */
+export async function checkLog(
+  { opened: { link, ledger }, log, refill }: Found,
+  { folder, hasPeers, log: logger }: Place,
+): Promise<'matches' | 'index-is-stale'> {
+  const isShort = link.file > (log.numbers().at(-1) ?? 0);
+  const lacksFiles = [...ledger.files.keys()].some((number) => log.find(number) === undefined);
+  if (!isShort && !(refill.active && lacksFiles)) return 'matches';
+  await log.close();
+  if (!hasPeers)
+    throw new Failure(
+      'corrupt',
+      'log-missing',
+      `Files of ${folder}/log are missing and there is no other replica. Put them back, or empty ${folder} to continue without its data`,
+    );
+  logger.error({ folder }, 'log files are missing: the device is refilled');
+  await refill.begin();
+  return 'index-is-stale';
+}
+
+/** For a loss seen while the device runs: the next start cannot tell an older copy of the folder from the folder itself. Another disk is left alone. */
+export async function markLostLog(disk: Disk, folder: string, own: DeviceIdentity): Promise<void> {
+  if (!(await hasIdentity(disk, folder, own))) return;
+  await (await RefillMark.open(disk, folder, false)).begin();
+}
