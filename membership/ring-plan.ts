@@ -62,6 +62,8 @@ export interface RingPlan {
     readonly unwell: readonly string[];
     /** Machines that cannot be stopped once it is done, since so many partitions would have no majority without them. */
     readonly needed: readonly { readonly node: string; readonly partitions: number }[];
+    /** Erasure policies that need more devices than remain. They hold no blobs yet. */
+    readonly policies_unusable: readonly string[];
   };
 }
 
@@ -72,6 +74,7 @@ export interface PlanParts {
   readonly nodeOf: (device: number) => string;
   /** Devices that hold nothing of use: away, or being refilled. */
   readonly unwell: Unwell;
+  readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
 }
@@ -134,6 +137,7 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
       short_of_copies: countShort(ring, parts.unwell),
       unwell: [...parts.unwell.values()],
       needed: neededNodes(target, parts.nodeOf),
+      policies_unusable: parts.policiesUnusable ?? [],
     },
   };
 }

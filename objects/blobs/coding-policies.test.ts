@@ -19,6 +19,15 @@ describe('storage policies in fragments', () => {
     expect(policies.codeOf('default')).toBeUndefined();
   });
 
+  it('store replicas while the ring is smaller than the code', () => {
+    let devices = 4;
+    const policies = new CodingPolicies('cold=3+1 lax=3+1=shared', () => devices);
+    expect(policies.codeFor('cold', undefined)).toEqual({ k: 3, m: 1 });
+    devices = 3;
+    expect(policies.codeFor('cold', undefined)).toBeUndefined();
+    expect(policies.codeFor('lax', undefined)).toEqual({ k: 3, m: 1 });
+  });
+
   it('keep small bodies in copies', () => {
     const code = { k: 4, m: 2 };
     expect(codeForLength(code, 65_535)).toBeUndefined();

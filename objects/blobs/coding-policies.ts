@@ -58,7 +58,9 @@ export class CodingPolicies {
   codeFor(containerPolicy: string, system: Fields | undefined): Code | undefined {
     const name = system?.[storageClassField];
     const policy = name === undefined ? undefined : this.ofClass.get(name);
-    if (policy === undefined) return this.codeOf(containerPolicy);
+    // The ring may have shrunk since the container was created. Replicas are then safer than fragments that share devices.
+    if (policy === undefined)
+      return this.fits(containerPolicy) ? this.codeOf(containerPolicy) : undefined;
     this.check(policy);
     return this.codeOf(policy);
   }
@@ -66,15 +68,20 @@ export class CodingPolicies {
   /** Refuses a container whose fragments would share devices without anybody having said so. */
   check(policy: string): void {
     const coding = this.byName.get(policy);
-    if (coding === undefined || coding.mayShareDevices) return;
+    if (coding === undefined || this.fits(policy)) return;
     const needed = coding.code.k + coding.code.m;
     const devices = this.deviceCount();
-    if (devices >= needed) return;
     throw objectFailure(
       'policy-unavailable',
       `The storage policy ${policy} needs ${needed} devices, and there are ${devices}`,
       { facts: { policy, needed, devices } },
     );
+  }
+
+  private fits(policy: string): boolean {
+    const coding = this.byName.get(policy);
+    if (coding === undefined || coding.mayShareDevices) return true;
+    return this.deviceCount() >= coding.code.k + coding.code.m;
   }
 }
 

@@ -20,6 +20,11 @@ export function renderRingPlan(plan: RingPlan): string {
     lines.push(
       `${node} cannot be stopped afterwards: ${partitions} partitions would have no majority without it`,
     );
+  // A cloud of an earlier version does not send the field.
+  for (const policy of exposure.policies_unusable ?? [])
+    lines.push(
+      `storage policy ${policy} needs more devices than remain: its containers will store replicas`,
+    );
   lines.push('', 'device  node          zone  weight  share before  after    arriving    leaving');
   for (const one of plan.devices)
     lines.push(

@@ -1,0 +1,76 @@
+/** An erasure code of k + m fragments needs as many devices with weight, for as long as blobs are stored with it. */
+import type { Code } from '#cluster';
+import { Failure } from '#common';
+import type { CodingPolicy } from '#objects';
+import type { RingView } from '#ring';
+
+export interface CodesInUse {
+  /** Of stored blobs, whether or not the settings still declare them. */
+  readonly stored: readonly Code[];
+  readonly policies: readonly CodingPolicy[];
+}
+
+export const weightedDevices = ({ devices }: Pick<RingView, 'devices'>): number =>
+  devices.filter((device) => device !== undefined && device.weight > 0).length;
+
+/** Refuses a ring that takes devices away from blobs that need them. */
+export async function checkShrink(
+  change: { readonly from: number; readonly to: number },
+  policies: readonly CodingPolicy[],
+  storedCodes: () => Promise<readonly Code[]>,
+): Promise<void> {
+  if (change.to >= change.from) return;
+  const [code] = tooWide({ stored: await storedCodes(), policies }, change.to);
+  if (code === undefined) return;
+  throw new Failure(
+    'conflict',
+    'ring-too-small',
+    `Objects are stored with ${nameOf(code, policies)}, which needs ${widthOf(code)} devices, and this change leaves ${change.to}. Add a device first, move or delete the objects, or ${sharing(code, policies)}`,
+  );
+}
+
+/** Stored blobs whose fragments share devices although no policy allows it. */
+export function widthProblems(codes: CodesInUse, devices: number): string[] {
+  return tooWide(codes, devices).map(
+    (code) =>
+      `objects are stored with ${nameOf(code, codes.policies)}, which needs ${widthOf(code)} devices, and the ring has ${devices}: one failed device loses several fragments. Remedy: add a device, or ${sharing(code, codes.policies)}`,
+  );
+}
+
+/** Policies that fit the ring before a change and not after it. */
+export function policiesLost(
+  { from, to }: { readonly from: number; readonly to: number },
+  policies: readonly CodingPolicy[],
+): string[] {
+  return policies
+    .filter(
+      ({ code, mayShareDevices }) =>
+        !mayShareDevices && to < widthOf(code) && widthOf(code) <= from,
+    )
+    .map(({ name }) => name);
+}
+
+function tooWide({ stored, policies }: CodesInUse, devices: number): Code[] {
+  return stored.filter(
+    (code) =>
+      widthOf(code) > devices &&
+      !policiesOf(code, policies).some(({ mayShareDevices }) => mayShareDevices),
+  );
+}
+
+const widthOf = ({ k, m }: Code): number => k + m;
+
+const policiesOf = ({ k, m }: Code, policies: readonly CodingPolicy[]) =>
+  policies.filter(({ code }) => code.k === k && code.m === m);
+
+function nameOf(code: Code, policies: readonly CodingPolicy[]): string {
+  const names = policiesOf(code, policies).map(({ name }) => name);
+  const policy =
+    names.length === 0 ? 'a removed storage policy' : `storage policy ${names.join(', ')}`;
+  return `the erasure code ${code.k}+${code.m} (${policy})`;
+}
+
+function sharing(code: Code, policies: readonly CodingPolicy[]): string {
+  const name = policiesOf(code, policies)[0]?.name ?? 'NAME';
+  return `accept the risk with ${name}=${code.k}+${code.m}=shared in proxy.erasurePolicies`;
+}
