@@ -2,14 +2,16 @@
 import type { Clock } from './clock.ts';
 import { isFailure } from './failure.ts';
 import type { Logger } from './log.ts';
+import { reportFailure, reportSuccess, type Work } from './work-health.ts';
 
 /** What one bounded step found: more to do at once, nothing for now, or told to slow down. */
 export type StepOutcome = 'busy' | 'idle' | 'throttled';
 
-export interface BackgroundWork {
-  readonly name: string;
-  /** One bounded step. A thrown Failure is logged and the worker rests; a cancelled signal ends it. */
+export interface BackgroundWork extends Omit<Work, 'subject'> {
+  /** One bounded step. A thrown Failure is logged and reported, and the worker rests; a cancelled signal ends it. */
   step(signal: AbortSignal): Promise<StepOutcome>;
+  /** For work that goes on past a failed item, or waits between rounds: the error of its last round, undefined once a round has succeeded. */
+  readonly lastError?: unknown;
 }
 
 export interface WorkerOptions {
@@ -18,6 +20,8 @@ export interface WorkerOptions {
   /** Milliseconds of rest per millisecond of work while busy: 3 means a quarter of the time at most. */
   readonly restRatio: number;
   readonly idleMs: number;
+  /** Tells workers of one name apart. */
+  readonly subject?: string;
 }
 
 export interface RunningWorker {
@@ -27,6 +31,10 @@ export interface RunningWorker {
 
 // However long one step took, the next is not put off beyond this: a slow disk must not stop repair for hours.
 const restMsMax = 60_000;
+/** Work that runs hourly is retried sooner, so that a lasting failure and its end are both seen soon. */
+const retryMsMax = 15_000;
+/** A round that starts over after each failure has busy steps too. They count as recovery only after so long without a failure. */
+const recoveryMs = 60_000;
 
 export function startWorker(work: BackgroundWork, options: WorkerOptions): RunningWorker {
   const stopping = new AbortController();
@@ -44,29 +52,76 @@ async function run(
   options: WorkerOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  const { clock, idleMs, restRatio } = options;
+  const attempts = new Attempts(work, options);
   while (!signal.aborted) {
-    const startedMs = options.clock.monotonicMs();
-    const outcome = await attempt(work, options.log, signal);
-    const workedMs = options.clock.monotonicMs() - startedMs;
-    const restMs =
-      outcome === 'busy' ? Math.min(workedMs * options.restRatio, restMsMax) : options.idleMs;
+    const startedMs = clock.monotonicMs();
+    const outcome = await attempts.next(signal);
+    const workedMs = clock.monotonicMs() - startedMs;
+    const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : idleMs;
+    const restMs = outcome === 'busy' ? Math.min(workedMs * restRatio, restMsMax) : pauseMs;
     try {
-      await options.clock.sleep(restMs, signal);
+      await clock.sleep(restMs, signal);
     } catch (error) {
       if (!isFailure(error, 'closed')) throw error;
     }
   }
+  attempts.end();
 }
 
-async function attempt(
-  work: BackgroundWork,
-  log: Logger,
-  signal: AbortSignal,
-): Promise<StepOutcome> {
-  try {
-    return await work.step(signal);
-  } catch (error) {
-    if (!signal.aborted) log.error({ err: error, worker: work.name }, 'background step failed');
-    return 'throttled';
+/** Runs the steps of one worker and reports how they went. */
+class Attempts {
+  private readonly work: BackgroundWork;
+  private readonly options: WorkerOptions;
+  private readonly reported: Work;
+  private failedMs = Number.NEGATIVE_INFINITY;
+  private counted: unknown;
+
+  constructor(work: BackgroundWork, options: WorkerOptions) {
+    this.work = work;
+    this.options = options;
+    const { name, remedy, dependsOnProject } = work;
+    const { subject } = options;
+    this.reported = {
+      name,
+      ...(subject === undefined ? {} : { subject }),
+      ...(remedy === undefined ? {} : { remedy }),
+      ...(dependsOnProject === undefined ? {} : { dependsOnProject }),
+    };
+  }
+
+  async next(signal: AbortSignal): Promise<StepOutcome | 'failed'> {
+    const { work, options } = this;
+    try {
+      const outcome = await work.step(signal);
+      this.note(outcome);
+      return outcome;
+    } catch (error) {
+      if (signal.aborted) return 'failed';
+      options.log.error({ err: error, worker: work.name }, 'background step failed');
+      this.failed(error);
+      return 'failed';
+    }
+  }
+
+  end(): void {
+    reportSuccess(this.options.log, this.reported);
+  }
+
+  private note(outcome: StepOutcome): void {
+    const { clock, log } = this.options;
+    const { lastError } = this.work;
+    if (lastError !== undefined) {
+      if (lastError !== this.counted) this.failed(lastError);
+      this.counted = lastError;
+      return;
+    }
+    const isSteady = outcome === 'busy' && clock.monotonicMs() - this.failedMs >= recoveryMs;
+    if (outcome === 'idle' || isSteady) reportSuccess(log, this.reported);
+  }
+
+  private failed(error: unknown): void {
+    this.failedMs = this.options.clock.monotonicMs();
+    reportFailure(this.options.log, this.reported, error);
   }
 }

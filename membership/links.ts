@@ -12,6 +12,7 @@ import { Asking } from '#wire';
 import { fingerprintOf } from './certificates.ts';
 import { type ClusterMap, encodeMap } from './cluster-map.ts';
 import type { Membership, Told } from './membership.ts';
+import { PeerWork } from './peer-work.ts';
 import { version, worksWith } from './version.ts';
 
 export const nodeAlpn = { node: 'pileus-node/1', join: 'pileus-join/1' } as const;
@@ -39,6 +40,8 @@ interface Link {
 const mapMsMax = 60_000;
 
 export class Links implements Told {
+  /** What fails in the linked processes. */
+  readonly work: PeerWork;
   private readonly membership: Membership;
   private readonly log: Logger;
   private readonly links = new Map<string, Link>();
@@ -50,6 +53,7 @@ export class Links implements Told {
   constructor(membership: Membership, log: Logger) {
     this.membership = membership;
     this.log = log;
+    this.work = new PeerWork(systemClock, log);
   }
 
   /** One of ours has connected. */
@@ -71,6 +75,7 @@ export class Links implements Told {
       if (this.links.get(name) === link) this.links.delete(name);
       this.log.warn({ node: name }, 'a node is out of reach');
     });
+    void this.work.follow(name, asking);
     await this.tellOne(name, link, this.membership.map);
   }
 

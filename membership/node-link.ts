@@ -1,10 +1,11 @@
 /** A node's end of its connection to the controller: it connects, for ever, and is told of maps. */
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
-import { type Logger, systemClock, type Undo } from '#common';
+import { type Logger, systemClock, type Undo, type WorkHealth } from '#common';
 import { nodeServerName, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from './cluster-map.ts';
 import { nodeAlpn } from './links.ts';
 import { Outage } from './outage.ts';
+import { workCalls } from './peer-work.ts';
 import { abilities, version } from './version.ts';
 
 export interface NodeLinkParts {
@@ -13,6 +14,7 @@ export interface NodeLinkParts {
   readonly controller: { readonly host: string; readonly port: number };
   readonly tls: TlsIdentity;
   readonly log: Logger;
+  readonly work: WorkHealth;
   /** Resolves when the map is in force here, to the epoch that is: a newer one stays. */
   takeUp(map: ClusterMap): Promise<number>;
   /** The controller is out of reach: heard at each attempt. */
@@ -34,6 +36,7 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   const { name, role, log } = parts;
   const calls = {
     hello: async () => ({ name, role, version, abilities }),
+    ...workCalls(parts.work),
     map: async (args: unknown) => {
       const { map: document } = args as { readonly map?: unknown };
       const map = decodeMap(document, 'the controller');

@@ -10,7 +10,7 @@
  * Pausing lets the wave that runs end, and begins no other. Undoing leads back to where it began, by waves as well. Everything is on disk before it is
  * done: a controller that dies goes on where it was.
  */
-import { Failure, type Logger, messageOf, type Undo } from '#common';
+import { Failure, type Logger, messageOf, reportFailure, reportSuccess, type Undo } from '#common';
 import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
 import type { ChangeFile, KeptChange } from './change-file.ts';
@@ -108,6 +108,11 @@ export class RingChange {
     this.save({ ...this.under(), paused: false });
   }
 
+  /** The ring that `undo` leads back to. */
+  origin(): Ring {
+    return ringIn(this.under().from);
+  }
+
   undo(): void {
     const change = this.under();
     const { membership, partitionsMax } = this.parts;
@@ -154,9 +159,11 @@ export class RingChange {
       try {
         await this.step(signal);
         this.lastError = undefined;
+        reportSuccess(this.parts.log, { name: 'ring change' });
       } catch (error) {
         if (signal.aborted) return;
         this.lastError = messageOf(error);
+        reportFailure(this.parts.log, { name: 'ring change' }, error);
         this.parts.log.warn({ err: error }, 'a step of the ring change failed and is made again');
       }
       await clock.sleep(stepMs, signal).catch(() => undefined);

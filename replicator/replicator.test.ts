@@ -238,6 +238,14 @@ describe('a replaced device', () => {
     expect(await world.memory(0).readRow(key, { body: false })).toBeDefined();
   });
 
+  test('stops refilling when there is no other replica to wait for', async () => {
+    const world = new World({ replicas: 1 });
+    world.replace(1);
+    expect((await world.memory(1).status()).refilling).toBe(true);
+    await world.replicator().repairOnce();
+    expect((await world.memory(1).status()).refilling).toBeUndefined();
+  });
+
   test('knows every fence again', async () => {
     const world = new World({ devices: 3 });
     const fence = { scope: 'volume', epoch: 7 };

@@ -1,6 +1,7 @@
 /** Joins the duties, each a worker of its own, and tells how far they are. */
-import type { Referrers } from '#cluster';
+import type { Code, Referrers } from '#cluster';
 import {
+  type BackgroundWork,
   type Clock,
   Gauge,
   type Logger,
@@ -82,6 +83,8 @@ export interface Replicator {
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
   /** Whether something that can be read lies on this device; false when it does not answer. */
   holds(device: number): Promise<boolean>;
+  /** The erasure codes of the blobs on the devices that answer; lists every blob. */
+  storedCodes(): Promise<readonly Code[]>;
   /** Before the old owners are let go: new ones hear of every fence. */
   bringFences(): Promise<void>;
   /** Bytes of rows and blobs of each of these partitions, by what its owners have now. */
@@ -140,27 +143,32 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   declareMetrics(parts.metrics, status);
   const start = (
     name: string,
-    step: (signal: AbortSignal) => Promise<'busy' | 'idle' | 'throttled'>,
+    duty: Pick<BackgroundWork, 'step' | 'lastError'>,
     restRatio: number,
-  ) => startWorker({ name, step }, { clock, log, restRatio, idleMs });
+  ) => {
+    const work = {
+      name,
+      step: (signal: AbortSignal) => duty.step(signal),
+      get lastError() {
+        return duty.lastError;
+      },
+    };
+    return startWorker(work, { clock, log, restRatio, idleMs });
+  };
   const workers: RunningWorker[] = settings.enabled
     ? [
         // It rests within its steps, less while something is being refilled.
-        start('repair', (signal) => repair.step(signal), 0),
-        ...(parts.hasFragments === true
-          ? [start('rebuild', (signal) => rebuild.step(signal), 0)]
-          : []),
-        start('heal', (signal) => heal.step(signal), settings.restRatio),
+        start('repair', repair, 0),
+        ...(parts.hasFragments === true ? [start('rebuild', rebuild, 0)] : []),
+        start('heal', heal, settings.restRatio),
         // It rests within its steps as well.
-        start('reclaim', (signal) => reclaim.step(signal), 0),
+        start('reclaim', reclaim, 0),
       ]
     : [];
   const scrubs = new Scrubs({
     make: (peer) => new ScrubDevice({ ...common, peer, onBad: healNow }),
     start: (scrub) =>
-      settings.enabled
-        ? start(`scrub-${scrub.device}`, (signal) => scrub.step(signal), settings.scrubRestRatio)
-        : undefined,
+      settings.enabled ? start(`scrub-${scrub.device}`, scrub, settings.scrubRestRatio) : undefined,
   });
   scrubs.follow(layout.peers);
   const repairOnce = async (signal = new AbortController().signal) => {
@@ -185,6 +193,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       await Promise.all([repair.changed(), rebuild.changed()]);
     },
     holds: (device) => holdsAnything(layout, device),
+    storedCodes: () => rebuild.storedCodes(),
     bringFences: () => moves.bringFences(),
     measure: (partitions, signal = new AbortController().signal) =>
       measureMoves(layout, partitions, signal),

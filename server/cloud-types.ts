@@ -1,5 +1,6 @@
 /** What a running cloud tells about itself; printed by `up --json`, `status --json` and the rest, so names are kept stable. */
 
+import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
 import type { DeviceState } from '#wire';
@@ -117,7 +118,13 @@ export interface Lack {
 
 export interface CloudStatus {
   readonly healthy: boolean;
+  /** Not healthy, but only for reasons that leave requests unaffected: `/health` still answers 200. */
+  readonly degraded: boolean;
   readonly problems: readonly string[];
+  /** Background work that keeps failing, in this process and those linked to it; each is among `problems` too. */
+  readonly failingWork: readonly NodeWork[];
+  /** Of the ring in force. */
+  readonly replicas: number;
   /** Damage that was found and mended. */
   readonly mended: readonly string[];
   /** What is otherwise than one may expect, and works. */

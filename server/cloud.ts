@@ -1,6 +1,14 @@
 /** The whole cloud in one process: every role, on embedded defaults and what the operator's settings change. */
 import * as fs from 'node:fs';
-import { createLogger, createMetrics, messageOf, type Random, systemClock, Undo } from '#common';
+import {
+  createLogger,
+  createMetrics,
+  messageOf,
+  type Random,
+  systemClock,
+  Undo,
+  WorkHealth,
+} from '#common';
 import { saveMap } from '#membership/cluster-map';
 import { type DataFolder, ensureSecret, randomSecret, writePrivate } from '#membership/data-folder';
 import { deviceName } from '#membership/device-ids';
@@ -57,6 +65,7 @@ export async function openCloud(
       random: components.random,
       log,
       metrics: createMetrics({ process: true }),
+      work: new WorkHealth(log, systemClock),
     };
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),

@@ -3,20 +3,23 @@
 import type { Networks } from '#cloud/network';
 import type { Cluster } from '#cluster';
 import { isFailure, messageOf } from '#common';
+import { weightedDevices, widthProblems } from '#membership/code-width';
 import type { Links } from '#membership/links';
 import { type Membership, nodeName } from '#membership/membership';
+import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import { version } from '#membership/version';
-import type { ContainerShards } from '#objects';
+import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { CloudStatus, CopiesLine, DeviceLine, Endpoints, Lack } from './cloud-types.ts';
+import { workProblem } from './failing-work.ts';
 import { networkMends, networkProblems } from './roles/calls/network-calls.ts';
 import { networkBar } from './roles/hosts/network-host.ts';
 import { refusedNetworks } from './roles/hosts/server-requirements.ts';
 
 export interface StatusParts {
-  readonly membership: Pick<Membership, 'view' | 'devices' | 'nodeOf'>;
+  readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf'>;
   ring(): RingProgress;
   readonly cluster: Cluster;
   readonly endpoints: Endpoints;
@@ -24,6 +27,8 @@ export interface StatusParts {
   readonly networks: Pick<Networks, 'status'>;
   readonly shards: Pick<ContainerShards, 'moving'>;
   readonly links: Pick<Links, 'problems'>;
+  readonly policies: readonly CodingPolicy[];
+  failingWork(): readonly NodeWork[];
   lacks(): Promise<readonly Lack[]>;
   /** Files of the data folder that had rotted. */
   restored(): readonly string[];
@@ -31,6 +36,7 @@ export interface StatusParts {
 }
 
 const irreparableShown = 20;
+const failingWorkShown = 20;
 
 /** Returns how to ask. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
@@ -55,10 +61,27 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     // Why, and what to do, stands with all that this machine has not.
     if (networkBar() === undefined && refusedNetworks(parts.networks).length > 0)
       problems.push('networks are needed and not connected');
+    const { membership, policies } = parts;
+    const stored = parts.replicator.status().fragments.codes;
+    const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
+    const failingWork = parts
+      .failingWork()
+      .toSorted((one, other) => rankOf(one) - rankOf(other))
+      .slice(0, failingWorkShown);
+    const isImpaired =
+      narrow.length > 0 || failingWork.some((work) => work.dependsOnProject !== true);
     return {
-      healthy: problems.length === 0,
+      healthy: problems.length === 0 && !isImpaired,
+      degraded: problems.length === 0 && isImpaired,
       // One project's network says nothing about the health of the whole.
-      problems: [...problems, ...networkProblems(parts.networks)],
+      problems: [
+        ...problems,
+        ...narrow,
+        ...failingWork.map(workProblem),
+        ...networkProblems(parts.networks),
+      ],
+      failingWork,
+      replicas: membership.map.ring.replicaCount,
       mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...networkMends(parts.networks)],
       notes: await parts.notes(),
       uptimeSeconds: Math.round((performance.now() - startedMs) / 100) / 10,
@@ -72,6 +95,15 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       endpoints: parts.endpoints,
     };
   };
+}
+
+const rankOf = ({ dependsOnProject }: NodeWork): number => (dependsOnProject === true ? 1 : 0);
+
+/** What volumes could fill: every byte is kept as often as the ring has replicas. */
+export function usableSpace({ devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>) {
+  const sum = (field: 'usedBytes' | 'freeBytes') =>
+    devices.reduce((total, device) => total + device[field], 0) / replicas;
+  return { totalBytes: sum('usedBytes') + sum('freeBytes'), freeBytes: sum('freeBytes') };
 }
 
 async function movingContainers(

@@ -144,7 +144,13 @@ export class Volume {
   private startReclaim(): RunningWorker {
     const { clock, log, settings } = this.context;
     const { reclaimRestRatio: restRatio, idleSealMs: idleMs } = settings;
-    return startWorker(this.reclaimer, { clock, log, restRatio, idleMs });
+    return startWorker(this.reclaimer, {
+      clock,
+      log,
+      restRatio,
+      idleMs,
+      subject: `volume ${this.id}`,
+    });
   }
 
   get sizeBytes(): number {

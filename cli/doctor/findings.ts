@@ -110,7 +110,7 @@ async function runningFindings(folder: DataFolder): Promise<Finding[]> {
       { what: `The cloud runs and does not answer: ${sentenceOf(error)}`, do: `tail ${log}` },
     ];
   }
-  const found = status.problems.map((what) => ({ what, do: adviceOn(what) }));
+  const found = status.problems.map(findingOf);
   for (const { what, reason, advice, coming } of status.lacks)
     if (!coming) found.push({ what: `Not here: ${what}, ${reason}`, do: advice });
   if (status.version !== version)
@@ -129,6 +129,9 @@ async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocum
   }
 }
 
+/** A problem that knows its remedy ends with it. */
+const remedyMark = '. Remedy: ';
+
 /** By the words of `status`; docs/troubleshooting.md has the long answers. */
 const advices: readonly (readonly [RegExp, string])[] = [
   [/ is full\b/, 'delete data, or add a disk: docs/disks.md'],
@@ -139,6 +142,12 @@ const advices: readonly (readonly [RegExp, string])[] = [
   [/ is (read-only|failed)|keeps failing/, 'dmesg | tail; then replace the disk: docs/disks.md'],
   [/^networks/, `${self} network status`],
 ];
+
+function findingOf(problem: string): Finding {
+  const at = problem.lastIndexOf(remedyMark);
+  if (at < 0) return { what: problem, do: adviceOn(problem) };
+  return { what: problem.slice(0, at), do: problem.slice(at + remedyMark.length) };
+}
 
 const adviceOn = (problem: string): string =>
   advices.find(([words]) => words.test(problem))?.[1] ?? `${self} status; docs/troubleshooting.md`;

@@ -6,7 +6,15 @@
  */
 import type { Kysely, Transaction } from 'kysely';
 import type { State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomHex, type Timer } from '#common';
+import {
+  type Clock,
+  type Logger,
+  type Random,
+  randomHex,
+  reportFailure,
+  reportSuccess,
+  type Timer,
+} from '#common';
 import { Passwords } from './passwords.ts';
 import { Sealer } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
@@ -173,7 +181,9 @@ export class IdentityCore {
       const epoch = await this.storedEpoch();
       if (epoch > this.knownEpoch) await this.refresh(epoch);
       if (this.keyring.isOld()) await this.rotateTokenKey();
+      reportSuccess(this.log, { name: 'identity refresh' });
     } catch (error) {
+      reportFailure(this.log, { name: 'identity refresh' }, error);
       // The next look repeats it; what is remembered grows stale meanwhile, which an operator should know.
       if (!this.closed) this.log.error({ err: error }, 'cannot follow changes of identity');
     }

@@ -5,7 +5,16 @@
 import type { Kysely } from 'kysely';
 import type { AuditRecord } from '#cloud/api';
 import type { State } from '#cloud/state';
-import { type Clock, isFailure, type Logger, type Random, randomUuid, type Timer } from '#common';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  type Random,
+  randomUuid,
+  reportFailure,
+  reportSuccess,
+  type Timer,
+} from '#common';
 import type { AuditRow, JournalTables } from './migrations.ts';
 import type { JournalSettings } from './settings.ts';
 
@@ -75,7 +84,9 @@ export class AuditTrail {
       const group = this.waiting.splice(0, groupMax);
       try {
         await this.db.insertInto('audit').values(group).execute();
+        reportSuccess(this.options.log, { name: 'audit trail' });
       } catch (error) {
+        reportFailure(this.options.log, { name: 'audit trail' }, error);
         this.options.log.error({ err: error, records: group.length }, 'audit could not be written');
         if (isFailure(error, 'closed')) return;
         for (const row of group) this.options.log.warn(row, 'audit, not in the trail');

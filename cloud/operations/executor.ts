@@ -1,5 +1,12 @@
 /** Finds operations that are due, works on a bounded number of them at once, and keeps their leases alive. */
-import { type Clock, isFailure, type Logger, type Timer } from '#common';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  reportFailure,
+  reportSuccess,
+  type Timer,
+} from '#common';
 import type { OperationRow } from './record.ts';
 import { Runner, type RunnerParts, type StopReason } from './runner.ts';
 import type { Workflow } from './workflow.ts';
@@ -92,7 +99,9 @@ export class Executor {
   private async guard(work: () => Promise<void>): Promise<void> {
     try {
       await work();
+      reportSuccess(this.log, { name: 'operation scheduling' });
     } catch (error) {
+      reportFailure(this.log, { name: 'operation scheduling' }, error);
       if (!this.closed) this.log.error({ err: error }, 'operations cannot be looked after');
     }
   }
@@ -132,6 +141,7 @@ export class Executor {
     } catch (error) {
       if (!isFailure(error) || error.code !== 'lease-lost') {
         this.log.error({ err: error, operation: id }, 'an operation stopped outside its steps');
+        runner.reportStuck(error);
         await this.guard(async () => {
           await runner.giveBack();
         });

@@ -11,7 +11,16 @@
  * Killed at any point, the next holder finds the last committed line of this list and goes on from there.
  */
 import { Value } from 'typebox/value';
-import { type Clock, Failure, isFailure, type Logger, messageOf } from '#common';
+import {
+  type Clock,
+  Failure,
+  isFailure,
+  type Logger,
+  messageOf,
+  reportFailure,
+  reportSuccess,
+  type Work,
+} from '#common';
 import type { ChildStarter } from './children.ts';
 import type { Observe } from './operations.ts';
 import { Progress } from './progress.ts';
@@ -85,8 +94,20 @@ export class Runner {
       if (this.stopping === 'closing') return this.release({ waitMs: 0 });
       const pause = await this.advance();
       if (pause !== undefined) return this.release(pause);
+      reportSuccess(this.parts.log, this.asWork());
       if (hasEnded(this.row)) return undefined;
     }
+  }
+
+  /** For a failure that is retried without limit. */
+  reportStuck(error: unknown): void {
+    reportFailure(this.parts.log, this.asWork(), error);
+  }
+
+  private asWork(): Work {
+    const { id, workflow } = this.row;
+    const remedy = `remove the cause, and the operation continues; see \`pileus operation show ${id}\``;
+    return { name: `operation ${workflow}`, subject: id, remedy };
   }
 
   /** Something went wrong outside any step: later, by whoever comes first. */
@@ -124,6 +145,7 @@ export class Runner {
       this.parts.reached(`${step.name}:worked`);
       await this.done(step, result);
       this.account(step, startedMs, true);
+      reportSuccess(this.parts.log, this.asWork());
       this.parts.reached(`${step.name}:recorded`);
       return result.againAfterMs === undefined ? undefined : { waitMs: result.againAfterMs };
     } catch (error) {
@@ -285,6 +307,7 @@ export class Runner {
     const cancelled = this.stopping === 'cancelled' || this.row.cancel_asked === 1;
     const goesOn = !cancelled && isCurable(error) && this.row.attempts < step.retriesMax;
     if (this.mayUndo() && !goesOn) return this.turnBack(cancelled ? undefined : described);
+    if (!this.mayUndo()) this.reportStuck(error);
     const { attempts } = this.row;
     const set = { attempts: attempts + 1, error: JSON.stringify(described) };
     return { waitMs: this.backOffMs(attempts), set };
@@ -338,6 +361,7 @@ export class Runner {
         { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
         'an operation cannot be undone yet',
       );
+      this.reportStuck(error);
       const { attempts } = this.row;
       return { waitMs: this.backOffMs(attempts), set: { attempts: attempts + 1 } };
     }

@@ -1,6 +1,6 @@
 /** The hosts as rows: what each has to give, and when it was last heard of. And what guests do by themselves, brought to their servers. */
 import type { State } from '#cloud/state';
-import { messageOf, type Timer } from '#common';
+import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestState } from '../drivers/driver.ts';
 import { guestSpec } from '../guests/guest-spec.ts';
@@ -56,16 +56,21 @@ export class HostKeeper {
     for (const host of this.core.hosts.values()) await this.look(host);
     try {
       await reclaimServers(this.core);
+      reportSuccess(this.core.log, { name: 'deleted server cleanup' });
     } catch (error) {
+      reportFailure(this.core.log, { name: 'deleted server cleanup' }, error);
       this.core.log.warn({ err: error }, `deleted servers: ${messageOf(error)}`);
     }
   }
 
   private async look(host: ComputeHost): Promise<void> {
+    const work = { name: 'guest reconciliation', subject: `host ${host.name}` };
     try {
       await register(this.core, host);
       await reconcileHost(this.core, host);
+      reportSuccess(this.core.log, work);
     } catch (error) {
+      reportFailure(this.core.log, work, error);
       this.core.log.warn({ err: error, host: host.name }, `guests: ${messageOf(error)}`);
     }
   }
@@ -90,7 +95,9 @@ export class HostKeeper {
         .set({ seen_at_us: this.core.clock.nowUs() })
         .where('name', 'in', names)
         .execute();
+      reportSuccess(this.core.log, { name: 'host heartbeat' });
     } catch (error) {
+      reportFailure(this.core.log, { name: 'host heartbeat' }, error);
       this.core.log.warn({ err: error }, `sign of life: ${messageOf(error)}`);
     }
   }

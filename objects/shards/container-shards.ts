@@ -65,6 +65,9 @@ export function createContainerShards(
     work: {
       name: 'container-shards',
       step: (signal) => keeper.step(signal, (id) => maps.placeOf(id)),
+      get lastError() {
+        return keeper.lastError;
+      },
     },
     noteWrite: (id) => keeper.noteWrite(id),
   };

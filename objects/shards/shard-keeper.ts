@@ -47,6 +47,8 @@ const roundMs = 600_000;
 const room = 4;
 
 export class ShardKeeper {
+  /** Why a container was skipped in the last step. */
+  lastError: unknown;
   /** Containers that were on their way at the last look. */
   movingCount = 0;
   private readonly parts: KeeperParts;
@@ -111,6 +113,7 @@ export class ShardKeeper {
   ): Promise<StepOutcome> {
     const { clock, mover } = this.parts;
     await this.countGrown(placeOf);
+    this.lastError = undefined;
     const isRound = clock.monotonicMs() >= this.nextRoundMs;
     let isBusy = false;
     let movingCount = 0;
@@ -142,6 +145,7 @@ export class ShardKeeper {
     } catch (error) {
       if (!isFailure(error) || error.kind === 'closed' || error.kind === 'bug') throw error;
       this.parts.log.warn({ container: name, err: error }, 'its shards must wait');
+      this.lastError = error;
     }
   }
 

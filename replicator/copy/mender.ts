@@ -11,6 +11,7 @@ import {
   type SentRow,
 } from '../compare/row-differences.ts';
 import { type IrreparableList, rowName } from '../irreparable.ts';
+import { isLasting } from '../lasting-error.ts';
 import type { Layout } from '../layout.ts';
 import type { Peer } from '../peer.ts';
 import type { Tally } from '../tally.ts';
@@ -37,6 +38,8 @@ const sentMsMax = 30_000;
 export type Behind = ReadonlySet<number>;
 
 export class Mender {
+  /** The last error that kept something from being compared or copied; `Repair` resets it with each pass. */
+  lastError: unknown;
   private readonly parts: MenderParts;
   /** For all partitions that are mended at a time. */
   private readonly room: Gate;
@@ -71,6 +74,7 @@ export class Mender {
       if (!isFailure(error) || signal.aborted) throw error;
       const facts = { partition: difference.partition, reason: messageOf(error) };
       this.parts.log.info(facts, 'a partition could not be compared');
+      if (isLasting(error)) this.lastError = error;
       for (const { device } of sides.owners) behind.add(device);
     }
     return behind;
@@ -176,7 +180,10 @@ export class Mender {
       if (outcome.outcome === 'irreparable') {
         irreparable.add({ what, name, device, reason: outcome.reason, sinceUs: nowUs() });
         log.warn({ what, name, device, reason: outcome.reason }, 'no good copy was found');
-      } else log.debug({ what, name, device, err: outcome.error }, 'a copy failed');
+      } else {
+        log.debug({ what, name, device, err: outcome.error }, 'a copy failed');
+        if (isLasting(outcome.error)) this.lastError = outcome.error;
+      }
     }
   }
 }

@@ -10,7 +10,7 @@
  *
  * A device that does not answer is left out: nothing is made for it, and nothing is called lost while one is away.
  */
-import { fragmentId, fragmentsToWrite } from '#cluster';
+import { type Code, fragmentId, fragmentsToWrite } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import { type Amiss, amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
@@ -43,6 +43,8 @@ export interface RebuildProgress {
   readonly lagMs: number | undefined;
   /** Erasure-coded blobs seen by the last pass. */
   readonly stripes: number;
+  /** Their codes. */
+  readonly codes: readonly Code[];
   /** Fragments that were not where they belong when it ended. */
   readonly lacking: number;
   readonly passes: number;
@@ -72,6 +74,7 @@ export class Rebuild {
   private nextPassMs = 0;
   private wholeSinceMs: number | undefined;
   private stripes = 0;
+  private codes: readonly Code[] = [];
   private lacking = 0;
   private passes = 0;
   private named: ReadonlyMap<string, number> = new Map();
@@ -86,12 +89,12 @@ export class Rebuild {
   }
 
   progress(): RebuildProgress {
-    const { wholeSinceMs, stripes, lacking, passes } = this;
+    const { wholeSinceMs, stripes, codes, lacking, passes } = this;
     const nowMs = this.parts.clock.monotonicMs();
     const lagMs = wholeSinceMs === undefined ? undefined : nowMs - wholeSinceMs;
     const { fragmentsMove, generation } = this.parts.layout;
     const settled = !fragmentsMove || this.settledGeneration === generation;
-    return { lagMs, stripes, lacking, passes, settled };
+    return { lagMs, stripes, codes, lacking, passes, settled };
   }
 
   /** Another ring is in force. Resolves when nothing is done by the one before any more. */
@@ -130,16 +133,19 @@ export class Rebuild {
     const tasks: Task[] = [];
     this.stripes = 0;
     let unsettled = 0;
+    const codes = new Map<string, Code>();
     for await (const stripe of stripesOn(peers)) {
       signal.throwIfAborted();
       if (layout.generation !== generation) return;
       this.stripes += 1;
+      codes.set(nameOf(stripe.code), stripe.code);
       const found = amissIn(layout, stripe);
       if (found.lacking.length > 0 && !this.hopeless.has(stripe.blobId)) unsettled += 1;
       const amiss = this.within(found, stripe, peers);
       if (amiss.lacking.length + amiss.strange.length > 0) tasks.push({ stripe, amiss });
       if (tasks.length >= tasksMax) break;
     }
+    this.codes = [...codes.values()];
     const away = layout.peers.length - peers.length;
     const pass: Pass = { isWhole, away, named: new Map(), hopeless: new Set(), signal };
     this.lacking = tasks.reduce((sum, { amiss }) => sum + amiss.lacking.length, 0);
@@ -157,6 +163,12 @@ export class Rebuild {
     this.forgetOthers(pass.named);
     if (isWhole) this.wholeSinceMs = startedMs;
     this.passes += 1;
+  }
+
+  async storedCodes(): Promise<readonly Code[]> {
+    const codes = new Map<string, Code>();
+    for await (const { code } of stripesOn(await this.present())) codes.set(nameOf(code), code);
+    return [...codes.values()];
   }
 
   /** Replaces a fragment that went bad where it is. */
@@ -283,6 +295,8 @@ export class Rebuild {
     this.named = named;
   }
 }
+
+const nameOf = ({ k, m }: Code): string => `${k}+${m}`;
 
 function keyOf({ blobId, hash }: Stripe, index: number) {
   return { id: fragmentId(blobId, index), hash };

@@ -57,6 +57,8 @@ const reportedMax = 100;
 const passRestMsMax = 86_400_000;
 
 export class Reclaim {
+  /** Why the last pass freed nothing, unless it only waits for a device or a ring change. */
+  lastError: unknown;
   private readonly parts: ReclaimParts;
   private readonly suspects: Suspects;
   private readonly tombstones: Tombstones;
@@ -97,11 +99,14 @@ export class Reclaim {
     try {
       await this.run(referrers, signal);
       this.blocked = undefined;
+      this.lastError = undefined;
       this.wholeSinceMs = startedMs;
       this.passes += 1;
     } catch (error) {
       if (signal.aborted || !isFailure(error)) throw error;
       this.blocked = messageOf(error);
+      const isWaiting = error.code === 'reclaim-waits' || error.kind === 'unreachable';
+      this.lastError = isWaiting ? undefined : error;
       log.info({ reason: this.blocked }, 'nothing was reclaimed in this pass');
     }
     const endedMs = clock.monotonicMs();

@@ -71,6 +71,8 @@ const fillingStepMs = 1000;
 
 export class Repair {
   passes = 0;
+  /** Why the last pass left something behind. */
+  lastError: unknown;
   private readonly parts: RepairParts;
   private pass: Pass | undefined;
   private nextPassMs = 0;
@@ -241,6 +243,8 @@ export class Repair {
     await this.parts.cursors.save(cursorName, undefined);
     this.pass = undefined;
     this.passes += 1;
+    this.lastError = this.parts.mender.lastError;
+    this.parts.mender.lastError = undefined;
     this.nextPassMs = clock.monotonicMs() + settings.passEveryMs;
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;

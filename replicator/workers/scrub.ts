@@ -5,6 +5,7 @@
  */
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import type { CursorStore } from '../cursor.ts';
+import { isLasting } from '../lasting-error.ts';
 import type { Peer } from '../peer.ts';
 import type { ReplicatorSettings } from '../settings.ts';
 import type { Tally } from '../tally.ts';
@@ -29,6 +30,7 @@ export class ScrubDevice {
   private readonly parts: ScrubParts;
   private after: string | undefined;
   private begun = false;
+  lastError: unknown;
   private workedMs = 0;
   private nextPassMs = 0;
   private sinceSavedBytes = 0;
@@ -49,6 +51,7 @@ export class ScrubDevice {
     const where = this.after === undefined ? {} : { after: this.after };
     try {
       const reply = await peer.survey({ what: 'scrub', bytesMax: settings.scrubBytes, ...where });
+      this.lastError = undefined;
       tally.scrubbedBytes += reply.bytes;
       tally.scrubbedRecords += reply.records;
       tally.foundBad += reply.bad;
@@ -57,6 +60,7 @@ export class ScrubDevice {
       this.sinceSavedBytes += reply.bytes;
     } catch (error) {
       if (!isFailure(error)) throw error;
+      this.lastError = isLasting(error) ? error : undefined;
       return 'throttled';
     }
     this.workedMs += clock.monotonicMs() - startedMs;

@@ -8,7 +8,15 @@ import {
 import * as fs from 'node:fs';
 import { createServer } from 'node:http';
 import type { ApiSettings } from '#cloud/api';
-import { type Clock, Failure, type Logger, listenFailure, messageOf } from '#common';
+import {
+  type Clock,
+  Failure,
+  type Logger,
+  listenFailure,
+  messageOf,
+  reportFailure,
+  reportSuccess,
+} from '#common';
 import { type DataFolder, ensureSecret } from '#membership/data-folder';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import { findPair, writePair } from '../certificate-files.ts';
@@ -54,9 +62,11 @@ export class AcmeCertificate {
     try {
       const made = await this.order();
       writePair(folder, kept, made);
+      reportSuccess(log, renewal);
       return made;
     } catch (error) {
       if (!isGood) throw error;
+      reportFailure(log, renewal, error);
       this.notBeforeMs = clock.monotonicMs() + tryAgainMs;
       log.warn({ err: error }, `the certificate is not renewed yet: ${messageOf(error)}`);
       return found;
@@ -126,3 +136,8 @@ const showAt =
       server.closeAllConnections();
     }
   };
+
+const renewal = {
+  name: 'certificate renewal',
+  remedy: 'check that the CA can reach this machine under its DNS names',
+};

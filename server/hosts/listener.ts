@@ -27,6 +27,7 @@ import {
 } from '#compute-hooks';
 import { fingerprintOf } from '#membership/certificates';
 import { nodeAlpn } from '#membership/links';
+import type { PeerWork } from '#membership/peer-work';
 import { Asking, type CertificateAndKey } from '#wire';
 import type { RoleContext } from '../roles/context.ts';
 import type { Gateway } from '../roles/gateway.ts';
@@ -40,6 +41,7 @@ export interface DoorParts {
   readonly networks: Networks;
   readonly compute: Compute;
   readonly space: ComputeHost['space'];
+  readonly work: Pick<PeerWork, 'follow'>;
   /** Nodes of the cluster, and machines that want to be. */
   readonly nodes: {
     welcome(socket: TLSSocket): Promise<void>;
@@ -199,6 +201,7 @@ export class HostsListener {
       },
     };
     this.joined.set(name, member);
+    void this.parts.work.follow(name, asking);
     context.log.info({ host: name }, 'a compute host has joined');
     void asking.ended.then(() => {
       context.log.warn({ host: name }, 'a compute host is out of reach');

@@ -1,9 +1,10 @@
 /** What machines that watch the cloud ask: metrics as Prometheus text, and whether it is healthy. */
 import { timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { type FastifyInstance, fastify } from 'fastify';
+import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { type Address, listenFailure, type Metrics } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
+import { workProblem } from '../failing-work.ts';
 
 export interface AdminListener {
   close(): Promise<void>;
@@ -31,17 +32,31 @@ export async function listenAdmin(
 
 export function adminRoutes({ metrics, status, metricsToken }: AdminParts): FastifyInstance {
   const app = fastify({ logger: false, bodyLimit: 1024, forceCloseConnections: true });
-  app.get('/metrics', async ({ headers, socket }, reply) => {
-    if (!isHere(socket) && !isSame(headers.authorization ?? '', `Bearer ${metricsToken}`))
+  const isTrusted = ({ headers, socket }: FastifyRequest) =>
+    isHere(socket) || isSame(headers.authorization ?? '', `Bearer ${metricsToken}`);
+  app.get('/metrics', async (request, reply) => {
+    if (!isTrusted(request))
       return reply.code(401).header('www-authenticate', 'Bearer').send('Unauthorized\n');
     reply.type(metrics.contentType);
     return metrics.metrics();
   });
-  app.get('/health', async (_request, reply) => {
-    const { healthy, problems } = await status();
-    return reply.code(healthy ? 200 : 503).send({ healthy, problems });
+  app.get('/health', async (request, reply) => {
+    const now = await status();
+    const { healthy, degraded } = now;
+    const problems = isTrusted(request) ? now.problems : withoutWorkErrors(now);
+    // A load balancer must keep a node whose requests succeed.
+    return reply.code(healthy || degraded ? 200 : 503).send({ healthy, degraded, problems });
   });
   return app;
+}
+
+/** Errors of background work can name users' buckets and objects. */
+function withoutWorkErrors({ problems, failingWork }: CloudStatus): string[] {
+  const lastError = 'see `pileus status`';
+  const hidden = new Map(
+    failingWork.map((work) => [workProblem(work), workProblem({ ...work, lastError })]),
+  );
+  return problems.map((problem) => hidden.get(problem) ?? problem);
 }
 
 /** From this machine, by whichever of its addresses. */

@@ -17,6 +17,7 @@ import {
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/data-folder';
 import type { CloudStatus } from '../cloud-types.ts';
+import { usableSpace } from '../status.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 import type { Gateway } from './gateway.ts';
@@ -56,7 +57,7 @@ export async function openCompute(
       ...(network === undefined ? {} : { network }),
       hypervisor,
       nbdSocketPath: gateway.socketOf(name),
-      space: spaceFrom(parts.status, settings.cloud.replicas),
+      space: async () => usableSpace(await parts.status()),
     });
   }
   const compute = await createCompute({
@@ -110,14 +111,4 @@ export async function openHypervisor(
     clock: systemClock,
     log: context.log.child({ room: 'qemu' }),
   });
-}
-
-export const spaceFrom = (status: () => Promise<CloudStatus>, replicas: number) => async () =>
-  spaceOf(await status(), replicas);
-
-/** What disks could fill: every byte is kept as often as there are replicas. */
-function spaceOf({ devices }: CloudStatus, replicas: number) {
-  const sum = (field: 'usedBytes' | 'freeBytes') =>
-    devices.reduce((total, device) => total + device[field], 0) / replicas;
-  return { totalBytes: sum('usedBytes') + sum('freeBytes'), freeBytes: sum('freeBytes') };
 }

@@ -1,5 +1,5 @@
 /** What every role is handed. */
-import type { Logger, Metrics, Random } from '#common';
+import type { Logger, Metrics, Random, WorkHealth } from '#common';
 import type { Settings } from '../settings.ts';
 
 export interface RoleContext {
@@ -10,4 +10,6 @@ export interface RoleContext {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Background work of this process that keeps failing. */
+  readonly work: WorkHealth;
 }

@@ -13,13 +13,14 @@ import { createCluster } from '#cluster';
 import { type DoubtfulSource, systemClock, type Undo } from '#common';
 import { nbdCertificates } from '#membership/certificates';
 import { changeIn } from '#membership/change-file';
+import { weightedDevices } from '#membership/code-width';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import { DeviceIds } from '#membership/device-ids';
 import { restoredFiles } from '#membership/kept-files';
 import { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring-change';
-import { createObjectService } from '#objects';
+import { createObjectService, parseCodingPolicies } from '#objects';
 import { createS3Server, createSwiftServer, Fronts, frontsMax } from '#proxy';
 import type { DeviceService } from '#wire';
 import { AdminAccess } from '../admin-access.ts';
@@ -31,7 +32,8 @@ import { hostCalls } from '../hosts/host-calls.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { portOf } from '../ports.ts';
 import type { Place } from '../start-check.ts';
-import { watchStatus } from '../status.ts';
+import { usableSpace, watchStatus } from '../status.ts';
+import { meterWork } from '../work-metrics.ts';
 import { listenAdmin } from './admin-listener.ts';
 import { adaptIdentity } from './authenticator.ts';
 import { containerCalls, startContainerWork } from './calls/container-calls.ts';
@@ -46,7 +48,7 @@ import { ringCalls } from './calls/ring-calls.ts';
 import { stackCalls } from './calls/stack-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import { volumeCalls } from './calls/volume-calls.ts';
-import { openCompute, spaceFrom } from './compute.ts';
+import { openCompute } from './compute.ts';
 import type { RoleContext } from './context.ts';
 import { openController } from './controller.ts';
 import { dashboardOf } from './dashboard.ts';
@@ -133,8 +135,7 @@ export async function openFront(
     withoutShards: () =>
       // The controller alone knows what the others can do.
       membership.isFollower ? undefined : links.frontsWithout('container-shards'),
-    deviceCount: () =>
-      membership.view.devices.filter((device) => device !== undefined && device.weight > 0).length,
+    deviceCount: () => weightedDevices(membership.view),
     ...common,
   });
   opened.add(() => objects.close());
@@ -166,7 +167,14 @@ export async function openFront(
   outside.follow(opened);
   const lacks = () =>
     lacksOf({ settings, networks, images: images.local, operations: controller.operations });
+  const policies = parseCodingPolicies(settings.proxy.erasurePolicies);
+  const failingWork = () => [
+    ...context.work.failing().map((work) => ({ ...work, node: context.name })),
+    ...links.work.failing(),
+  ];
+  meterWork(failingWork, metrics, systemClock);
   const status = watchStatus({
+    ...{ policies, failingWork },
     ...{ ring, membership, cluster, endpoints, replicator, networks, lacks },
     restored: () => restoredFiles(folder),
     shards: objects.shards,
@@ -229,7 +237,8 @@ export async function openFront(
     },
     ...{ context, networks, compute, gateway, members: controller.members },
     certificates: await nbdCertificates(folder, random, context.clusterId),
-    space: spaceFrom(status, settings.cloud.replicas),
+    space: async () => usableSpace(await status()),
+    work: links.work,
   });
   const secure = tls === undefined ? {} : { tls: tls.tls };
   // Nobody follows before the dashboard listens.
@@ -284,7 +293,7 @@ export async function openFront(
       played: settings.compute.hosts,
     }),
     ...ringCalls({
-      ...{ folder, membership, deviceIds, replicator, change: ringChange },
+      ...{ folder, membership, deviceIds, replicator, policies, change: ringChange },
       partitionsMax: settings.cloud.waveMovesMax,
       bytesPerSecond: settings.replicator.copyBytesPerSecond,
       openDevice: parts.openDevice,

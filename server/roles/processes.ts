@@ -9,6 +9,7 @@ import {
   systemClock,
   systemRandom,
   Undo,
+  WorkHealth,
 } from '#common';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
@@ -66,6 +67,7 @@ function contextOf(config: NodeConfig): RoleContext {
     random: systemRandom,
     log,
     metrics: createMetrics({ process: true }),
+    work: new WorkHealth(log, systemClock),
   };
 }
 
@@ -130,7 +132,10 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
       return epochs.current;
     };
     const { name } = config;
-    stayLinked({ name, role: 'storage', controller, tls: tlsOf(config), log, takeUp }, opened);
+    stayLinked(
+      { name, role: 'storage', controller, tls: tlsOf(config), log, takeUp, work: context.work },
+      opened,
+    );
   });
 }
 
@@ -154,7 +159,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
       const parts = { name, role: 'front', controller, takeUp, unheard } as const;
-      stayLinked({ ...parts, tls: tlsOf(config), log: context.log }, link);
+      stayLinked({ ...parts, tls: tlsOf(config), log: context.log, work: context.work }, link);
       await opening.begin(systemClock);
     }
     await openFront(

@@ -10,6 +10,8 @@ import {
   Failure,
   type Logger,
   messageOf,
+  reportFailure,
+  reportSuccess,
   ServerTls,
   systemClock,
   type Timer,
@@ -80,6 +82,10 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
   let timer: Timer;
   let isClosed = false;
   let said = '';
+  const work = {
+    name: 'certificate reload',
+    remedy: 'put a matching certificate and key in place',
+  };
   const step = async () => {
     try {
       const { key, certificate } = await look();
@@ -88,7 +94,9 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
         log.info('the public APIs have a new certificate');
       }
       said = '';
+      reportSuccess(log, work);
     } catch (error) {
+      reportFailure(log, work, error);
       // A renewal may be half-way: its two files are not written at once.
       const why = messageOf(error);
       if (why !== said) log.warn({ err: error }, `the last certificate stays in use: ${why}`);

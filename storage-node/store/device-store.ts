@@ -98,6 +98,7 @@ export interface DeviceParts {
 }
 
 export interface DeviceSurroundings {
+  readonly folder: string;
   readonly settings: StorageNodeSettings;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -136,6 +137,7 @@ export class DiskDevice implements DeviceStore {
     this.clock = around.clock;
     this.metrics = around.metrics;
     const { clock, logger: log, settings } = around;
+    const subject = around.folder;
     this.turns = turnsOf(around.metrics);
     const step = (signal: AbortSignal) =>
       this.turns.take(async () => (signal.aborted ? 'idle' : await this.upkeepStep()), {
@@ -143,12 +145,12 @@ export class DiskDevice implements DeviceStore {
         restRatio: (outcome) => (outcome === 'busy' ? this.upkeepRestRatio() : 0),
       });
     // It rests within its turns.
-    const pace = { restRatio: 0, idleMs: settings.upkeepIdleMs };
+    const pace = { restRatio: 0, idleMs: settings.upkeepIdleMs, subject };
     this.workers = [startWorker({ name: 'device-upkeep', step }, { clock, log, ...pace })];
     const { index } = parts;
     if (index.checkFiles !== undefined) {
       const check = new IndexCheck(index.checkFiles.bind(index), around.onIndexDamage);
-      this.workers.push(startWorker(check, { clock, log, ...indexCheckPace }));
+      this.workers.push(startWorker(check, { clock, log, ...indexCheckPace, subject }));
     }
     watchDevice(around.metrics, this);
   }

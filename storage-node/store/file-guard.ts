@@ -133,7 +133,7 @@ export class FileGuard {
     this.loss = new Failure(
       'unreachable',
       'device-files-lost',
-      `${path} was deleted, replaced or unmounted while the device was in use. Mount the disk again if it was unmounted, then restart the node, which restores what is missing from the other replicas`,
+      `${path} was deleted, replaced or unmounted while the device was in use. Remedy: mount the disk again if it was unmounted, then restart the node, which restores what is missing from the other replicas`,
     );
     this.options.onLoss(this.loss);
     return this.loss;

@@ -18,6 +18,8 @@ export class IndexCheck implements BackgroundWork {
       const next = await this.pass.next();
       if (next.done !== true) return 'busy';
     } catch (error) {
+      // The next step begins a new pass: the end of this one is no success.
+      this.pass = undefined;
       if (!isFailure(error, 'corrupt')) throw error;
       this.onDamage(String(error.facts.path ?? error.message));
     }

@@ -282,7 +282,14 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   };
   guard.watchFolder();
   const { log: logger, metrics, onIndexDamage: onDamage } = options;
-  return new DiskDevice(parts, { settings, clock, logger, metrics, onIndexDamage: onDamage });
+  return new DiskDevice(parts, {
+    folder,
+    settings,
+    clock,
+    logger,
+    metrics,
+    onIndexDamage: onDamage,
+  });
 }
 
 /** False when the index has to be made anew. */

@@ -4,7 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createMetrics, parseSettings, silentLogger, systemRandom, Undo } from '#common';
+import {
+  createMetrics,
+  parseSettings,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
 import { dataFolder } from '#membership/data-folder';
 import { type Controller, openController } from '#server/roles/controller';
 import { settingsRooms } from '#server/settings';
@@ -32,6 +40,7 @@ async function open(name: string): Promise<Controller> {
     random: systemRandom,
     log: silentLogger,
     metrics: createMetrics(),
+    work: new WorkHealth(silentLogger.child({}), systemClock),
   };
   const controller = await openController(folder, context, [], opened);
   controller.operations.add([sampleWorkflow, childWorkflow]);

@@ -6,7 +6,7 @@
  *   4. Delete the retired checkpoints and the dead segments that no pin and no instant of the retained past refers to.
  * A crash between two steps leaves blobs that the next opening finds by their derived ids, or by the head's `retired`.
  */
-import { isFailure } from '#common';
+import { isFailure, reportFailure, reportSuccess } from '#common';
 import { assert } from '../assert.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef } from '../head/head.ts';
@@ -91,6 +91,7 @@ export class Checkpointer implements SegmentListener {
     const { context, volumeId } = this.options;
     // The next border tries again; until then recovery has more segments to look at, and nothing is lost.
     context.log.warn({ err: error, volumeId }, 'a checkpoint failed');
+    reportFailure(context.log, checkpointOf(volumeId), error);
   }
 
   private run(number: number): Promise<void> {
@@ -123,6 +124,7 @@ export class Checkpointer implements SegmentListener {
     const { pins, queue } = this.options;
     await queue.durable(snapshot.next - 1);
     const checkpoint = await this.store(snapshot);
+    reportSuccess(this.options.context.log, checkpointOf(this.options.volumeId));
     await pins.exclusive(async () => {
       await this.point(checkpoint, snapshot.takenUs);
       this.next = checkpoint.next;
@@ -196,3 +198,5 @@ export async function deleteCheckpoint(
   for (let part = checkpoint.parts - 1; part >= 0; part--)
     await context.blobs.delete(checkpointBlobId(volumeId, checkpoint, part));
 }
+
+const checkpointOf = (id: string) => ({ name: 'checkpoint', subject: `volume ${id}` });

@@ -3,7 +3,7 @@
  * the volume is open: the segments wait in memory and in the log, and when there are too many of them, writes wait too.
  */
 import type { Release } from '#cluster';
-import { isFailure, type Timer } from '#common';
+import { isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Pending } from '../pending.ts';
 import { busyPressure } from './buffers.ts';
@@ -109,6 +109,7 @@ export class Uploader implements SegmentListener {
         const onReleased = (how: Release) => queue.noteReleased(pending, how);
         await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased });
         context.storeRoom.noteStored();
+        reportSuccess(context.log, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
         for (const line of lines) this.savedBytes -= line.length;
         this.savedBytes += data.length;
@@ -131,6 +132,7 @@ export class Uploader implements SegmentListener {
     }
     const delayMs = Math.min(context.settings.retryMsMax, 20 * 2 ** Math.min(attempt, 20));
     context.log.warn({ err: error, volumeId, number, delayMs }, 'a segment has to wait');
+    reportFailure(context.log, uploadOf(volumeId), error);
     if (context.storeRoom.noteFailed(error) && context.storeRoom.isFull)
       queue.refuseWaiters(storeFull());
     try {
@@ -140,3 +142,5 @@ export class Uploader implements SegmentListener {
     }
   }
 }
+
+const uploadOf = (id: string) => ({ name: 'segment upload', subject: `volume ${id}` });

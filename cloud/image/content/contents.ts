@@ -4,6 +4,7 @@
  * Invariant: the bytes of a content are deleted only in the state `dropping`, which it enters in a transaction that has
  * locked its row and then seen that no image and no transfer refers to it; from there it never comes back.
  */
+import { reportFailure, reportSuccess } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';
@@ -122,9 +123,12 @@ export async function deleteDropped(core: ImageCore): Promise<number> {
     .limit(100)
     .execute();
   for (const row of rows) {
+    const work = { name: 'image data deletion', subject: `content ${row.id}` };
     try {
       await deleteOne(core, row);
+      reportSuccess(core.log, work);
     } catch (error) {
+      reportFailure(core.log, work, error);
       // The next sweep tries again; the others do not have to wait for this one.
       core.log.warn({ err: error, contentId: row.id }, 'cannot delete the bytes of an image yet');
     }

@@ -1,5 +1,5 @@
 /** Clears up, now and then, what nobody is working on any more: transfers whose lease ran out, bytes that nothing refers to, old tasks. */
-import type { Timer } from '#common';
+import { reportFailure, reportSuccess, type Timer } from '#common';
 import type { ImageCore } from '../core.ts';
 import { removeExpiredTasks } from '../tasks/task-rows.ts';
 import { deleteDropped } from './contents.ts';
@@ -43,7 +43,9 @@ export class Sweeper {
       });
       await removeExpiredTasks(core);
       await deleteDropped(core);
+      reportSuccess(core.log, { name: 'image cleanup' });
     } catch (error) {
+      reportFailure(core.log, { name: 'image cleanup' }, error);
       // The next sweep repeats it.
       if (!this.closed) core.log.error({ err: error }, 'cannot sweep images');
     }

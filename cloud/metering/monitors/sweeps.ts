@@ -1,5 +1,5 @@
 /** Has every monitor look at its time; one that hangs or fails holds up no other. */
-import { Failure, type RunningWorker, startWorker } from '#common';
+import { Failure, messageOf, type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from '../core.ts';
 import { RemoteWriter } from '../prometheus/remote-writer.ts';
 import type { Monitor } from './monitor.ts';
@@ -45,18 +45,25 @@ function startMonitor(core: MeteringCore, recorder: Recording, monitor: Monitor)
   const leadUs = Math.min(leadUsMax, everyUs / 6);
   const next = () => (Math.floor((core.nowUs() + leadUs) / everyUs) + 1) * everyUs - leadUs;
   let dueUs = next();
-  return startWorker(
-    {
-      name: `monitor ${monitor.name}`,
-      step: async (signal) => {
-        if (core.nowUs() < dueUs) return 'idle';
-        dueUs = next();
+  const work = {
+    name: `monitor ${monitor.name}`,
+    lastError: undefined as unknown,
+    step: async (signal: AbortSignal) => {
+      if (core.nowUs() < dueUs) return 'idle' as const;
+      dueUs = next();
+      try {
         await unlessStopped(sweep(core, recorder, monitor, signal), signal);
-        return 'idle';
-      },
+        work.lastError = undefined;
+      } catch (error) {
+        if (signal.aborted) throw error;
+        core.log.error({ err: error, worker: work.name }, 'background step failed');
+        // A new object each time: a plug-in may throw the same one again.
+        work.lastError = new Error(messageOf(error), { cause: error });
+      }
+      return 'idle' as const;
     },
-    { clock: core.clock, log: core.log, restRatio: 1, idleMs: lookEveryMs },
-  );
+  };
+  return startWorker(work, { clock: core.clock, log: core.log, restRatio: 1, idleMs: lookEveryMs });
 }
 
 export async function sweep(

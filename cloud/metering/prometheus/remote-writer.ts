@@ -26,6 +26,9 @@ const pauseMs = { first: 1_000, longest: 60_000 };
 const lookEveryMs = 1_000;
 
 export class RemoteWriter {
+  readonly name = 'remote-write';
+  readonly remedy = 'bring back the receiver, or correct metering.remoteWriteUrl and its token';
+  lastError: Error | undefined;
   private readonly parts: RemoteWriterParts;
   private waiting: WrittenSeries[] = [];
   private failures = 0;
@@ -59,10 +62,7 @@ export class RemoteWriter {
 
   start(): RunningWorker {
     const { clock, log } = this.parts;
-    return startWorker(
-      { name: 'remote-write', step: async (signal) => await this.step(signal) },
-      { clock, log, restRatio: 0, idleMs: lookEveryMs },
-    );
+    return startWorker(this, { clock, log, restRatio: 0, idleMs: lookEveryMs });
   }
 
   /** Sends some of what waits. */
@@ -71,6 +71,7 @@ export class RemoteWriter {
     if (this.waiting.length === 0 || clock.monotonicMs() < this.notBeforeMs) return 'idle';
     const some = this.waiting.slice(0, seriesAtOnce);
     const refusal = await this.send(some, signal);
+    this.lastError = refusal && new Error(refusal.why);
     if (refusal === undefined || refusal.isFinal) {
       if (refusal !== undefined)
         log.warn({ dropped: some.length }, `measures were refused: ${refusal.why}`);

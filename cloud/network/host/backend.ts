@@ -104,7 +104,7 @@ export class Backend {
       prepared: (error) => this.settle(error),
     });
     this.supervision = new Supervision({
-      ...{ clock, everyMs: superviseMs },
+      ...{ clock, log, everyMs: superviseMs },
       looked: (started) => this.looked(started),
       failed: (error) =>
         log.error({ err: error }, `a daemon cannot be started: ${messageOf(error)}`),

@@ -50,7 +50,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   };
   const ensure = () => alone(() => host.ensure());
   const supervision = new Supervision({
-    ...{ clock, everyMs: superviseMs },
+    ...{ clock, log, everyMs: superviseMs },
     looked: (started) => {
       if (started.length > 0) log.warn({ started }, 'daemons had ended and were started again');
     },

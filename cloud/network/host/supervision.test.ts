@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '#common';
+import { silentLogger, VirtualClock } from '#common';
 import { Supervision } from './supervision.ts';
 
 test('a part that is slow to answer, and one that fails, keep no other from being looked at', async () => {
@@ -7,6 +7,7 @@ test('a part that is slow to answer, and one that fails, keep no other from bein
   const started: string[] = [];
   const failures: unknown[] = [];
   const supervision = new Supervision({
+    log: silentLogger,
     ...{ clock, everyMs: 1000 },
     looked: (names) => started.push(...names),
     failed: (error) => failures.push(error),

@@ -1,7 +1,7 @@
 /**
  * Looks at the parts of a network again and again, each at its own pace: one that is slow to answer keeps no other from being started again.
  */
-import type { Clock, Timer } from '#common';
+import { type Clock, type Logger, reportFailure, reportSuccess, type Timer } from '#common';
 
 export interface Supervised {
   /** Starts what does not run; returns the names of what it started. */
@@ -9,6 +9,7 @@ export interface Supervised {
 }
 
 export interface SupervisionParts {
+  readonly log: Logger;
   readonly clock: Clock;
   /** From the end of one look to the beginning of the next. */
   readonly everyMs: number;
@@ -16,7 +17,13 @@ export interface SupervisionParts {
   failed(error: unknown): void;
 }
 
+const work = {
+  name: 'network daemon supervision',
+  remedy: 'see `pileus network status` and the logs in run/net of the data folder',
+};
+
 export class Supervision {
+  private readonly failing = new Set<Supervised>();
   private readonly parts: SupervisionParts;
   private readonly timers = new Map<Supervised, Timer>();
   private readonly looks = new Set<Promise<void>>();
@@ -42,7 +49,11 @@ export class Supervision {
   private async look(part: Supervised): Promise<void> {
     try {
       this.parts.looked(await part.ensure());
+      this.failing.delete(part);
+      if (this.failing.size === 0) reportSuccess(this.parts.log, work);
     } catch (error) {
+      this.failing.add(part);
+      reportFailure(this.parts.log, work, error);
       this.parts.failed(error);
     }
   }

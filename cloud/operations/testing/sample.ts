@@ -7,6 +7,7 @@ import {
   createMetrics,
   defaultsOf,
   Failure,
+  type Logger,
   silentLogger,
   systemClock,
   systemDisk,
@@ -102,6 +103,7 @@ export async function openSample(
     readonly workflows?: readonly Workflow[];
     readonly settings?: Partial<OperationSettings>;
     readonly owner?: string;
+    readonly log?: Logger;
     readonly reached?: (point: string) => void;
     /** Without it, SQLite in the folder. */
     readonly state?: State;
@@ -123,7 +125,7 @@ export async function openSample(
     owner: options.owner ?? 'one',
     clock: systemClock,
     random: systemRandom,
-    log: silentLogger,
+    log: options.log ?? silentLogger,
     metrics: createMetrics(),
     ...(options.reached === undefined ? {} : { reached: options.reached }),
   });

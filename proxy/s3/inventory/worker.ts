@@ -1,6 +1,6 @@
 /** Writes inventories that are due: nightly or weekly, and at once when a configuration is put. One a step. */
 import { hash } from 'node:crypto';
-import { type BackgroundWork, isFailure, type StepOutcome } from '#common';
+import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
 import { inventoriesOf, inventoryField, parseInventory } from '../config/inventory.ts';
 import { parseStoredXml } from '../xml/parse.ts';
@@ -10,18 +10,32 @@ export const inventoryDuty = 'inventory';
 
 const dayMs = 86_400_000;
 
-export function inventoryWork(context: ReportContext): BackgroundWork {
+export function inventoryWork(context: ReportContext & { readonly log: Logger }): BackgroundWork {
   let after: DutyPlace | undefined;
-  return {
+  let failedInRound: Error | undefined;
+  const work = {
     name: 'inventory',
+    dependsOnProject: true,
+    remedy: "correct the bucket's inventory configuration or its destination bucket",
+    lastError: undefined as Error | undefined,
     step: async (): Promise<StepOutcome> => {
       const [place] = (await context.objects.duties.list(inventoryDuty, after, 1)).entries;
       after = place;
-      if (place === undefined) return 'idle';
-      await visit(context, place);
+      if (place === undefined) {
+        work.lastError = failedInRound;
+        failedInRound = undefined;
+        return 'idle';
+      }
+      try {
+        await visit(context, place);
+      } catch (error) {
+        context.log.warn({ err: error, bucket: place.name }, 'an inventory was not written');
+        failedInRound = new Error(`bucket ${place.name}: ${messageOf(error)}`);
+      }
       return 'busy';
     },
   };
+  return work;
 }
 
 async function visit(context: ReportContext, place: DutyPlace): Promise<void> {

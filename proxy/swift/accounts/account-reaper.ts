@@ -28,6 +28,7 @@ export function startAccountReaper(services: SwiftServices): RunningWorker | und
 
 class Reaper implements BackgroundWork {
   readonly name = 'account reaper';
+  lastError: unknown;
   private readonly services: SwiftServices;
 
   constructor(services: SwiftServices) {
@@ -37,6 +38,7 @@ class Reaper implements BackgroundWork {
   /** Looks at all deleted accounts. */
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { objects, log } = this.services;
+    this.lastError = undefined;
     const page = await listNotes(objects, deletedSet, { limit: pageMax });
     for (const { key } of page.entries) {
       if (signal.aborted) break;
@@ -44,6 +46,7 @@ class Reaper implements BackgroundWork {
         await this.reap(key, signal);
       } catch (error) {
         log.warn({ account: key, reason: messageOf(error) }, 'account not emptied yet');
+        this.lastError = new Error(`account ${key}: ${messageOf(error)}`);
       }
     }
     return 'idle';

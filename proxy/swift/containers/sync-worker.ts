@@ -72,6 +72,10 @@ const pageAfter = (after: string | undefined) =>
 class ContainerSync implements BackgroundWork {
   readonly name = 'container sync';
   private readonly services: SwiftServices;
+  readonly dependsOnProject = true;
+  readonly remedy =
+    "correct the container's X-Container-Sync-To and X-Container-Sync-Key, or bring back the target";
+  lastError: unknown;
   private readonly random: Random;
   private readonly agent = new Agent({ connections: inFlightMax, connectTimeout: 10_000 });
 
@@ -87,6 +91,7 @@ class ContainerSync implements BackgroundWork {
   /** Looks at all synced containers. */
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { objects, log } = this.services;
+    this.lastError = undefined;
     let after: string | undefined;
     for (;;) {
       const page = await listNotes(objects, syncedSet, pageAfter(after));
@@ -97,6 +102,7 @@ class ContainerSync implements BackgroundWork {
           await this.syncOne(key, Number(value), signal);
         } catch (error) {
           log.warn({ container: key, reason: messageOf(error) }, 'container not synced');
+          this.lastError = new Error(`container ${key}: ${messageOf(error)}`);
         }
       }
       if (!page.more) return 'idle';

@@ -53,6 +53,7 @@ export function startExpirer(services: SwiftServices): RunningWorker | undefined
 
 class Expirer implements BackgroundWork {
   readonly name = 'expirer';
+  lastError: unknown;
   private readonly services: SwiftServices;
 
   constructor(services: SwiftServices) {
@@ -62,6 +63,7 @@ class Expirer implements BackgroundWork {
   /** Works off all that is due. */
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { objects, clock } = this.services;
+    this.lastError = undefined;
     const nowHour = Math.floor(clock.nowUs() / 1_000_000 / hourS);
     const known = await readNote(objects, cursor.set, cursor.key);
     // A moment before the first start nothing was noted yet.
@@ -111,6 +113,7 @@ class Expirer implements BackgroundWork {
     } catch (error) {
       if (!isFailure(error, 'missing') && !isFailure(error, 'conflict')) {
         log.info({ object: key, reason: messageOf(error) }, 'not expired yet');
+        this.lastError = error;
         return 'failed';
       }
     }

@@ -1,6 +1,7 @@
 /** The control calls behind `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo` and `add-device`. */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
+import { checkShrink, policiesLost, weightedDevices } from '#membership/code-width';
 import type { DataFolder } from '#membership/data-folder';
 import type { DeviceIds } from '#membership/device-ids';
 import { deviceName } from '#membership/device-ids';
@@ -9,6 +10,7 @@ import { type Membership, nodeName } from '#membership/membership';
 import type { RingChange } from '#membership/ring-change';
 import { planRing, RingWish, targetOf } from '#membership/ring-plan';
 import { unwellOf } from '#membership/unwell';
+import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import { Ring, type RingDevice } from '#ring';
 import type { DeviceService } from '#wire';
@@ -21,6 +23,7 @@ export interface RingCallsParts {
   readonly deviceIds: DeviceIds;
   readonly change: RingChange;
   readonly replicator: Replicator;
+  readonly policies: readonly CodingPolicy[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
   /** Opens a device of this process; undefined where it keeps none. */
@@ -54,6 +57,7 @@ export function ringCalls(parts: RingCallsParts): Readonly<Record<string, Contro
       return told();
     },
     'ring-undo': async () => {
+      await checkWidth(parts, change.origin());
       change.undo();
       return told();
     },
@@ -67,13 +71,25 @@ async function planned(parts: RingCallsParts, wish: RingWish) {
     throw new Failure('conflict', 'ring-change-running', 'A change of the ring is under way');
   const { ring } = membership.map;
   const target = targetOf(ring, wish);
+  const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
+    policiesUnusable,
     ...{ ring, target, replicator, partitionsMax },
     bytesPerSecond: wish.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
     unwell: await unwellOf(membership.devices),
   });
   return { plan, target };
+}
+
+/** Refuses a ring that is too small for stored blobs; returns the policies that it is too small for. */
+async function checkWidth(
+  { membership, replicator, policies }: RingCallsParts,
+  target: Ring,
+): Promise<string[]> {
+  const devices = { from: weightedDevices(membership.view), to: weightedDevices(target) };
+  await checkShrink(devices, policies, () => replicator.storedCodes());
+  return policiesLost(devices, policies);
 }
 
 /** A device with no weight yet: it holds nothing until a change gives it something. */

@@ -12,10 +12,11 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
-import { createLogger, listenPrivately, messageOf, systemClock, Undo } from '#common';
+import { createLogger, listenPrivately, messageOf, systemClock, Undo, WorkHealth } from '#common';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Outage } from '#membership/outage';
+import { workCalls } from '#membership/peer-work';
 import { type CallHandler, nodeServerName, serveCalls } from '#wire';
 import { firstSignal } from '../../first-signal.ts';
 import type { HostConfig } from '../../hosts/host-config.ts';
@@ -77,6 +78,7 @@ class ComputeRole {
 
   async open(opened: Undo): Promise<void> {
     const { config, log } = this;
+    const work = new WorkHealth(log, systemClock);
     const hypervisor = await openHypervisor(join(config.data, 'guests'), {
       settings: config.settings,
       log,
@@ -93,6 +95,7 @@ class ComputeRole {
       hello: async () => ({ nbdSocketPath }),
       ...hypervisorCalls(hypervisor),
       ...network.calls,
+      ...workCalls(work),
     };
     void this.stayJoined(calls);
     opened.add(() => {

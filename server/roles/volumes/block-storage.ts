@@ -14,6 +14,7 @@ import { isFailure, systemClock } from '#common';
 import type { Container, ObjectService } from '#objects';
 import { accountOf } from '#proxy';
 import type { CloudStatus, Endpoints } from '../../cloud-types.ts';
+import { usableSpace } from '../../status.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import type { Gateway } from '../gateway.ts';
@@ -60,7 +61,7 @@ export async function openBlockStorage(
     settings: context.settings.volume,
     host: context.name,
     nbd: { host: nbd.hostname, port: Number(nbd.port), socketPath: gateway.socketPath },
-    space: async () => spaceOf(await parts.status(), context.settings.cloud.replicas),
+    space: async () => usableSpace(await parts.status()),
     clock: systemClock,
     random: context.random,
     log: context.log.child({ room: 'volume' }),
@@ -75,13 +76,6 @@ function engineOf(volumes: Gateway['volumes']): VolumeEngine {
     deleteBackup,
     contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
   });
-}
-
-/** What a volume could fill: every byte is kept as often as there are replicas. */
-function spaceOf({ devices }: CloudStatus, replicas: number) {
-  const sum = (field: 'usedBytes' | 'freeBytes') =>
-    devices.reduce((total, device) => total + device[field], 0) / replicas;
-  return { totalBytes: sum('usedBytes') + sum('freeBytes'), freeBytes: sum('freeBytes') };
 }
 
 /** `TARGET:BUCKET` is a bucket of another system; everything else a container of the project. */

@@ -1,0 +1,11 @@
+/** Background work that keeps failing, as a line among the problems of `status`. */
+import { printable } from '#common';
+import type { NodeWork } from '#membership/peer-work';
+
+export function workProblem(work: NodeWork): string {
+  const { name, subject, node, since, failures, lastError, remedy } = work;
+  const what = subject === undefined ? name : `${name} (${subject})`;
+  return printable(
+    `background work ${what} on ${node} has failed ${failures} times since ${since}: ${lastError}. Remedy: ${remedy}`,
+  );
+}

@@ -1,0 +1,37 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { createMetrics, silentLogger, systemRandom } from '#common';
+import { saveMap } from '#membership/cluster-map';
+import { dataFolder } from '#membership/data-folder';
+import { targetOf } from '#membership/ring-plan';
+import { readSettings } from '../settings.ts';
+import { closeDevices, ensureMap, openDevices } from './devices.ts';
+
+const root = fs.mkdtempSync(join(tmpdir(), 'pileus-devices-'));
+afterAll(() => fs.rmSync(root, { recursive: true }));
+
+test.each([
+  { setting: 1, ring: 3, refilling: true },
+  { setting: 3, ring: 1, refilling: undefined },
+])(
+  'the ring decides whether an empty disk is refilled: %j',
+  async ({ setting, ring, refilling }) => {
+    const folder = dataFolder(fs.mkdtempSync(join(root, 'data-')));
+    const text = `cloud: {devices: 3, replicas: ${setting}, partPower: 4}\n`;
+    fs.writeFileSync(folder.path('settings.yaml'), text);
+    const [clusterId, settings] = ['cluster-1', readSettings(folder)];
+    const map = await ensureMap(folder, clusterId, settings);
+    const changed = targetOf(map.ring, { weights: {}, remove: [], replicas: ring });
+    saveMap(folder, { ...map, epoch: 2, ring: changed });
+    const context = { clusterId, settings, random: systemRandom, log: silentLogger };
+    const open = () => openDevices(folder, [1], { ...context, metrics: createMetrics() });
+    await closeDevices(await open());
+    fs.rmSync(folder.path('devices', 'd2'), { recursive: true });
+    const devices = await open();
+    const status = await devices.get(1)?.status();
+    await closeDevices(devices);
+    expect([status?.state, status?.refilling]).toEqual(['ok', refilling]);
+  },
+);
