@@ -20,6 +20,7 @@ export * from './resources/collection.ts';
 export * from './resources/fields.ts';
 export * from './resources/listing.ts';
 export * from './resources/properties.ts';
+export * from './resources/query-arguments.ts';
 export * from './retirement.ts';
 export * from './routes.ts';
 export * from './schema.ts';

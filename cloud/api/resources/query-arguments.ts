@@ -1,0 +1,16 @@
+/** Arguments in a query string, for APIs that refuse what they do not understand. */
+import { invalid } from '../failures.ts';
+
+export function refuseUnknownArguments(query: URLSearchParams, known: readonly string[]): void {
+  for (const name of query.keys())
+    if (!known.includes(name))
+      throw invalid(
+        `Unknown argument: "${name.slice(0, 64)}". The arguments are ${known.join(', ')}`,
+      );
+}
+
+/** OpenStack's spellings of true and false; undefined for anything else. */
+export function parseFlag(text: string): boolean | undefined {
+  if (/^(1|true|t|yes|y|on)$/i.test(text)) return true;
+  return /^(0|false|f|no|n|off)$/i.test(text) ? false : undefined;
+}
