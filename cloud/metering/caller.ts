@@ -1,5 +1,13 @@
 /** The caller of the metering service, and how its routes are declared. */
-import { type ApiRequest, type Caller, callerOf, projectOf, routesFor } from '#cloud/api';
+import {
+  type ApiRequest,
+  type Caller,
+  callerOf,
+  invalid,
+  parseFlag,
+  projectOf,
+  routesFor,
+} from '#cloud/api';
 
 export { parameter } from '#cloud/api';
 
@@ -47,5 +55,8 @@ export function uuidOf(text: string): string | undefined {
 }
 
 export function flagOf(request: Pick<Request, 'query'>, name: string): boolean {
-  return /^(1|true|t|yes|y|on)$/i.test(request.query.get(name) ?? '');
+  const text = request.query.get(name) || 'false';
+  const flag = parseFlag(text);
+  if (flag !== undefined) return flag;
+  throw invalid(`Unable to parse \`${name}': '${text.slice(0, 64)}' is neither true nor false`);
 }

@@ -3,7 +3,8 @@ import type { Kysely, Transaction } from 'kysely';
 import type { Quotas } from '#cloud/quotas';
 import { isPostgres, roomOf, type State } from '#cloud/state';
 import type { Tables } from '#cluster';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import { type Clock, type Logger, type Random, randomUuid, steadyTime } from '#common';
+import { keepUsOfGroup } from './resources/archive-rows.ts';
 import type { MeteringSettings } from './settings.ts';
 import { MeasureStore } from './store/measure-store.ts';
 import type { MeteringTables } from './tables.ts';
@@ -32,6 +33,8 @@ export class MeteringCore {
   readonly settings: MeteringSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  /** The time by which ended resources are deleted. */
+  readonly steadyUs: () => number;
   private readonly random: Random;
   private readonly state: State;
 
@@ -41,7 +44,11 @@ export class MeteringCore {
     this.onPostgres = isPostgres(options.state.db);
     this.quotas = options.quotas;
     this.quotas.add([{ resource: metricQuota, defaultLimit: options.settings.metricsPerProject }]);
-    this.measures = new MeasureStore(options.tables);
+    this.measures = new MeasureStore(options.tables, {
+      nowUs: () => this.nowUs(),
+      keepUs: (group) => keepUsOfGroup(this.db, group),
+    });
+    this.steadyUs = steadyTime(options.clock);
     this.settings = options.settings;
     this.clock = options.clock;
     this.log = options.log;

@@ -32,6 +32,7 @@ export const meteringFailures = {
   'body-invalid': { kind: 'invalid', status: 400, say: () => 'Unable to decode body' },
   'body-too-large': { kind: 'invalid', status: 413, say: () => 'The request is too large' },
   'media-type-unsupported': { kind: 'invalid', status: 415, say: () => 'Unsupported Media Type' },
+  'write-protocol-unsupported': { kind: 'invalid', status: 415, say: (facts) => `${facts.why}` },
   'precondition-failed': {
     kind: 'invalid',
     status: 412,

@@ -22,7 +22,14 @@ export async function forgetOne(core: MeteringCore): Promise<boolean> {
     .limit(1)
     .executeTakeFirst();
   if (next === undefined) return false;
-  await core.measures.forget(next.series_group);
+  // Earlier versions gave a resource that came back the group that it had before.
+  const user = await core.db
+    .selectFrom('metering_metric')
+    .select('id')
+    .where('series_group', '=', next.series_group)
+    .limit(1)
+    .executeTakeFirst();
+  if (user === undefined) await core.measures.forget(next.series_group);
   await core.db
     .deleteFrom('metering_forgotten')
     .where('series_group', '=', next.series_group)

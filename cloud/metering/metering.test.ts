@@ -1,6 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Policy } from '#cloud/api';
 import { engines } from '../state/testing/engines.ts';
 import { forgetOne } from './forget.ts';
+import { meteringRules } from './policies.ts';
+import { Readings } from './readings.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from './testing/cloud.ts';
 
 const minute = { granularity: '1 minute', points: 1_440 };
@@ -132,6 +135,40 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(await values('rate:sum')).toEqual([90, 150, 200]);
     expect(await values('50pct')).toEqual([155, 305, 505]);
     expect(await values('count')).toEqual([2, 2, 2]);
+  });
+
+  it('shows a measure from the future, which hides and deletes no other', async () => {
+    const path = `/metric/${await newMetric('minutes')}/measures`;
+    const now = Math.floor(Date.now() / 1_000);
+    for (const [value, timestamp] of [now - 7_200, now + 365 * 86_400, now - 60].entries())
+      expect(await post(path, [{ timestamp, value }])).toBe(202);
+    expect((await cloud.get('reader', path)).map((row: unknown[]) => row[2])).toEqual([0, 2, 1]);
+  });
+
+  it('refuses what it would misread, and names it', async () => {
+    const measures = `/metric/${await newMetric()}/measures`;
+    const attributes = { size: { type: 'number', max_length: 5 } };
+    for (const [method, path, body, why] of [
+      ['POST', measures, [{ timestamp: Date.now(), value: 1 }], 'seconds since 1970'],
+      ['POST', measures, [{ timestamp: 1, value: ' ' }], 'measures value'],
+      ['GET', '/resource/generic?history=ture', undefined, 'history'],
+      ['GET', '/metric?status=deleted', undefined, 'status'],
+      ['POST', '/resource/generic', { id: 'late', ended_at: 1e18 }, 'ended_at'],
+      ['POST', '/resource_type', { name: 'sized', attributes }, 'max_length'],
+      ['DELETE', '/resource/generic', { or: [{}, { '=': { id: 'x' } }] }, 'can not be empty'],
+    ] as const) {
+      const answer = await cloud.call('admin', method, path, body);
+      expect([answer.status, JSON.stringify(answer.body)]).toEqual([
+        400,
+        expect.stringContaining(why),
+      ]);
+    }
+    const readings = new Readings(cloud.core, new Policy(meteringRules));
+    const search = (query: unknown, resourceType = 'instance') =>
+      readings.checkSearch({ resourceType, query });
+    await expect(search({ '=': { servergroup: 'a' } })).rejects.toThrow('no servergroup');
+    await search({ '=': { server_group: 'a' } });
+    await search({ '=': { any: 'a' } }, 'later');
   });
 
   it('keeps resources with the attributes of their type, and what they were', async () => {

@@ -1,11 +1,14 @@
 /** Measures for another service of this process that watches them for a project: what the project may read, without HTTP around it. */
 import { LRUCache } from 'lru-cache';
 import type { Policy } from '#cloud/api';
+import { isFailure } from '#common';
 import type { Asking } from './caller.ts';
 import type { MeteringCore } from './core.ts';
 import { aggregates } from './resources/aggregates.ts';
+import { searched } from './resources/list-resources.ts';
 import { seriesWanted } from './resources/measures.ts';
 import { metricOf } from './resources/metric-rows.ts';
+import { resourceTypeOf } from './search/resource-types.ts';
 import { methods } from './series/aggregate.ts';
 import { acrossMethods } from './series/operations.ts';
 import { readSeries } from './series/read.ts';
@@ -57,6 +60,16 @@ export class Readings {
     this.policy = policy;
   }
 
+  /** Fails `invalid` for a search that the resource type cannot answer. A type that is not there may be created later. */
+  async checkSearch({ resourceType, query }: Search): Promise<void> {
+    const type = await resourceTypeOf(this.core.db, resourceType).catch((error: unknown) => {
+      if (!isFailure(error, 'missing')) throw error;
+    });
+    if (type === undefined) return;
+    const asking = this.asking('', { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 }, {});
+    searched(this.core, asking, { type, rule: 'search resource', history: false, filter: query });
+  }
+
   /** Of one metric of a resource. */
   async ofResource(
     projectId: string,
@@ -68,6 +81,7 @@ export class Readings {
       ...(await this.found(projectId, resource, span)),
       ...{ range: { fromUs, toUs }, resampling: undefined },
       pointsMax: this.core.settings.pointsMax,
+      nowUs: this.core.nowUs(),
     });
     return (series?.times ?? []).map((atUs, at) => ({
       atUs,

@@ -2,6 +2,7 @@ import type { RoomMigrations } from '#cloud/state';
 import { createMeteringTables } from './0001-metering.ts';
 import { addLabelledType } from './0002-labels.ts';
 import { indexByProject } from './0003-by-project.ts';
+import { indexByGroup } from './0004-by-group.ts';
 
 export const meteringMigrations: RoomMigrations = {
   room: 'metering',
@@ -9,5 +10,6 @@ export const meteringMigrations: RoomMigrations = {
     { number: 1, name: 'metering', apply: createMeteringTables },
     { number: 2, name: 'labels', apply: addLabelledType },
     { number: 3, name: 'by-project', apply: indexByProject },
+    { number: 4, name: 'by-group', apply: indexByGroup },
   ],
 };

@@ -1,16 +1,23 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { type Clock, systemClock } from '#common';
+import { forgetOne } from '../forget.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import type { Monitor, Sample } from './monitor.ts';
 import { Recorder } from './recorder.ts';
 import { sweep } from './sweeps.ts';
 
 let cloud: MeteringCloud;
+/** How far the wall clock has jumped. */
+let jumpUs: number;
 beforeEach(async () => {
-  cloud = await startMeteringCloud();
+  jumpUs = 0;
+  const clock: Clock = { ...systemClock, nowUs: () => systemClock.nowUs() + jumpUs };
+  cloud = await startMeteringCloud('sqlite', clock);
 });
 afterEach(() => cloud.close());
 
 const id = '75c44741-cc60-4033-804e-2d3098c7d2e9';
+const dayUs = 86_400_000_000;
 const going = new AbortController().signal;
 
 const sample = (value: number, more: Partial<Sample> = {}): Sample => ({
@@ -53,7 +60,7 @@ it('what monitors tell are resources and metrics of their project, which nobody 
   expect(Object.keys((await cloud.get('reader', path)).metrics)).toEqual([
     ...['third', 'twice', 'volume.size'],
   ]);
-  expect(cloud.cluster.rows.get(`measure/${id}`)?.size).toBe(1);
+  expect([...cloud.cluster.rows.values()].map(({ size }) => size)).toEqual([1]);
 
   await look();
   expect((await cloud.get('reader', path)).ended_at).not.toBeNull();
@@ -63,10 +70,68 @@ it('what monitors tell are resources and metrics of their project, which nobody 
 
 it('measures of what ended long ago go', async () => {
   const recorder = new Recorder(cloud.core);
-  const longAgoUs = cloud.core.nowUs() - 40 * 86_400_000_000;
+  const longAgoUs = cloud.core.nowUs() - 40 * dayUs;
   await recorder.record(sample(1), longAgoUs);
   await recorder.end('volume', new Set(), longAgoUs);
   expect((await cloud.call('reader', 'GET', `/resource/volume/${id}`)).status).toBe(200);
   await recorder.end('volume', new Set(), cloud.core.nowUs());
   expect((await cloud.call('reader', 'GET', `/resource/volume/${id}`)).status).toBe(404);
+});
+
+const path = `/resource/volume/${id}`;
+const isThere = async () => (await cloud.call('reader', 'GET', path)).status === 200;
+
+it('what ended stays when the clock jumps forward', async () => {
+  const recorder = new Recorder(cloud.core);
+  await recorder.record(sample(1), cloud.core.nowUs());
+  await recorder.end('volume', new Set(), cloud.core.nowUs());
+  jumpUs = 400 * dayUs;
+  await recorder.end('volume', new Set(), cloud.core.nowUs());
+  expect(await isThere()).toBe(true);
+});
+
+it.each([
+  ['comes back', (recorder: Recorder) => recorder.record(sample(2), cloud.core.nowUs())],
+  [
+    'gets another metric',
+    () => cloud.call('admin', 'POST', `${path}/metric`, { own: { archive_policy_name: 'medium' } }),
+  ],
+])('what ended long ago stays when it %s just before its deletion', async (_, meanwhile) => {
+  const recorder = new Recorder(cloud.core);
+  const longAgoUs = cloud.core.nowUs() - 40 * dayUs;
+  await recorder.record(sample(1), longAgoUs);
+  await recorder.end('volume', new Set(), longAgoUs);
+  const change = cloud.core.change.bind(cloud.core);
+  cloud.core.change = async (work) => {
+    cloud.core.change = change;
+    await meanwhile(recorder);
+    return await change(work);
+  };
+  await recorder.end('volume', new Set(), cloud.core.nowUs());
+  expect([cloud.core.change === change, await isThere()]).toEqual([true, true]);
+});
+
+it('measures expire by the policy as it is at that moment', async () => {
+  const recorder = new Recorder(cloud.core);
+  const record = async (from: number, to: number) => {
+    for (let ago = from; ago > to; ago--)
+      await recorder.record(sample(1), cloud.core.nowUs() - ago * dayUs);
+    return [...cloud.cluster.rows.values()].map(({ size }) => size);
+  };
+  expect(await record(50, 10)).toEqual([32]);
+  const definition = [60, 300, 3_600].map((granularity) => ({ granularity, timespan: '90 days' }));
+  await cloud.call('admin', 'PATCH', '/archive_policy/cloud', { definition });
+  expect(await record(10, 0)).toEqual([42]);
+});
+
+it('measures that wait for deletion stay when a metric has their group', async () => {
+  await new Recorder(cloud.core).record(sample(1), cloud.core.nowUs());
+  const { db } = cloud.core;
+  const group = await db
+    .selectFrom('metering_metric')
+    .select('series_group')
+    .executeTakeFirstOrThrow();
+  await db.insertInto('metering_forgotten').values(group).execute();
+  expect([await forgetOne(cloud.core), await forgetOne(cloud.core)]).toEqual([true, false]);
+  expect(await cloud.get('reader', `${path}/metric/twice/measures?granularity=60`)).toHaveLength(1);
 });

@@ -1,16 +1,17 @@
 /**
  * Keeps what monitors tell: the resource, its metrics, and their measures, which lie together.
  *
- * What is known of a resource is remembered, so a sweep of the same things writes one row for each and asks the state nothing.
+ * What is known of a resource is cached, so a sweep of the same things writes one row for each. `refresh` notices deletions.
  */
 import { LRUCache } from 'lru-cache';
 import type { Creator } from '../caller.ts';
-import type { MeteringCore, Tx } from '../core.ts';
+import type { Db, MeteringCore, Tx } from '../core.ts';
 import { findArchivePolicy } from '../resources/archive-rows.ts';
 import { insertMetric } from '../resources/metric-rows.ts';
 import { presentResource, resourceIdOf } from '../resources/resource-rows.ts';
 import { deleteResource, revise } from '../resources/write-resource.ts';
 import { keepUsOf } from '../series/archive.ts';
+import type { Value } from '../store/varints.ts';
 import type { ResourceRow } from '../tables.ts';
 import type { Meter, Sample } from './monitor.ts';
 
@@ -22,6 +23,7 @@ const policyName = 'cloud';
 interface Known {
   /** Project, user and attributes. */
   readonly facts: string;
+  readonly group: string;
   /** Metric → its series. */
   readonly series: ReadonlyMap<string, number>;
 }
@@ -32,17 +34,16 @@ interface Owned {
 }
 
 export interface Kept extends Owned {
-  readonly measures: readonly (readonly { readonly timeUs: number; readonly value: number }[])[];
+  readonly measures: readonly (readonly { readonly timeUs: number; readonly value: Value }[])[];
 }
 
 const knownMax = 100_000;
 const endedAtOnce = 500;
+const groupsAtOnce = 500;
 
 export class Recorder {
   private readonly core: MeteringCore;
   private readonly known = new LRUCache<string, Known>({ max: knownMax });
-  /** Read anew at the end of each sweep: operators may change the policy. */
-  private keepingUs: number | undefined;
 
   constructor(core: MeteringCore) {
     this.core = core;
@@ -59,32 +60,47 @@ export class Recorder {
   /** Measures of each meter of the sample, at times of their own. */
   async keep(sample: Sample, { creator, nowUs, measures }: Kept): Promise<string> {
     const id = resourceIdOf(sample.id, creator);
-    const { series } = await this.resource(id, sample, { creator, nowUs });
+    const { group, series } = await this.resource(id, sample, { creator, nowUs });
     const all = sample.meters.flatMap(({ name }, at) => {
       const place = series.get(name);
       return place === undefined
         ? []
         : (measures[at] ?? []).map((one) => ({ ...one, series: place }));
     });
-    this.keepingUs ??= await this.keepUs();
-    await this.core.measures.append(id, all, this.keepingUs);
+    await this.core.measures.append(group, all);
     return id;
+  }
+
+  /** Drops from the cache those of these resources whose metrics were deleted: their next measures would go where nobody reads them. */
+  async refresh(ids: Iterable<string>): Promise<void> {
+    const cached = [...ids].flatMap((id) => {
+      const known = this.known.peek(id);
+      return known === undefined ? [] : [{ id, ...known }];
+    });
+    for (let at = 0; at < cached.length; at += groupsAtOnce) {
+      const some = cached.slice(at, at + groupsAtOnce);
+      const rows = await this.core.db
+        .selectFrom('metering_metric')
+        .select((select) => ['series_group', select.fn.countAll().as('count')])
+        .where(
+          'series_group',
+          'in',
+          some.map(({ group }) => group),
+        )
+        .groupBy('series_group')
+        .execute();
+      const counts = new Map(rows.map((row) => [row.series_group, Number(row.count)]));
+      for (const { id, group, series } of some)
+        if ((counts.get(group) ?? 0) !== series.size) this.known.delete(id);
+    }
   }
 
   /** Resources of a type that were not told of any more have ended; their measures go when no period shows them. */
   async end(type: string, present: ReadonlySet<string>, atUs: number): Promise<void> {
-    const keepUs = await this.keepUs();
-    this.keepingUs = keepUs;
-    const own = this.core.db
-      .selectFrom('metering_resource')
-      .select('id')
-      .where('revision', '=', 0)
-      .where('type', '=', type)
-      .where('creator_user_id', '=', cloudItself.userId)
-      .where('creator_project_id', '=', cloudItself.projectId);
-    const going = (await own.where('ended_at_us', 'is', null).execute()).filter(
-      ({ id }) => !present.has(id),
-    );
+    await this.refresh(present);
+    const going = (
+      await ownResources(this.core.db, type).where('ended_at_us', 'is', null).execute()
+    ).filter(({ id }) => !present.has(id));
     for (const { id } of going) {
       this.known.delete(id);
       await this.core.change(async (tx) => {
@@ -93,16 +109,39 @@ export class Recorder {
           await revise(this.core, tx, row, { ...changing(row), ended_at_us: atUs });
       });
     }
-    const old = await own
-      .where('ended_at_us', '<', atUs - keepUs)
-      .limit(endedAtOnce)
-      .execute();
-    for (const { id } of old) await this.core.change((tx) => deleteResource(this.core, tx, id));
+    const nowUs = Math.min(atUs, this.core.steadyUs());
+    for (const id of await this.expired(this.core.db, { type, nowUs }))
+      await this.core.change(async (tx) => {
+        // It may have come back meanwhile, or the policy may have grown.
+        if ((await this.expired(tx, { type, nowUs, id })).length > 0)
+          await deleteResource(this.core, tx, id);
+      });
   }
 
-  private async keepUs(): Promise<number> {
-    const policy = await findArchivePolicy(this.core.db, policyName);
-    return policy === undefined ? Number.POSITIVE_INFINITY : keepUsOf(policy);
+  /** Resources that ended longer ago than the policy keeps measures. One to which somebody added a metric stays. */
+  private async expired(
+    db: Db | Tx,
+    { type, nowUs, id }: { readonly type: string; readonly nowUs: number; readonly id?: string },
+  ): Promise<readonly string[]> {
+    const policy = await findArchivePolicy(db, policyName);
+    const beforeUs = policy === undefined ? 0 : nowUs - keepUsOf(policy);
+    if (beforeUs <= 0) return [];
+    const rows = await ownResources(db, type)
+      .where('ended_at_us', '<', beforeUs)
+      .$if(id !== undefined, (all) => all.where('id', '=', id ?? ''))
+      .where(({ not, exists, selectFrom }) =>
+        not(
+          exists(
+            selectFrom('metering_metric as metric')
+              .select('metric.id')
+              .whereRef('metric.resource_id', '=', 'metering_resource.id')
+              .where('metric.creator_user_id', '<>', cloudItself.userId),
+          ),
+        ),
+      )
+      .limit(endedAtOnce)
+      .execute();
+    return rows.map((row) => row.id);
   }
 
   private async resource(id: string, sample: Sample, owned: Owned): Promise<Known> {
@@ -111,7 +150,7 @@ export class Recorder {
     const facts = JSON.stringify([projectId, userId, attributes]);
     const known = this.known.get(id);
     if (known?.facts === facts && meters.every(({ name }) => known.series.has(name))) return known;
-    const series = await this.core.change(async (tx) => {
+    const metrics = await this.core.change(async (tx) => {
       const wanted = {
         ...{ user_id: userId, project_id: projectId, ended_at_us: null },
         attributes: JSON.stringify(attributes),
@@ -127,7 +166,7 @@ export class Recorder {
       else await revise(this.core, tx, before, { ...changing(before), ...wanted });
       return await this.metrics(tx, id, { meters, creator });
     });
-    const fresh = { facts, series };
+    const fresh = { facts, ...metrics };
     this.known.set(id, fresh);
     return fresh;
   }
@@ -153,28 +192,43 @@ export class Recorder {
   /** Those that there are, and new ones behind them. */
   private async metrics(
     tx: Tx,
-    group: string,
+    resourceId: string,
     { meters, creator }: { readonly meters: readonly Meter[]; readonly creator: Creator },
-  ): Promise<ReadonlyMap<string, number>> {
+  ): Promise<Omit<Known, 'facts'>> {
     const rows = await tx
       .selectFrom('metering_metric')
-      .select(['name', 'series'])
-      .where('resource_id', '=', group)
-      .where('series_group', '=', group)
+      .select(['name', 'series', 'series_group'])
+      .where('resource_id', '=', resourceId)
+      .whereRef('series_group', '<>', 'id')
       .execute();
-    const series = new Map(rows.map((row) => [row.name ?? '', Number(row.series)]));
+    // Never the group of a deleted resource, whose measures may still be waiting for their deletion.
+    const group = rows[0]?.series_group ?? this.core.newId();
+    const series = new Map(
+      rows
+        .filter((row) => row.series_group === group)
+        .map((row) => [row.name ?? '', Number(row.series)]),
+    );
     let next = Math.max(-1, ...series.values()) + 1;
     for (const { name, unit } of meters) {
       if (series.has(name)) continue;
       await insertMetric(this.core, tx, creator, {
-        ...{ name, unit, policy: policyName, resourceId: group },
+        ...{ name, unit, policy: policyName, resourceId },
         shared: { group, series: next },
       });
       series.set(name, next++);
     }
-    return series;
+    return { group, series };
   }
 }
+
+const ownResources = (db: Db | Tx, type: string) =>
+  db
+    .selectFrom('metering_resource')
+    .select('id')
+    .where('revision', '=', 0)
+    .where('type', '=', type)
+    .where('creator_user_id', '=', cloudItself.userId)
+    .where('creator_project_id', '=', cloudItself.projectId);
 
 const changing = (row: ResourceRow) => ({
   started_at_us: row.started_at_us,

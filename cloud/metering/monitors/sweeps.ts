@@ -49,6 +49,8 @@ function startMonitor(core: MeteringCore, recorder: Recording, monitor: Monitor)
     name: `monitor ${monitor.name}`,
     lastError: undefined as unknown,
     step: async (signal: AbortSignal) => {
+      // The clock may have been set back.
+      dueUs = Math.min(dueUs, next());
       if (core.nowUs() < dueUs) return 'idle' as const;
       dueUs = next();
       try {

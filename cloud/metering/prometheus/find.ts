@@ -4,7 +4,7 @@ import type { MeteringCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import type { Find } from '../promql/evaluate.ts';
 import { fitter } from '../promql/patterns.ts';
-import { type Labels, nameLabel, type Series } from '../promql/series.ts';
+import { type Labels, labelOf, nameLabel, type Series } from '../promql/series.ts';
 import type { Matcher } from '../promql/tree.ts';
 import { searched } from '../resources/list-resources.ts';
 import { attributesOf } from '../resources/resource-rows.ts';
@@ -32,7 +32,7 @@ export function fits(matchers: readonly Matcher[]): (labels: Labels) => boolean 
   const checks = matchers.map(({ name, op, value }) => {
     const isSame = op === '=' || op === '!=' ? (text: string) => text === value : fitter(value);
     const wanted = op === '=' || op === '=~';
-    return (labels: Labels) => isSame(labels[name] ?? '') === wanted;
+    return (labels: Labels) => isSame(labelOf(labels, name)) === wanted;
   });
   return (labels) => checks.every((check) => check(labels));
 }
@@ -135,7 +135,10 @@ async function seriesOf(
 ): Promise<readonly Series[]> {
   const wanted = new Set(group.map(({ metric }) => metric.series));
   const found = new Map(
-    [...wanted].map((id) => [id, { times: [] as number[], values: [] as number[] }]),
+    [...wanted].map((id) => [
+      id,
+      { times: [] as number[], values: [] as number[], staleTimes: [] as number[] },
+    ]),
   );
   const span = { fromUs: Math.max(0, fromMs * msUs), toUs: toMs * msUs + 1 };
   const place = group[0]?.metric.series_group ?? '';
@@ -146,8 +149,9 @@ async function seriesOf(
       for (const [at, timeUs] of points.times.entries()) {
         const timeMs = timeUs / msUs;
         if (timeMs <= fromMs || timeMs > toMs) continue;
-        series?.times.push(timeMs);
-        series?.values.push(points.values[at] ?? Number.NaN);
+        const value = points.values[at] ?? null;
+        (value === null ? series?.staleTimes : series?.times)?.push(timeMs);
+        if (value !== null) series?.values.push(value);
       }
     }
   return group.flatMap(({ labels, metric }) => {

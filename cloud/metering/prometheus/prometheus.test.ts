@@ -119,7 +119,7 @@ it('keeps what a Prometheus server writes, under its labels', async () => {
   const timeseries = [
     series('busy_seconds', '0', [0, 30]),
     series('idle_seconds', '0', [0, 30]),
-    series('busy_seconds', '1', [7.5, Number.NaN]),
+    series('busy_seconds', '1', [7.5]),
   ];
   const body = packed(type.encode({ timeseries }).finish());
   const write = (token: string, sent: Buffer) =>
@@ -148,7 +148,7 @@ it('keeps what a Prometheus server writes, under its labels', async () => {
 
 it('sends what is measured on, again when nobody took it, and the newest when too much waits', async () => {
   const told: (string | undefined)[] = [];
-  const taken: (readonly [unknown, number | undefined])[] = [];
+  const taken: (readonly [unknown, unknown])[] = [];
   const answers = [503, 204, 400, 204];
   const receiver = createServer(async (request, response) => {
     const parts: Buffer[] = [];

@@ -5,11 +5,19 @@ import { creatorOf, type MeteringCaller, parameter, type Request, route } from '
 import type { MeteringCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { numberText } from '../promql/aggregate.ts';
-import { evaluate, type Steps, stepsOf, stretchesOf } from '../promql/evaluate.ts';
+import {
+  type EvaluateOptions,
+  evaluate,
+  type Steps,
+  stepsOf,
+  stretchesOf,
+} from '../promql/evaluate.ts';
 import { Pace } from '../promql/pace.ts';
 import { durationMs, parseQuery } from '../promql/parse.ts';
 import { keyOf, type Labels, nameLabel, type Sample, type Series } from '../promql/series.ts';
-import { finder, metricsThatFit } from './find.ts';
+import { finder } from './find.ts';
+import { labelNames, labelValues, metadata, seriesList } from './labels.ts';
+import { type Given, givenIn, limited, spanMs, timeMs } from './parameters.ts';
 
 /** The longest pause between two looks of the cloud at something, twice. */
 const lookbackMs = 600_000;
@@ -33,33 +41,28 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         ...(method === 'POST'
           ? { body: 'stream', bodyBytesMax: formBytesMax, isQuestion: true }
           : {}),
-        handle: async (request) => await told(async () => answer(await givenIn(core, request))),
+        handle: (request) => told(core, request, answer),
       }),
     );
   return [
     ...asked('query', instant),
     ...asked('query_range', range),
-    ...asked('series', async (given) => await labelSets(given)),
-    ...asked('labels', async (given) =>
-      sortedSet((await labelSets(given)).flatMap((labels) => Object.keys(labels))),
-    ),
+    ...asked('series', seriesList),
+    ...asked('labels', labelNames),
     route({
       ...{ method: 'GET', path: `${root}/label/:name/values`, ...reading },
-      handle: async (request) =>
-        await told(async () => {
-          const name = parameter(request, 'name');
-          const sets = await labelSets(await givenIn(core, request));
-          return sortedSet(sets.flatMap((labels) => labels[name] ?? []));
-        }),
+      handle: (request) =>
+        told(core, request, (given) => labelValues(given, parameter(request, 'name'))),
     }),
     route({
       ...{ method: 'GET', path: `${root}/metadata`, ...reading },
-      handle: async (request) => await told(() => metadata(core, request)),
+      handle: (request) => told(core, request, metadata),
     }),
     route({
       ...{ method: 'GET', path: `${root}/status/buildinfo`, ...reading },
       // Clients go by the version whose API this is.
-      handle: () => told(async () => ({ version: '3.0.0', revision: 'pileus', branch: '' })),
+      handle: (request) =>
+        told(core, request, async () => ({ version: '3.0.0', revision: 'pileus', branch: '' })),
     }),
     route({
       ...{ method: 'GET', path: '/prometheus/metrics', ...reading },
@@ -68,70 +71,59 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   ];
 }
 
-interface Given {
-  readonly core: MeteringCore;
-  readonly request: Request;
-  readonly query: URLSearchParams;
-}
-
-/** Long queries come as forms. */
-async function givenIn(core: MeteringCore, request: Request): Promise<Given> {
-  const query = new URLSearchParams(request.query);
-  const { body } = request;
-  if (isBytes(body)) {
-    const parts: Uint8Array[] = [];
-    for await (const part of body) parts.push(part);
-    for (const [name, value] of new URLSearchParams(Buffer.concat(parts).toString()))
-      query.append(name, value);
-  }
-  creatorOf(request);
-  return { core, request, query };
-}
-
-const isBytes = (body: unknown): body is AsyncIterable<Uint8Array> =>
-  typeof body === 'object' && body !== null && Symbol.asyncIterator in body;
-
 /** In Prometheus' own form, refusals too: clients show them beside the query. */
-async function told(answer: () => Promise<unknown>): Promise<ApiReply> {
+async function told(
+  core: MeteringCore,
+  request: Request,
+  answer: (given: Given) => Promise<unknown>,
+): Promise<ApiReply> {
   try {
-    const data = await answer();
-    if (!(data instanceof Matrix)) return { body: { status: 'success', data } };
-    return { headers: { 'Content-Type': 'application/json' }, stream: () => data.text() };
+    const given = await givenIn(core, request);
+    const data = await answer(given);
+    const { warnings } = given;
+    const head = { status: 'success', ...(warnings.length === 0 ? {} : { warnings }) };
+    if (!(data instanceof Matrix)) return { body: { ...head, data } };
+    return { headers: { 'Content-Type': 'application/json' }, stream: () => data.text(head) };
   } catch (error) {
-    if (!isFailure(error, 'invalid')) throw error;
-    const body = { status: 'error', errorType: 'bad_data', error: error.message };
-    return { status: 400, body };
+    if (!isFailure(error)) throw error;
+    const isLate = error.code === 'query-timeout';
+    if (!isLate && error.kind !== 'invalid') throw error;
+    const body = {
+      status: 'error',
+      errorType: isLate ? 'timeout' : 'bad_data',
+      error: error.message,
+    };
+    return { status: isLate ? 503 : 400, body };
   }
-}
-
-function timeMs(query: URLSearchParams, name: string, usual?: number): number {
-  const text = query.get(name) ?? '';
-  const seconds = text === '' ? Number.NaN : Number(text);
-  const ms = Number.isFinite(seconds) ? seconds * 1_000 : Date.parse(text);
-  if (Number.isFinite(ms)) return ms;
-  if (text === '' && usual !== undefined) return usual;
-  throw invalid(
-    `invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid timestamp`,
-  );
 }
 
 const nowMs = (core: MeteringCore) => core.nowUs() / 1_000;
 
-const optionsOf = ({ core, request }: Given, steps: Steps) => ({
-  ...{ ...steps, lookbackMs, workMax, find: finder(core, request) },
-  pace: new Pace(() => request.hasLeft()),
-});
+function optionsOf({ core, request, query }: Given, steps: Steps): EvaluateOptions {
+  const untilMs = core.clock.monotonicMs() + (spanMs(query, 'timeout') ?? Number.POSITIVE_INFINITY);
+  return {
+    ...{ ...steps, workMax, find: finder(core, request) },
+    lookbackMs: spanMs(query, 'lookback_delta') ?? lookbackMs,
+    pace: new Pace(
+      () => request.hasLeft(),
+      () => core.clock.monotonicMs() > untilMs,
+    ),
+  };
+}
 
 async function instant(given: Given): Promise<unknown> {
   const atMs = timeMs(given.query, 'time', nowMs(given.core));
   const options = optionsOf(given, { startMs: atMs, endMs: atMs, stepMs: 0 });
   const node = parseQuery(given.query.get('query') ?? '');
   if (node.kind === 'window' || node.kind === 'subquery')
-    return new Matrix(await stretchesOf(node, options));
+    return new Matrix(limited(given, await stretchesOf(node, options)));
   const [value = []] = await evaluate(node, options);
   if (typeof value === 'number') return { resultType: 'scalar', result: point(atMs, value) };
   if (typeof value === 'string') return { resultType: 'string', result: [atMs / 1_000, value] };
-  const result = value.map((one) => ({ metric: one.labels, value: point(atMs, one.value) }));
+  const result = limited(given, value).map((one) => ({
+    metric: one.labels,
+    value: point(atMs, one.value),
+  }));
   return { resultType: 'vector', result };
 }
 
@@ -145,8 +137,10 @@ class Matrix {
     this.series = series;
   }
 
-  async *text(): AsyncGenerator<Uint8Array> {
-    yield Buffer.from('{"status":"success","data":{"resultType":"matrix","result":[');
+  async *text(head: object): AsyncGenerator<Uint8Array> {
+    yield Buffer.from(
+      `${JSON.stringify(head).slice(0, -1)},"data":{"resultType":"matrix","result":[`,
+    );
     for (const [at, one] of this.series.entries())
       yield Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(matrixRow(one))}`);
     yield Buffer.from(']}}');
@@ -184,43 +178,13 @@ async function range(given: Given): Promise<unknown> {
     }
     if (options.pace.isDue(samples.length)) await options.pace.rest();
   }
-  return new Matrix([...rows.values()]);
+  return new Matrix(limited(given, [...rows.values()]));
 }
 
 function textless(result: string | readonly Sample[] | undefined): readonly Sample[] {
   if (typeof result !== 'string') return result ?? [];
   throw invalid(
     'invalid expression type "string" for range query, must be Scalar or instant Vector',
-  );
-}
-
-/** Of what fits any of the selectors; of everything without one. */
-async function labelSets({ core, request, query }: Given): Promise<readonly Labels[]> {
-  const selectors = query.getAll('match[]').map((text) => {
-    const node = parseQuery(text);
-    if (node.kind !== 'selector')
-      throw invalid(`invalid parameter "match[]": ${text.slice(0, 100)}`);
-    return node.matchers;
-  });
-  const found = new Map<string, Labels>();
-  for (const matchers of selectors.length === 0 ? [[]] : selectors)
-    for (const { labels } of await metricsThatFit(core, request, matchers))
-      found.set(keyOf(labels), labels);
-  return [...found.values()];
-}
-
-const sortedSet = (values: readonly string[]) => [...new Set(values)].sort();
-
-/** Ceilometer's units, by the names that queries know. */
-async function metadata(core: MeteringCore, request: Request): Promise<unknown> {
-  const all = await metricsThatFit(core, request, []);
-  const wanted = request.query.get('metric');
-  return Object.fromEntries(
-    all.flatMap(({ labels, metric }) => {
-      const name = labels[nameLabel] ?? '';
-      const told = [{ type: 'unknown', help: metric.name, unit: metric.unit ?? '' }];
-      return wanted === null || wanted === name ? [[name, told]] : [];
-    }),
   );
 }
 

@@ -1,11 +1,16 @@
 /** What Prometheus' remote write sends: series with labels and samples, in protobuf packed by snappy. */
+import { isUtf8 } from 'node:buffer';
 import { packSnappy, unpackSnappy, varintAt, varintOf } from '#common';
 import { invalid } from '../failures.ts';
 import type { Labels } from '../promql/series.ts';
+import { readValue, type Value, writeValue } from '../store/varints.ts';
 
 export interface WrittenSeries {
   readonly labels: Labels;
-  readonly samples: readonly { readonly timeMs: number; readonly value: number }[];
+  readonly samples: readonly { readonly timeMs: number; readonly value: Value }[];
+  /** What is wrong with its labels, if anything. */
+  readonly labelProblem?: string | undefined;
+  readonly hasHistograms?: boolean;
 }
 
 const unpackedMax = 32 * 2 ** 20;
@@ -13,30 +18,59 @@ const unpackedMax = 32 * 2 ** 20;
 export function writtenIn(packed: Buffer): readonly WrittenSeries[] {
   const bytes = unpackSnappy(packed, unpackedMax);
   if (bytes === undefined) throw invalid('The body is not packed by snappy, or too large');
-  return fieldsIn(bytes)
-    .filter(({ number }) => number === 1)
-    .map(({ bytes: one }) => seriesIn(one));
+  const fields = fieldsIn(bytes);
+  if (fields.some(({ number }) => number === symbolsOfVersion2))
+    throw invalid('The body is a request of remote write 2.0; send prometheus.WriteRequest (1.0)');
+  // The other fields describe metrics (type, help), and change no sample.
+  return only(fields, 1, delimited).map((one) => seriesIn(fieldsIn(one.bytes)));
 }
 
-function seriesIn(bytes: Buffer): WrittenSeries {
-  const labels: Record<string, string> = {};
-  const samples: { timeMs: number; value: number }[] = [];
-  for (const { number, bytes: one } of fieldsIn(bytes)) {
-    const fields = number <= 2 ? fieldsIn(one) : [];
-    const [first, second] = [1, 2].map((wanted) => fields.find((field) => field.number === wanted));
-    if (number === 1) labels[first?.bytes.toString() ?? ''] = second?.bytes.toString() ?? '';
-    // What is zero is left out; a value that is no number says that its series has ended.
-    if (number !== 2) continue;
-    const value = first === undefined ? 0 : first.bytes.readDoubleLE();
-    if (Number.isFinite(value)) samples.push({ timeMs: second?.value ?? 0, value });
+/** Exemplars (field 3) are not stored, as by a Prometheus server without exemplar storage. */
+function seriesIn(fields: readonly Field[]): WrittenSeries {
+  const labels = new Map<string, string>();
+  let labelProblem: string | undefined;
+  for (const label of only(fields, 1, delimited)) {
+    const parts = fieldsIn(label.bytes);
+    const [name = none, value = none] = [1, 2].map(
+      (at) => only(parts, at, delimited).at(-1)?.bytes,
+    );
+    const text = name.toString();
+    if (!isUtf8(name) || !isUtf8(value)) labelProblem = `label ${text} is not UTF-8`;
+    else if (text === '') labelProblem = 'a label has no name';
+    else if (labels.has(text)) labelProblem = `label ${text} is there twice`;
+    labels.set(text, value.toString());
   }
-  return { labels, samples };
+  const samples = only(fields, 2, delimited).map((sample) => {
+    const parts = fieldsIn(sample.bytes);
+    // Protobuf leaves out what is zero.
+    const value = only(parts, 1, fixed64).at(-1);
+    return {
+      timeMs: only(parts, 2, varint).at(-1)?.value ?? 0,
+      value: value === undefined ? 0 : readValue(value.bytes, 0),
+    };
+  });
+  const hasHistograms = fields.some(({ number }) => number === 4);
+  return { labels: Object.fromEntries(labels), samples, labelProblem, hasHistograms };
 }
 
 interface Field {
   readonly number: number;
+  /** Protobuf's wire type. */
+  readonly kind: number;
+  /** Infinity for a negative number, and from 2^56 on. */
   readonly value: number;
   readonly bytes: Buffer;
+}
+
+const [varint, fixed64, delimited] = [0, 1, 2];
+const symbolsOfVersion2 = 4;
+
+const malformed = () => invalid('The body is no write request of Prometheus');
+
+function only(fields: readonly Field[], number: number, kind: number): readonly Field[] {
+  const found = fields.filter((one) => one.number === number);
+  if (found.some((one) => one.kind !== kind)) throw malformed();
+  return found;
 }
 
 const none = Buffer.alloc(0);
@@ -47,17 +81,17 @@ function fieldsIn(bytes: Buffer): readonly Field[] {
   for (let at = 0; at < bytes.length; ) {
     const key = varintAt(bytes, at);
     const [number, kind] = [Math.floor(key.value / 8), key.value % 8];
-    if (kind === 0) {
-      const { value, end } = varintAt(bytes, key.end);
-      // Ten bytes: a negative number.
-      at = Number.isFinite(value) ? end : end + 2;
-      fields.push({ number, value, bytes: none });
+    if (kind === varint) {
+      for (at = key.end; (bytes[at] ?? 0) >= 0x80; ) at++;
+      if (++at > bytes.length) throw malformed();
+      fields.push({ number, kind, value: varintAt(bytes, key.end).value, bytes: none });
       continue;
     }
-    const size = kind === 2 ? varintAt(bytes, key.end) : { value: fixed[kind], end: key.end };
+    const size =
+      kind === delimited ? varintAt(bytes, key.end) : { value: fixed[kind], end: key.end };
     const end = size.end + (size.value ?? Number.NaN);
-    if (!(end <= bytes.length)) throw invalid('The body is no write request of Prometheus');
-    fields.push({ number, value: 0, bytes: bytes.subarray(size.end, end) });
+    if (!(end <= bytes.length)) throw malformed();
+    fields.push({ number, kind, value: 0, bytes: bytes.subarray(size.end, end) });
     at = end;
   }
   return fields;
@@ -76,7 +110,7 @@ function seriesOf({ labels, samples }: WrittenSeries): Buffer {
     ...samples.map(({ timeMs, value }) => {
       const bytes = Buffer.alloc(10);
       bytes.writeUInt8(0x09, 0);
-      bytes.writeDoubleLE(value, 1);
+      writeValue(bytes, value, 1);
       bytes.writeUInt8(0x10, 9);
       return field(2, Buffer.concat([bytes, varintOf(timeMs)]));
     }),

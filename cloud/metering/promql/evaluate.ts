@@ -177,13 +177,16 @@ class Evaluation {
   private present(selector: Selector, atMs: number): readonly Sample[] {
     const toMs = this.shifted(selector, atMs);
     const fromMs = toMs - this.options.lookbackMs;
-    return (this.loaded.get(selector) ?? []).flatMap(({ labels, times, values }) => {
-      const at = lastAt(times, toMs);
-      const timeMs = times[at];
-      this.count(1);
-      if (timeMs === undefined || timeMs <= fromMs) return [];
-      return [{ labels, value: values[at] ?? Number.NaN, timeMs }];
-    });
+    return (this.loaded.get(selector) ?? []).flatMap(
+      ({ labels, times, values, staleTimes = [] }) => {
+        const at = lastAt(times, toMs);
+        const timeMs = times[at];
+        this.count(1);
+        if (timeMs === undefined || timeMs <= fromMs) return [];
+        if ((staleTimes[lastAt(staleTimes, toMs)] ?? fromMs) > timeMs) return [];
+        return [{ labels, value: values[at] ?? Number.NaN, timeMs }];
+      },
+    );
   }
 
   async stretches(node: Window | Subquery, atMs: number): Promise<readonly Stretch[]> {

@@ -7,10 +7,12 @@ const valuesAtOnce = 20_000;
 
 export class Pace {
   private readonly hasLeft: () => boolean;
+  private readonly isLate: () => boolean;
   private left = valuesAtOnce;
 
-  /** Asked whether whoever wanted the answer has gone. */
-  constructor(hasLeft: () => boolean) {
+  /** Asked whether the client has gone, and whether its timeout has passed. */
+  constructor(hasLeft: () => boolean, isLate = () => false) {
+    this.isLate = isLate;
     this.hasLeft = hasLeft;
   }
 
@@ -25,5 +27,7 @@ export class Pace {
     await nextTurn();
     if (this.hasLeft())
       throw new Failure('closed', 'client-left', 'Nobody waits for the answer any more');
+    if (this.isLate())
+      throw new Failure('busy', 'query-timeout', 'query timed out in expression evaluation');
   }
 }

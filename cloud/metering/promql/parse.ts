@@ -2,7 +2,17 @@
 import type { SyntaxNode } from '@lezer/common';
 import { parser } from '@prometheus-io/lezer-promql';
 import { invalid } from '../failures.ts';
-import type { Grouping, Matcher, Matching, Node, Selector, Shift, VectorMatching } from './tree.ts';
+import { checkArguments, checkModifiers } from './signatures.ts';
+import type {
+  Binary,
+  Grouping,
+  Matcher,
+  Matching,
+  Node,
+  Selector,
+  Shift,
+  VectorMatching,
+} from './tree.ts';
 
 const queryMax = 16_384;
 const depthMax = 100;
@@ -75,7 +85,9 @@ class Reader {
       case 'FunctionCall': {
         const body = node.getChild('FunctionCallBody');
         const name = this.of(node.getChild('FunctionIdentifier') ?? node);
-        return { kind: 'call', name, of: body === null ? [] : expressions(body).map(inner) };
+        const of = body === null ? [] : expressions(body).map(inner);
+        checkArguments(name, of);
+        return { kind: 'call', name, of };
       }
       case 'AggregateExpr':
         return this.aggregate(node, inner);
@@ -199,6 +211,7 @@ class Reader {
       labels: this.labels(modifier),
     };
     const op = this.of(node.getChild('AggregateOp') ?? node).toLowerCase();
+    checkArguments(op, given);
     return {
       kind: 'aggregate',
       op,
@@ -235,10 +248,12 @@ class Reader {
       included: namesIn(lists[1]),
     };
     const op = this.text.slice(left.to, right.from).trim().split(/[\s(]/, 1)[0]?.toLowerCase();
-    return {
+    const binary: Binary = {
       ...{ kind: 'binary', op: op ?? '', left: inner(left), right: inner(right), matching },
       bool: node.getChild('BoolModifier') !== null,
     };
+    checkModifiers(binary);
+    return binary;
   }
 }
 

@@ -7,6 +7,8 @@ export interface Series {
   readonly labels: Labels;
   readonly times: readonly number[];
   readonly values: readonly number[];
+  /** Of stale markers: from each on, the value before it no longer holds. */
+  readonly staleTimes?: readonly number[];
 }
 
 export interface Sample {
@@ -17,6 +19,10 @@ export interface Sample {
 }
 
 export const nameLabel = '__name__';
+
+/** A label that is not there is an empty one. */
+export const labelOf = (labels: Labels, name: string): string =>
+  (Object.hasOwn(labels, name) ? labels[name] : undefined) ?? '';
 
 export function keyOf(labels: Labels): string {
   return JSON.stringify(Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1)));

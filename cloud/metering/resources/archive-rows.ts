@@ -1,7 +1,7 @@
 /** Archive policies and their rules as rows. */
 import type { Db, Tx } from '../core.ts';
 import { invalid } from '../failures.ts';
-import type { ArchivePolicy } from '../series/archive.ts';
+import { type ArchivePolicy, keepUsOf } from '../series/archive.ts';
 import type { ArchivePolicyRow } from '../tables.ts';
 import { fits } from './patterns.ts';
 
@@ -27,6 +27,25 @@ export async function findArchivePolicy(
 export async function archivePolicies(db: Db | Tx): Promise<ReadonlyMap<string, ArchivePolicy>> {
   const rows = await db.selectFrom('metering_archive_policy').selectAll().orderBy('name').execute();
   return new Map(rows.map((row) => [row.name, policyOfRow(row)]));
+}
+
+/** How long the measures of a group are needed: by the longest policy among its metrics. */
+export async function keepUsOfGroup(db: Db, group: string): Promise<number> {
+  const rows = await db
+    .selectFrom('metering_archive_policy')
+    .selectAll()
+    .where(
+      'name',
+      'in',
+      db
+        .selectFrom('metering_metric')
+        .select('archive_policy_name')
+        .where('series_group', '=', group),
+    )
+    .execute();
+  return rows.length === 0
+    ? Number.POSITIVE_INFINITY
+    : Math.max(...rows.map((row) => keepUsOf(policyOfRow(row))));
 }
 
 /** That of the longest pattern that fits. */

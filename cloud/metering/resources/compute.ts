@@ -51,7 +51,7 @@ export async function computed(
       references.slice(at, at + readsAtOnce).map(({ metric }, next) =>
         readSeries(core.measures, {
           place: { group: metric.series_group, series: metric.series },
-          ...{ wanted: wanted[at + next] ?? [], range, pointsMax },
+          ...{ wanted: wanted[at + next] ?? [], range, pointsMax, nowUs: core.nowUs() },
         }),
       ),
     );

@@ -22,12 +22,13 @@ import {
   meteringFailure,
   missing,
 } from '../failures.ts';
-import { type ArchivePolicy, keepUsOf, methodsOf, secondsText } from '../series/archive.ts';
+import { type ArchivePolicy, methodsOf, secondsText } from '../series/archive.ts';
 import { type Range, readSeries, resamplingOf, type Series } from '../series/read.ts';
-import { measureTime, timeOf, timespanOf } from '../series/times.ts';
+import { decimalNumber, measureTime, timeOf, timespanOf } from '../series/times.ts';
 import type { Measure } from '../store/block.ts';
+import { timeUsMax } from '../store/parts.ts';
 import type { MetricRow } from '../tables.ts';
-import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
+import { findArchivePolicy } from './archive-rows.ts';
 import {
   type FoundMetric,
   insertMetric,
@@ -121,7 +122,12 @@ function measuresOf(given: readonly GivenMeasure[], nowUs: number): Plain[] {
     if (timeUs === undefined)
       throw invalidInput(`unexpected timestamp '${String(timestamp).slice(0, 64)}'`);
     if (timeUs < 0) throw invalidInput('Timestamp must be after Epoch');
-    const number = value === '' ? Number.NaN : Number(value);
+    if (timeUs > timeUsMax)
+      throw invalidInput(
+        `unexpected timestamp '${timestamp}': numbers are seconds since 1970, up to the year 2255`,
+      );
+    const number =
+      typeof value === 'number' || decimalNumber.test(value.trim()) ? Number(value) : Number.NaN;
     if (!Number.isFinite(number)) throw invalidInput('unexpected measures value');
     return { timeUs, value: number };
   });
@@ -133,17 +139,14 @@ async function add(
   core: MeteringCore,
   byMetric: ReadonlyMap<MetricRow, readonly Plain[]>,
 ): Promise<void> {
-  const policies = await archivePolicies(core.db);
   const writes = [...byMetric];
   for (let at = 0; at < writes.length; at += writesAtOnce)
     await Promise.all(
       writes.slice(at, at + writesAtOnce).map(async ([metric, added]) => {
-        const policy = policies.get(metric.archive_policy_name);
         const { series, series_group } = metric;
         await core.measures.append(
           series_group,
           added.map((one) => ({ ...one, series })),
-          policy === undefined ? undefined : keepUsOf(policy),
         );
       }),
     );
@@ -164,7 +167,9 @@ async function addToMetrics(
   const byMetric = new Map<MetricRow, Plain[]>();
   for (const [text, added] of Object.entries(given)) {
     const metric = known.get(ids.get(text) ?? '');
-    if (metric !== undefined) byMetric.set(metric.row, measuresOf(added, nowUs));
+    if (metric === undefined) continue;
+    // An id has several spellings.
+    byMetric.set(metric.row, (byMetric.get(metric.row) ?? []).concat(measuresOf(added, nowUs)));
   }
   await add(core, byMetric);
   return { status: 202 };
@@ -330,6 +335,7 @@ async function seriesOf(
     range: rangeOf(core, request),
     resampling: resample === null ? undefined : resamplingOf(resample),
     pointsMax: core.settings.pointsMax,
+    nowUs: core.nowUs(),
   });
 }
 

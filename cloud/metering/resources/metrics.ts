@@ -273,7 +273,10 @@ function filtered({ query }: Request): Condition {
       sql<boolean>`metric.creator_user_id = ${user} and metric.creator_project_id = ${project}`,
     );
   }
+  const status = query.get('status') ?? 'active';
+  if (status !== 'active' && status !== 'delete')
+    throw invalid(`Invalid input: status is active or delete, not ${status.slice(0, 64)}`);
   // Deleted ones are gone at once.
-  if (query.get('status') === 'delete') conditions.push(sql<boolean>`1 = 0`);
+  if (status === 'delete') conditions.push(sql<boolean>`1 = 0`);
   return sql<boolean>`(${sql.join(conditions, sql` and `)})`;
 }

@@ -155,6 +155,15 @@ function attributesOf(given: Readonly<Record<string, GivenAttribute>>): Resource
 
 function attributeOf(given: GivenAttribute): Attribute {
   const { type, required = true } = given;
+  const bounds = {
+    min_length: 'string',
+    max_length: 'string',
+    min: 'number',
+    max: 'number',
+  } as const;
+  for (const [bound, of] of Object.entries(bounds))
+    if (of !== type && (given[bound as keyof typeof bounds] ?? null) !== null)
+      throw invalid(`Invalid input: ${bound} is for attributes of type ${of}, not ${type}`);
   const ordered = (least: number, most: number) => {
     if (least > most)
       throw invalid(

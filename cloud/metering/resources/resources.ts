@@ -222,12 +222,21 @@ async function listed(
 /** A thousand at a time: each takes its metrics along. */
 const deletedAtOnce = 1_000;
 
+/** `{}` matches every resource, also below `and` and `or`. */
+function hasEmptyCondition(filter: unknown): boolean {
+  const open = [filter];
+  for (const node of open) {
+    if (typeof node !== 'object' || node === null) continue;
+    const children = Object.values(node);
+    if (children.length === 0 && (node === filter || !Array.isArray(node))) return true;
+    for (const child of children) open.push(child);
+  }
+  return false;
+}
+
 async function deleteMany(core: MeteringCore, request: Request, body: unknown): Promise<ApiReply> {
   const filter = filterIn(request, body);
-  if (
-    filter === undefined ||
-    (typeof filter === 'object' && Object.keys(filter ?? {}).length === 0)
-  )
+  if (filter === undefined || hasEmptyCondition(filter))
     throw invalid('caution: the query can not be empty, or it will delete entire database');
   const type = await resourceTypeOf(core.db, parameter(request, 'resource_type'));
   const matching = searched(core, request, {

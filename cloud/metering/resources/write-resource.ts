@@ -27,6 +27,9 @@ export type GivenResource = GivenFields & {
 
 const fields = ['id', 'metrics', 'started_at', 'ended_at', 'user_id', 'project_id'];
 
+/** Later times cannot be written in ISO 8601's four digits. */
+const year10000Us = Date.UTC(10_000, 0) * 1_000;
+
 type Changing = Pick<
   ResourceRow,
   'started_at_us' | 'ended_at_us' | 'user_id' | 'project_id' | 'attributes'
@@ -42,7 +45,7 @@ function changed(
   const time = (name: 'started_at' | 'ended_at', present: number | null): number | null => {
     if (given[name] === undefined) return present;
     const us = timeOf(given[name], nowUs);
-    if (us === undefined || us < 0) throw invalidInput('no time', name);
+    if (us === undefined || us < 0 || us >= year10000Us) throw invalidInput('no time', name);
     return us;
   };
   const attributes: Record<string, KeptValue> = { ...JSON.parse(before.attributes) };

@@ -1,5 +1,6 @@
 /** Filters over resources, `{"and": [{"=": {"project_id": "…"}}, …]}`, as SQL. */
 import { type RawBuilder, sql } from 'kysely';
+import { parseFlag } from '#cloud/api';
 import { uuidOf } from '../caller.ts';
 import { invalid, invalidInput } from '../failures.ts';
 import { timeOf, timespanOf } from '../series/times.ts';
@@ -82,6 +83,7 @@ function comparison(
     if (operator === '=') return sql<boolean>`${reference} is null`;
     return operator === '<>' ? sql<boolean>`${reference} is not null` : sql<boolean>`1 = 0`;
   }
+  if (typeof value === 'object') throw invalidInput('expected str', given, name);
   // One engine ignores case and the other does not.
   if (operator === 'like')
     return sql<boolean>`lower(${reference}) like ${String(value).toLowerCase()} escape '\\'`;
@@ -100,8 +102,12 @@ function keptOf(
     text: () => String(value),
     id: () => resourceId(String(value)),
     uuid: () => uuidOf(String(value)),
-    number: () => (Number.isFinite(Number(value)) ? Number(value) : undefined),
-    flag: () => (/^(true|1|1\.0)$/i.test(String(value)) ? 1 : 0),
+    number: () =>
+      String(value).trim() !== '' && Number.isFinite(Number(value)) ? Number(value) : undefined,
+    flag: () => {
+      const flag = parseFlag(String(value).replace(/^([01])\.0$/, '$1'));
+      return flag === undefined ? undefined : Number(flag);
+    },
     time: () => timeOf(value, nowUs),
     span: () => timespanOf(value),
   }[kind]();

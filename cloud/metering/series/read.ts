@@ -14,7 +14,7 @@ export interface Series {
 export interface WantedSeries {
   readonly method: string;
   readonly granularityUs: number;
-  /** Counted back from the newest; null for all. */
+  /** Counted back from the newest measure that is not in the future; null for all. */
   readonly points: number | null;
 }
 
@@ -52,14 +52,20 @@ export interface ReadOptions {
   readonly resampling?: Resampling | undefined;
   /** Values in all series together. */
   readonly pointsMax: number;
+  readonly nowUs: number;
 }
 
 const hourUs = 3_600_000_000;
 
 export async function readSeries(store: MeasureStore, options: ReadOptions): Promise<Series[]> {
-  const { place, wanted, range, resampling } = options;
+  const { place, wanted, range, resampling, nowUs } = options;
   const newestUs = await store.newest(place.group, place.series);
-  const parts = wanted.map((one) => partOf(one, range, newestUs ?? 0, resampling));
+  // A measure from the future is shown, and pushes no other out of the policy's window.
+  const presentUs =
+    newestUs !== undefined && newestUs > nowUs
+      ? ((await store.newest(place.group, place.series, nowUs)) ?? nowUs)
+      : newestUs;
+  const parts = wanted.map((one) => partOf(one, range, presentUs ?? 0, resampling));
   if (newestUs !== undefined) {
     const fromUs = Math.min(...parts.map((part) => part.readFromUs));
     const toUs = Math.min(newestUs + 1, Math.max(...parts.map((part) => part.readToUs)));
@@ -67,8 +73,12 @@ export async function readSeries(store: MeasureStore, options: ReadOptions): Pro
       for await (const day of store.days(place.group, { fromUs, toUs }, new Set([place.series]))) {
         const { times = [], values = [] } = day.get(place.series) ?? {};
         for (const { aggregator, readFromUs, readToUs } of parts)
-          for (const [at, timeUs] of times.entries())
-            if (timeUs >= readFromUs && timeUs < readToUs) aggregator.add(timeUs, values[at] ?? 0);
+          for (const [at, timeUs] of times.entries()) {
+            // Remote write also stores NaN, infinities and stale markers, which Gnocchi's JSON cannot show.
+            const value = values[at] ?? Number.NaN;
+            if (timeUs >= readFromUs && timeUs < readToUs && Number.isFinite(value))
+              aggregator.add(timeUs, value);
+          }
         refuseMany(parts, options.pointsMax);
       }
   }

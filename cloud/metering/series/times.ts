@@ -1,4 +1,5 @@
 /** Times and spans as Gnocchi's clients write and read them. Everything inside is microseconds. */
+import { parseIsoTime } from '#common';
 
 const secondUs = 1_000_000;
 const minuteUs = 60 * secondUs;
@@ -13,14 +14,14 @@ const units: readonly (readonly [name: RegExp, us: number])[] = [
   [/^(s|secs?|seconds?)$/, secondUs],
 ];
 
-const number = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+export const decimalNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Seconds, `5 minutes`, `1h30m`, `1 day, 2:00:00`; undefined when it is none of them. */
 export function timespanOf(value: unknown): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? micros(value) : undefined;
   if (typeof value !== 'string') return undefined;
   const text = value.trim().toLowerCase();
-  if (number.test(text)) return micros(Number(text));
+  if (decimalNumber.test(text)) return micros(Number(text));
   const sign = text.startsWith('-') ? -1 : 1;
   const span = unsignedSpan(text.replace(/^[+-]\s*/, ''));
   return span === undefined ? undefined : sign * span;
@@ -58,9 +59,6 @@ export function spanText(us: number): string {
   return days === 0 ? clock : `${days} day${days === 1 ? '' : 's'}, ${clock}`;
 }
 
-const iso =
-  /^(\d{4})(?:-(\d{2})(?:-(\d{2})(?:[T ](\d{2})(?::?(\d{2})(?::?(\d{2})(?:[.,](\d{1,9}))?)?)?)?)?)?\s*(z|utc|[+-]\d{2}(?::?\d{2})?)?$/i;
-
 /** Seconds since 1970, ISO 8601 (UTC unless it says otherwise), or a span from now such as `-10 minutes`; undefined when it is no time. */
 export function timeOf(value: unknown, nowUs: number): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? micros(value) : undefined;
@@ -68,25 +66,9 @@ export function timeOf(value: unknown, nowUs: number): number | undefined {
   const text = value.trim();
   if (text === 'now') return nowUs;
   // Four digits alone are a number of seconds, as for the original.
-  if (number.test(text)) return micros(Number(text));
-  const found = iso.exec(text);
-  if (found === null) {
-    const span = timespanOf(text);
-    return span === undefined ? undefined : nowUs + span;
-  }
-  const [, year, month = '01', day = '01', hour = '00', minute = '00', second = '00'] = found;
-  const ms = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
-  // `2015-02-31` would become the third of March.
-  if (Number.isNaN(ms) || new Date(ms).getUTCDate() !== Number(day)) return undefined;
-  const fraction = Number((found[7] ?? '').slice(0, 6).padEnd(6, '0'));
-  return ms * 1_000 + fraction - zoneUs(found[8]);
-}
-
-function zoneUs(zone: string | undefined): number {
-  const found = /^([+-])(\d{2}):?(\d{2})?$/.exec(zone ?? '');
-  if (found === null) return 0;
-  const [, sign, hours, minutes = '0'] = found;
-  return (sign === '-' ? -1 : 1) * (Number(hours) * hourUs + Number(minutes) * minuteUs);
+  if (decimalNumber.test(text)) return micros(Number(text));
+  const span = timespanOf(text);
+  return parseIsoTime(text) ?? (span === undefined ? undefined : nowUs + span);
 }
 
 /** Of a measure: whole seconds. */

@@ -6,13 +6,13 @@ import { Buffer } from 'node:buffer';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { RowValue, StoredRow } from '#cluster';
 import { type Points, readTimes, readValues, writeTimes, writeValues } from './columns.ts';
-import { ByteReader, ByteWriter, damaged } from './varints.ts';
+import { ByteReader, ByteWriter, damaged, type Value } from './varints.ts';
 
 export interface Measure {
   /** Which of the series of its group. */
   readonly series: number;
   readonly timeUs: number;
-  readonly value: number;
+  readonly value: Value;
 }
 
 export interface Block {
@@ -101,7 +101,7 @@ export function pointsIn(
   originUs: number,
   wanted?: ReadonlySet<number>,
 ): Map<number, Points> {
-  const found = new Map<number, { times: number[]; values: number[] }>();
+  const found = new Map<number, { times: number[]; values: Value[] }>();
   const of = (series: number) => {
     const known = found.get(series) ?? { times: [], values: [] };
     found.set(series, known);
@@ -150,5 +150,5 @@ export function inOrder(points: Points): Points {
   // Sorting keeps equals in the order in which they came.
   const order = times.map((_, at) => at).sort((a, b) => (times[a] ?? 0) - (times[b] ?? 0));
   const kept = order.filter((at, place) => times[at] !== times[order[place + 1] ?? -1]);
-  return { times: kept.map((at) => times[at] ?? 0), values: kept.map((at) => values[at] ?? 0) };
+  return { times: kept.map((at) => times[at] ?? 0), values: kept.map((at) => values[at] ?? null) };
 }

@@ -1,12 +1,20 @@
 /** The measures of one series as two columns: times, which keep a rhythm, and values, which change little. */
 import { Buffer } from 'node:buffer';
-import { type ByteReader, type ByteWriter, damaged, signedMax } from './varints.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  damaged,
+  readValue,
+  signedMax,
+  type Value,
+  writeValue,
+} from './varints.ts';
 
 /** In the order of time, each time once. */
 export interface Points {
   /** Microseconds since 1970. */
   readonly times: readonly number[];
-  readonly values: readonly number[];
+  readonly values: readonly Value[];
 }
 
 /** Values that are whole numbers once they are multiplied by a power of ten are kept as differences; all others as they are. */
@@ -35,9 +43,10 @@ export function readTimes(from: ByteReader, count: number, originUs: number): nu
   return times;
 }
 
-export function writeValues(out: ByteWriter, values: readonly number[]): void {
-  const digits = digitsOf(values);
-  if (digits === undefined) {
+export function writeValues(out: ByteWriter, values: readonly Value[]): void {
+  const areFinite = values.every((value): value is number => Number.isFinite(value));
+  const digits = areFinite ? digitsOf(values) : undefined;
+  if (!areFinite || digits === undefined) {
     out.whole(asTheyAre);
     out.append(planesOf(values));
     return;
@@ -54,7 +63,7 @@ export function writeValues(out: ByteWriter, values: readonly number[]): void {
   }
 }
 
-export function readValues(from: ByteReader, count: number): number[] {
+export function readValues(from: ByteReader, count: number): Value[] {
   const digits = from.whole();
   if (digits === asTheyAre) return valuesOf(from.take(count * 8), count);
   if (digits > digitsMax) throw damaged('values of a kind that is not known');
@@ -62,7 +71,7 @@ export function readValues(from: ByteReader, count: number): number[] {
   const values: number[] = [];
   let scaled = 0;
   for (let at = 0; at < count; at++) {
-    scaled = at === 0 ? from.double() : scaled + from.signed();
+    scaled = at === 0 ? (from.double() ?? Number.NaN) : scaled + from.signed();
     values.push(scaled / scale);
   }
   return values;
@@ -87,9 +96,9 @@ function digitsOf(values: readonly number[]): number | undefined {
 }
 
 /** The first bytes of all, then the second ones, and so on: those that say how large a value is are nearly the same. */
-function planesOf(values: readonly number[]): Buffer {
+function planesOf(values: readonly Value[]): Buffer {
   const plain = Buffer.alloc(values.length * 8);
-  for (const [at, value] of values.entries()) plain.writeDoubleLE(value, at * 8);
+  for (const [at, value] of values.entries()) writeValue(plain, value, at * 8);
   const planes = Buffer.alloc(plain.length);
   for (let at = 0; at < values.length; at++)
     for (let byte = 0; byte < 8; byte++)
@@ -97,10 +106,10 @@ function planesOf(values: readonly number[]): Buffer {
   return planes;
 }
 
-function valuesOf(planes: Buffer, count: number): number[] {
+function valuesOf(planes: Buffer, count: number): Value[] {
   const one = Buffer.alloc(8);
   return Array.from({ length: count }, (_, at) => {
     for (let byte = 0; byte < 8; byte++) one[byte] = planes[byte * count + at] ?? 0;
-    return one.readDoubleLE();
+    return readValue(one, 0);
   });
 }

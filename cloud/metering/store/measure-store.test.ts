@@ -55,6 +55,18 @@ describe('blocks', () => {
     expect(pointsIn(packedBlock(loose, originUs), originUs)).toEqual(points);
   });
 
+  it('keep NaN, infinities and stale markers apart', () => {
+    const values = [1, Number.NaN, null, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
+    const measures = values.map((value, at) => ({ series: 0, timeUs: originUs + at, value }));
+    const block = withLoose(emptyBlock, looseOf(measures, originUs), originUs);
+    for (const one of [
+      block,
+      packedBlock(block, originUs),
+      opened(golden('measure-block-v1-stale.bin')),
+    ])
+      expect(pointsIn(one, originUs).get(0)?.values).toEqual(values);
+  });
+
   it('that are damaged say so', () => {
     const bytes = whole(rowOf(packedBlock(loose, originUs)));
     expect(() => opened(Buffer.from('no block at all'))).toThrow('do not open');
@@ -118,16 +130,60 @@ describe('stored measures', () => {
     expect(await read(store, 1)).toHaveLength(5_000);
   });
 
+  /** Keeps three days, by a clock that the test sets. */
+  function expiring() {
+    const cluster = createMemoryCluster();
+    const clock = { day: 0 };
+    const timeOf = (one: number) => originUs + one * dayUs;
+    const store = new MeasureStore(cluster.tables, {
+      nowUs: () => timeOf(clock.day),
+      keepUs: async () => 3 * dayUs,
+    });
+    const write = (one: number) =>
+      store.append('g', [{ series: 0, timeUs: timeOf(one), value: one }]);
+    const live = async (...days: number[]) => {
+      for (clock.day of days) await write(clock.day);
+    };
+    const kept = async () => (await read(store, 0)).map(([, value]) => value);
+    return { cluster, store, write, live, kept };
+  }
+
   it('go when they are too old, or when they are forgotten', async () => {
+    const { cluster, store, live, kept } = expiring();
+    await live(0, 1, 2, 3, 4, 5, 6, 7, 8, 9);
+    expect(await kept()).toEqual([5, 6, 7, 8, 9]);
+    await store.forget('g');
+    expect(cluster.rows.get('measure/g')?.size).toBe(0);
+  });
+
+  it('do not expire by the days of a client whose clock is ahead', async () => {
+    const { write, live, kept } = expiring();
+    await live(0, 1, 2, 3);
+    const future = [40, 41, 42, 43, 44, 45, 3_650];
+    for (const one of future) await write(one);
+    expect(await kept()).toEqual([0, 1, 2, 3, ...future]);
+    await live(4, 5);
+    expect(await kept()).toEqual([1, 2, 3, 4, 5, ...future]);
+  });
+
+  it("expire no faster when the server's clock jumps, and go on when it is set back", async () => {
+    const { live, kept } = expiring();
+    await live(0, 1, 2, 3, 400);
+    expect(await kept()).toEqual([0, 1, 2, 3, 400]);
+    await live(401, 4);
+    expect(await kept()).toEqual([1, 2, 3, 4, 400, 401]);
+  });
+
+  it('are read around rows of impossible days, which are forgotten with the others', async () => {
     const cluster = createMemoryCluster();
     const store = new MeasureStore(cluster.tables);
-    for (let one = 0; one < 10; one++)
-      await store.append(
-        'g',
-        [{ series: 0, timeUs: originUs + one * dayUs, value: one }],
-        3 * dayUs,
+    await store.append('g', [{ series: 0, timeUs: originUs, value: 1 }]);
+    for (const sort of ['1000000/0000', '20814815/0000', 'Infinity/0000'])
+      await cluster.tables.put(
+        { table: 'measure', partition: 'g', sort },
+        rowOf({ ...emptyBlock, loose: looseOf([{ series: 0, timeUs: 1, value: 2 }], 0) }),
       );
-    expect((await read(store, 0)).map(([, value]) => value)).toEqual([5, 6, 7, 8, 9]);
+    expect(await store.newest('g', 0)).toBe(originUs);
     await store.forget('g');
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });

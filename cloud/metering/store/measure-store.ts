@@ -5,7 +5,7 @@
  * getting lost; a part that is full is packed in the same step, and the next one begun.
  */
 import { LRUCache } from 'lru-cache';
-import type { RowRef, StoredRow, Tables } from '#cluster';
+import type { Tables } from '#cluster';
 import {
   appendMax,
   type Block,
@@ -21,8 +21,9 @@ import {
   withLoose,
 } from './block.ts';
 import type { Points } from './columns.ts';
-
-const table = 'measure';
+import { dayOf, lastPart, nameOf, pageRows, placeOf, refOf, table, timeUsMax } from './parts.ts';
+import { deleteRows, expire, type Retention } from './retention.ts';
+import type { Value } from './varints.ts';
 
 /** For whoever frees blobs: these rows need none. */
 export const measureReferrers = { [table]: 'nothing' } as const;
@@ -33,52 +34,47 @@ export interface MeasureRange {
   readonly toUs: number;
 }
 
-const partsKnownMax = 20_000;
-const pageRows = 1_000;
-const readsAtOnce = 8;
-const lastPart = 9_999;
+interface Part {
+  readonly day: number;
+  readonly sort: string;
+}
 
-const dayOf = (timeUs: number) => Math.floor(timeUs / dayUs);
-const nameOf = (day: number, part: number) =>
-  `${String(day).padStart(6, '0')}/${String(part).padStart(4, '0')}`;
-const refOf = (group: string, day: number, part: number): RowRef => ({
-  ...{ table, partition: group, sort: nameOf(day, part) },
-});
-const placeOf = (sort: string) => {
-  const [day = '', part = ''] = sort.split('/');
-  return { day: Number(day), part: Number(part) };
-};
+const partsKnownMax = 20_000;
+const readsAtOnce = 8;
 
 export class MeasureStore {
   private readonly tables: Tables;
+  private readonly retention: Retention | undefined;
   /** Where the last append of a day went. */
   private readonly parts = new LRUCache<string, number>({ max: partsKnownMax });
 
-  constructor(tables: Tables) {
+  /** Without `retention` measures are kept for good. */
+  constructor(tables: Tables, retention?: Retention) {
     this.tables = tables;
+    this.retention = retention;
   }
 
-  /** On disk when this ends. The same measures again change nothing. `keepUs`: what is older than that, seen from the newest day, may go. */
-  async append(
-    group: string,
-    measures: readonly Measure[],
-    keepUs: number = Number.POSITIVE_INFINITY,
-  ): Promise<void> {
-    const days = Map.groupBy(measures, ({ timeUs }) => dayOf(timeUs));
-    for (const [day, ofDay] of [...days].sort(([a], [b]) => a - b))
+  /** On disk when this ends. The same measures again change nothing. Times are from 0 to `timeUsMax`. */
+  async append(group: string, measures: readonly Measure[]): Promise<void> {
+    const days = [...Map.groupBy(measures, ({ timeUs }) => dayOf(timeUs))].sort(
+      ([a], [b]) => a - b,
+    );
+    for (const [day, ofDay] of days) {
+      // Once for a request, however many days it loads.
+      const expires = day === days.at(-1)?.[0];
       for (let at = 0; at < ofDay.length; at += appendMax)
-        await this.appendTo(group, day, ofDay.slice(at, at + appendMax), keepUs);
+        await this.appendTo(group, day, ofDay.slice(at, at + appendMax), expires);
+    }
   }
 
   /** Day by day in the order of time, whole days: the first and the last may have more than was asked for. */
   async *days(
     group: string,
-    { fromUs, toUs }: MeasureRange,
+    range: MeasureRange,
     series: ReadonlySet<number>,
   ): AsyncIterable<ReadonlyMap<number, Points>> {
-    const after = nameOf(Math.max(dayOf(toUs - 1), -1) + 1, 0);
     let open: { readonly day: number; readonly parts: Map<number, Points>[] } | undefined;
-    for await (const { day, block } of this.blocks(group, nameOf(dayOf(fromUs), 0), after)) {
+    for await (const { day, block } of this.blocks(group, range)) {
       if (open !== undefined && open.day !== day) yield joined(open.parts);
       if (open?.day !== day) open = { day, parts: [] };
       open.parts.push(pointsIn(block, day * dayUs, series));
@@ -86,88 +82,97 @@ export class MeasureStore {
     if (open !== undefined) yield joined(open.parts);
   }
 
-  /** Time of the newest measure of a series; undefined when there is none. */
-  async newest(group: string, series: number): Promise<number | undefined> {
-    let marker: string | undefined;
-    for (;;) {
-      const request = { table, partition: group, reverse: true, limit: pageRows };
-      const page = await this.tables.list({
-        ...request,
-        ...(marker === undefined ? {} : { marker }),
-      });
-      const found = await this.newestIn(group, series, page.entries);
-      if (found !== undefined || !page.more) return found;
-      marker = page.entries.at(-1)?.row?.sort;
-    }
-  }
-
-  /** All of a group; may be repeated. */
-  async forget(group: string): Promise<void> {
-    await this.drop(group, nameOf(999_999, lastPart));
-  }
-
-  private async newestIn(
-    group: string,
-    series: number,
-    entries: readonly { readonly row?: StoredRow }[],
-  ): Promise<number | undefined> {
+  /** Time of the newest measure of a series up to `untilUs`; undefined when there is none. */
+  async newest(group: string, series: number, untilUs = timeUsMax): Promise<number | undefined> {
+    const wanted = new Set([series]);
     let newest: number | undefined;
-    let newestDay: number | undefined;
-    for (const { row } of entries) {
-      if (row === undefined) continue;
-      const { day } = placeOf(row.sort);
+    for await (const { day, sort } of this.names(group, { fromUs: 0, toUs: untilUs + 1 }, true)) {
       // Parts of one day overlap; those of earlier days hold nothing newer.
-      if (newestDay !== undefined && day < newestDay) return newest;
-      const whole = await this.tables.get(
-        { table, partition: group, sort: row.sort },
-        { body: true },
-      );
-      if (whole === undefined) continue;
-      const points = pointsIn(blockOf(whole), day * dayUs, new Set([series])).get(series);
-      const last = points?.times.at(-1);
-      if (last === undefined) continue;
-      newest = Math.max(newest ?? last, last);
-      newestDay = day;
+      if (newest !== undefined && day < dayOf(newest)) break;
+      const points = pointsIn(await this.block(group, sort), day * dayUs, wanted).get(series);
+      const last = points?.times.findLast((timeUs) => timeUs <= untilUs);
+      if (last !== undefined) newest = Math.max(newest ?? last, last);
     }
     return newest;
   }
 
+  /** Which of these series have a measure in the range. Reads from the newest part backwards, until it has seen them all. */
+  async seriesWithin(
+    group: string,
+    range: MeasureRange,
+    series: ReadonlySet<number>,
+  ): Promise<ReadonlySet<number>> {
+    const unseen = new Set(series);
+    for await (const { day, sort } of this.names(group, range, true)) {
+      for (const [id, { times }] of pointsIn(await this.block(group, sort), day * dayUs, unseen))
+        if (times.some((timeUs) => timeUs >= range.fromUs && timeUs < range.toUs))
+          unseen.delete(id);
+      if (unseen.size === 0) break;
+    }
+    return new Set([...series].filter((id) => !unseen.has(id)));
+  }
+
+  /** All of a group; may be repeated. */
+  async forget(group: string): Promise<void> {
+    await deleteRows(this.tables, group);
+  }
+
+  /** The parts of the days that the range touches. */
+  private async *names(
+    group: string,
+    { fromUs, toUs }: MeasureRange,
+    reverse = false,
+  ): AsyncIterable<Part> {
+    const [first, last] = [dayOf(Math.max(fromUs, 0)), dayOf(Math.min(toUs - 1, timeUsMax))];
+    if (first > last) return;
+    // Both are exclusive: a day's number alone sorts before its parts.
+    const [low, high] = [nameOf(first, 0).slice(0, 6), nameOf(last + 1, 0)];
+    const request = { table, partition: group, reverse, endMarker: reverse ? low : high };
+    for (let marker = reverse ? high : low; ; ) {
+      const { entries, more } = await this.tables.list({ ...request, marker, limit: pageRows });
+      for (const { row } of entries) {
+        if (row === undefined) continue;
+        marker = row.sort;
+        const { day } = placeOf(row.sort);
+        // Earlier versions stored days beyond `timeUsMax`, whose longer names sort among the others.
+        if (day <= last) yield { day, sort: row.sort };
+      }
+      if (!more) return;
+    }
+  }
+
+  /** A part that has expired since it was listed is empty. */
+  private async block(group: string, sort: string): Promise<Block> {
+    const row = await this.tables.get({ table, partition: group, sort }, { body: true });
+    return row === undefined ? emptyBlock : blockOf(row);
+  }
+
   private async *blocks(
     group: string,
-    from: string,
-    endMarker: string,
+    range: MeasureRange,
   ): AsyncIterable<{ readonly day: number; readonly block: Block }> {
-    let start: { readonly from: string } | { readonly marker: string } = { from };
-    for (;;) {
-      const request = { table, partition: group, endMarker, limit: pageRows };
-      const { entries, more } = await this.tables.list({ ...request, ...start });
-      const names = entries.flatMap(({ row }) => (row === undefined ? [] : [row.sort]));
-      for (let at = 0; at < names.length; at += readsAtOnce) {
-        const rows = await Promise.all(
-          names
-            .slice(at, at + readsAtOnce)
-            .map((sort) => this.tables.get({ table, partition: group, sort }, { body: true })),
-        );
-        // One that is gone was too old.
-        for (const row of rows)
-          if (row !== undefined) yield { day: placeOf(row.sort).day, block: blockOf(row) };
-      }
-      const last = names.at(-1);
-      if (!more || last === undefined) return;
-      start = { marker: last };
-    }
+    const waiting: Part[] = [];
+    const read = () =>
+      Promise.all(
+        waiting
+          .splice(0)
+          .map(async ({ day, sort }) => ({ day, block: await this.block(group, sort) })),
+      );
+    for await (const part of this.names(group, range))
+      if (waiting.push(part) === readsAtOnce) yield* await read();
+    yield* await read();
   }
 
   private async appendTo(
     group: string,
     day: number,
     measures: readonly Measure[],
-    keepUs: number,
+    expires: boolean,
   ): Promise<void> {
     const key = `${group}/${day}`;
     const originUs = day * dayUs;
     const loose = looseOf(measures, originUs);
-    let part = this.parts.get(key) ?? (await this.beginDay(group, day, keepUs));
+    let part = this.parts.get(key) ?? (await this.beginDay(group, day, expires));
     for (;;) {
       let full = false;
       await this.tables.update(
@@ -185,8 +190,8 @@ export class MeasureStore {
     }
   }
 
-  /** The day's last part. Where there is none, the day before is packed, and what is too old goes. */
-  private async beginDay(group: string, day: number, keepUs: number): Promise<number> {
+  /** The day's last part. Where there is none, old days expire, and the day before is packed. */
+  private async beginDay(group: string, day: number, expires: boolean): Promise<number> {
     const { entries } = await this.tables.list({
       ...{ table, partition: group, reverse: true, limit: 1 },
       marker: nameOf(day, lastPart),
@@ -195,6 +200,8 @@ export class MeasureStore {
     if (sort === undefined) return 0;
     const last = placeOf(sort);
     if (last.day === day) return last.part;
+    // Before any write, so that it frees space on a full device too.
+    if (expires && this.retention !== undefined) await expire(this.tables, group, this.retention);
     const originUs = last.day * dayUs;
     await this.tables.update(
       refOf(group, last.day, last.part),
@@ -204,20 +211,7 @@ export class MeasureStore {
       },
       { body: true },
     );
-    if (keepUs !== Number.POSITIVE_INFINITY)
-      await this.drop(group, nameOf(Math.max(day - Math.ceil(keepUs / dayUs) - 1, 0), 0));
     return 0;
-  }
-
-  private async drop(group: string, before: string): Promise<void> {
-    for (;;) {
-      const request = { table, partition: group, endMarker: before, limit: pageRows };
-      const { entries, more } = await this.tables.list(request);
-      for (const { row } of entries)
-        if (row !== undefined)
-          await this.tables.delete({ table, partition: group, sort: row.sort });
-      if (!more) return;
-    }
   }
 }
 
@@ -225,7 +219,7 @@ export class MeasureStore {
 function joined(parts: readonly ReadonlyMap<number, Points>[]): ReadonlyMap<number, Points> {
   const [only] = parts;
   if (parts.length === 1 && only !== undefined) return only;
-  const all = new Map<number, { times: number[]; values: number[] }>();
+  const all = new Map<number, { times: number[]; values: Value[] }>();
   for (const part of parts)
     for (const [series, points] of part) {
       const known = all.get(series) ?? { times: [], values: [] };

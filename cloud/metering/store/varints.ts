@@ -5,6 +5,21 @@ import { Failure } from '#common';
 /** The largest number whose alternating form is exact. */
 export const signedMax = 2 ** 52 - 1;
 
+/** Any double, NaN and the infinities too; null is a stale marker, which says that a series has ended. */
+export type Value = number | null;
+
+/** Prometheus' own stale marker. A JavaScript number does not keep the bits of a NaN, so it is never held in one. */
+const staleBits = 0x7ff0_0000_0000_0002n;
+
+export function readValue(bytes: Buffer, at: number): Value {
+  const value = bytes.readDoubleLE(at);
+  return Number.isNaN(value) && bytes.readBigUInt64LE(at) === staleBits ? null : value;
+}
+
+/** Returns the offset after it. */
+export const writeValue = (bytes: Buffer, value: Value, at: number): number =>
+  value === null ? bytes.writeBigUInt64LE(staleBits, at) : bytes.writeDoubleLE(value, at);
+
 export class ByteWriter {
   private bytes = Buffer.allocUnsafe(256);
   private at = 0;
@@ -27,9 +42,9 @@ export class ByteWriter {
     this.whole(value < 0 ? -value * 2 - 1 : value * 2);
   }
 
-  double(value: number): void {
+  double(value: Value): void {
     this.room(8);
-    this.at = this.bytes.writeDoubleLE(value, this.at);
+    this.at = writeValue(this.bytes, value, this.at);
   }
 
   append(more: Buffer): void {
@@ -79,9 +94,9 @@ export class ByteReader {
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
   }
 
-  double(): number {
+  double(): Value {
     if (this.at + 8 > this.bytes.length) throw damaged('a value is cut off');
-    const value = this.bytes.readDoubleLE(this.at);
+    const value = readValue(this.bytes, this.at);
     this.at += 8;
     return value;
   }

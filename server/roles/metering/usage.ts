@@ -52,7 +52,8 @@ export function followStoredBytes(parts: StoredBytesParts, opened: Undo): void {
       name: 'stored-bytes',
       step: async (signal) => {
         const nowUs = parts.clock.nowUs();
-        if (nowUs < dueUs) return 'idle';
+        // More than an hour ahead: the clock was set back.
+        if (nowUs < dueUs && dueUs - nowUs <= hourUs) return 'idle';
         dueUs = nowUs + restUs;
         await writeStoredBytes(parts, signal);
         dueUs = (Math.floor(nowUs / hourUs) + 1) * hourUs;

@@ -1,0 +1,89 @@
+/** Which series, label names and label values there are. */
+import { invalid } from '../failures.ts';
+import { parseQuery } from '../promql/parse.ts';
+import { keyOf, type Labels, labelOf, nameLabel } from '../promql/series.ts';
+import { type LabelledMetric, metricsThatFit } from './find.ts';
+import { type Given, limited, timeMs } from './parameters.ts';
+
+const readsAtOnce = 8;
+
+export async function seriesList(given: Given): Promise<readonly Labels[]> {
+  return limited(given, [...(await found(given, (labels) => [keyOf(labels)])).values()]);
+}
+
+export async function labelNames(given: Given): Promise<readonly string[]> {
+  return limited(given, [...(await found(given, Object.keys)).keys()].sort());
+}
+
+export async function labelValues(given: Given, name: string): Promise<readonly string[]> {
+  const values = await found(given, (labels) =>
+    [labelOf(labels, name)].filter((one) => one !== ''),
+  );
+  return limited(given, [...values.keys()].sort());
+}
+
+/** Ceilometer's units, by the names that queries know. Each name has one entry, so `limit_per_metric` always holds. */
+export async function metadata(given: Given): Promise<unknown> {
+  const { core, request, query } = given;
+  const wanted = query.get('metric');
+  const matchers = wanted ? [{ name: nameLabel, op: '=', value: wanted } as const] : [];
+  const entries = new Map(
+    (await metricsThatFit(core, request, matchers)).map(({ labels, metric }) => [
+      labelOf(labels, nameLabel),
+      [{ type: 'unknown', help: metric.name, unit: metric.unit ?? '' }],
+    ]),
+  );
+  // Here a negative limit is none.
+  const isLimited = !/^-\d+$/.test(query.get('limit') ?? '');
+  return Object.fromEntries(isLimited ? limited(given, [...entries]) : entries);
+}
+
+/** The keys of the series that fit `match[]` and have a sample between `start` and `end`. A series that adds no key is not read. */
+async function found(
+  given: Given,
+  keysOf: (labels: Labels) => readonly string[],
+): Promise<ReadonlyMap<string, Labels>> {
+  const { core, query } = given;
+  const range = {
+    fromUs: timeMs(query, 'start', Number.NEGATIVE_INFINITY) * 1_000,
+    toUs: timeMs(query, 'end', Number.POSITIVE_INFINITY) * 1_000 + 1,
+  };
+  const keys = new Map<string, Labels>();
+  const add = ({ labels }: LabelledMetric) => {
+    for (const key of keysOf(labels)) keys.set(key, labels);
+  };
+  const metrics = await matching(given);
+  if (!query.get('start') && !query.get('end')) {
+    metrics.forEach(add);
+    return keys;
+  }
+  const groups = [...Map.groupBy(metrics, ({ metric }) => metric.series_group)];
+  for (let at = 0; at < groups.length && !given.request.hasLeft(); at += readsAtOnce) {
+    const present = await Promise.all(
+      groups.slice(at, at + readsAtOnce).map(async ([group, all]) => {
+        const news = all.filter(({ labels }) => keysOf(labels).some((key) => !keys.has(key)));
+        if (news.length === 0) return [];
+        const series = new Set(news.map(({ metric }) => metric.series));
+        const within = await core.measures.seriesWithin(group, range, series);
+        return news.filter(({ metric }) => within.has(metric.series));
+      }),
+    );
+    present.flat().forEach(add);
+  }
+  return keys;
+}
+
+/** What fits any of the selectors; everything without one. */
+async function matching({ core, request, query }: Given): Promise<readonly LabelledMetric[]> {
+  const selectors = query.getAll('match[]').map((text) => {
+    const node = parseQuery(text);
+    if (node.kind !== 'selector' || node.offsetMs !== 0 || node.atMs !== undefined)
+      throw invalid(`invalid parameter "match[]": ${text.slice(0, 100)}`);
+    return node.matchers;
+  });
+  const metrics = new Map<string, LabelledMetric>();
+  for (const matchers of selectors.length === 0 ? [[]] : selectors)
+    for (const one of await metricsThatFit(core, request, matchers))
+      metrics.set(one.metric.id, one);
+  return [...metrics.values()];
+}

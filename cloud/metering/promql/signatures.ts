@@ -1,0 +1,86 @@
+/** The number and types of the arguments that PromQL's functions, aggregations and operators take. */
+import { invalid } from '../failures.ts';
+import { each, ofTime } from './functions.ts';
+import type { Binary, Node } from './tree.ts';
+import { overTime } from './windows.ts';
+
+const typeNames = { s: 'scalar', t: 'string', v: 'instant vector', r: 'range vector' } as const;
+type Type = keyof typeof typeNames;
+
+const all = (names: readonly string[], signature: string) =>
+  names.map((name): [string, string] => [name, signature]);
+
+/** A letter of `typeNames` for each argument. `?` makes the last one optional, `*` lets it come any number of times. */
+const signatures: ReadonlyMap<string, string> = new Map([
+  ...all(Object.keys(each), 'v'),
+  ...all(Object.keys(ofTime), 'v?'),
+  ...all([...Object.keys(overTime), 'absent_over_time'], 'r'),
+  ...all(['scalar', 'timestamp', 'absent', 'sort', 'sort_desc'], 'v'),
+  ...all(['sum', 'avg', 'count', 'group', 'min', 'max', 'stdvar', 'stddev'], 'v'),
+  ...all(['topk', 'bottomk', 'quantile', 'histogram_quantile'], 'sv'),
+  ...all(['time', 'pi'], ''),
+  ...all(['clamp_min', 'clamp_max'], 'vs'),
+  ...Object.entries({
+    round: 'vs?',
+    clamp: 'vss',
+    vector: 's',
+    count_values: 'tv',
+    predict_linear: 'rs',
+    quantile_over_time: 'sr',
+    label_replace: 'vtttt',
+    label_join: 'vttt*',
+  }),
+]);
+
+/** For a function or an aggregation. */
+export function checkArguments(name: string, given: readonly Node[]): void {
+  const signature = signatures.get(name);
+  if (signature === undefined) throw invalid(`The function ${name} is not there yet`);
+  const types = [...signature.replace(/[?*]$/, '')] as Type[];
+  const least = types.length - (signature.length - types.length);
+  const most = signature.endsWith('*') ? Number.POSITIVE_INFINITY : types.length;
+  if (given.length < least || given.length > most) {
+    const count =
+      least === most ? least : given.length < least ? `at least ${least}` : `at most ${most}`;
+    throw invalid(
+      `parse error: expected ${count} argument(s) in call to "${name}", got ${given.length}`,
+    );
+  }
+  for (const [at, node] of given.entries()) {
+    const [wanted = 'v', found] = [types[at] ?? types.at(-1), typeOf(node)];
+    if (found !== wanted)
+      throw invalid(
+        `parse error: expected type ${typeNames[wanted]} in call to "${name}", got ${typeNames[found]}`,
+      );
+  }
+}
+
+/** Modifiers that would have no effect on this operation. */
+export function checkModifiers({ op, left, right, bool, matching }: Binary): void {
+  if (bool && !['==', '!=', '<', '<=', '>', '>='].includes(op))
+    throw invalid('parse error: bool modifier can only be used on comparison operators');
+  if (matching.labels.length > 0 && (typeOf(left) !== 'v' || typeOf(right) !== 'v'))
+    throw invalid('parse error: vector matching only allowed between instant vectors');
+  if (matching.many !== undefined && ['and', 'or', 'unless'].includes(op))
+    throw invalid(`parse error: no grouping allowed for "${op}" operation`);
+}
+
+function typeOf(node: Node): Type {
+  switch (node.kind) {
+    case 'number':
+      return 's';
+    case 'text':
+      return 't';
+    case 'window':
+    case 'subquery':
+      return 'r';
+    case 'minus':
+      return typeOf(node.of);
+    case 'binary':
+      return typeOf(node.left) === 's' && typeOf(node.right) === 's' ? 's' : 'v';
+    case 'call':
+      return ['scalar', 'time', 'pi'].includes(node.name) ? 's' : 'v';
+    default:
+      return 'v';
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Deletes old measures. A group keeps as many days with measures as its archive policies cover, and days in the future do not count.
+ *
+ * Counting days, instead of subtracting from a time, means that no single timestamp decides: neither a client's nor the server's own.
+ * A clock that jumps by years adds one day with measures, like any midnight.
+ */
+import type { Tables } from '#cluster';
+import { dayUs } from './block.ts';
+import { dayOf, lastPart, nameOf, pageRows, placeOf, table } from './parts.ts';
+
+export interface Retention {
+  nowUs(): number;
+  /** How long the group's measures are needed, by the policies as they are now. */
+  keepUs(group: string): Promise<number>;
+}
+
+export async function expire(tables: Tables, group: string, retention: Retention): Promise<void> {
+  // The newest day may have only just begun.
+  let daysLeft = Math.ceil((await retention.keepUs(group)) / dayUs) + 1;
+  const today = dayOf(retention.nowUs());
+  if (daysLeft > today) return;
+  for (let marker = nameOf(today, lastPart); daysLeft > 0; ) {
+    const { entries, more } = await tables.list({
+      ...{ table, partition: group, reverse: true, delimiter: '/', marker },
+      limit: Math.min(daysLeft, pageRows),
+    });
+    const oldest = entries.at(-1)?.prefix;
+    if (!more || oldest === undefined) return;
+    marker = nameOf(placeOf(oldest).day, 0);
+    daysLeft -= entries.length;
+    if (daysLeft === 0) await deleteRows(tables, group, { endMarker: marker });
+  }
+}
+
+/** All rows of a group, or those before a name. */
+export async function deleteRows(
+  tables: Tables,
+  group: string,
+  range: { readonly endMarker?: string } = {},
+): Promise<void> {
+  for (;;) {
+    const { entries, more } = await tables.list({
+      table,
+      partition: group,
+      limit: pageRows,
+      ...range,
+    });
+    for (const { row } of entries)
+      if (row !== undefined) await tables.delete({ table, partition: group, sort: row.sort });
+    if (!more) return;
+  }
+}
