@@ -75,6 +75,7 @@ const core = new AlarmCore({
   }),
   readings: {
     methods: readings.methods,
+    checkSearch: (search) => readings.checkSearch(search),
     read: async (projectId, { of, ...span }) => {
       if (of.kind !== 'resource') throw new Error('not asked here');
       const resource = { metric: of.metric, type: of.resourceType, id: of.resourceId };

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
@@ -10,6 +11,7 @@ import {
 import { engines } from '../state/testing/engines.ts';
 import { type ActionCall, AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
+import { doubtfulAlarms } from './rule-problems.ts';
 import { isHit, namesOf } from './rules/events.ts';
 import { judged, see } from './rules/judge.ts';
 import { nextLookUs, type Question, windowsOf } from './rules/question.ts';
@@ -19,6 +21,7 @@ import { alarmService } from './service.ts';
 import { alarmSettings } from './settings.ts';
 import { actWorkflow } from './watch/act.ts';
 import { eventWatch } from './watch/events.ts';
+import { historyExpiry } from './watch/expire-history.ts';
 import { thresholdWatch } from './watch/thresholds.ts';
 
 const methods = new Set(['mean', 'max', 'rate:mean']);
@@ -59,7 +62,10 @@ describe('rules', () => {
     for (const [type, rule, why] of [
       ['gnocchi_resources_threshold', { ...cpu, aggregation_method: 'odd' }, 'should be in'],
       ['gnocchi_resources_threshold', { ...cpu, evaluation_periods: 0 }, 'evaluation_periods'],
-      ['gnocchi_resources_threshold', { ...cpu, more: 1 }, 'gnocchi_resources_threshold_rule'],
+      ['gnocchi_resources_threshold', { ...cpu, more: 1 }, '_rule.more: unknown attribute'],
+      ['gnocchi_resources_threshold', { ...cpu, threshold: '' }, 'threshold: not a valid number'],
+      ['gnocchi_resources_threshold', { ...cpu, granularity: 1.5 }, 'granularity: not a valid'],
+      ['gnocchi_resources_threshold', { ...cpu, comparison_operator: '>' }, 'one of: lt, le'],
       ['composite', composite, '"and" or "or"'],
       ['composite', { and: [{ ...cpu }] }, 'type must be set'],
       ['event', { query: [{ field: 'a b', value: '' }] }, 'event_rule'],
@@ -137,6 +143,10 @@ describe.each(engines)('the alarm service on %s', (engine) => {
           settings: { ...defaultsOf(alarmSettings), alarmsPerProject: 3 },
           readings: {
             methods,
+            checkSearch: async ({ query }) => {
+              if (JSON.stringify(query).includes('typo'))
+                throw new Failure('invalid', 'invalid', 'no typo attribute');
+            },
             read: async (projectId, question) => {
               asked.push(question);
               if (values === undefined || projectId !== one)
@@ -272,6 +282,58 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       'ok',
       expect.stringContaining('(rule1 and (rule2 or rule3))'),
     ]);
+  });
+
+  it('refuses filters and rules that it cannot apply, and lists such stored rules', async () => {
+    const query = [{ field: 'traits.size', op: 'gt', type: 'integer', value: '1O' }];
+    const { resource_id: _, ...search } = { ...cpu, query: '{"=": {"typo": 1}}' };
+    const composite_rule = {
+      or: [{ type: 'gnocchi_aggregation_by_resources_threshold', ...search }],
+    };
+    for (const [path, body, why] of [
+      ['/alarms?state=alarm', undefined, 'Unknown argument'],
+      ['/alarms?q.field=state', undefined, 'q.value'],
+      ['/alarms?q.field=all_projects&q.value=all', undefined, 'all_projects'],
+      ['/alarms?q.field=timestamp&q.value=2026-02-30', undefined, 'timestamp'],
+      ['/query/alarms', { filters: '{}' }, 'filters'],
+      ['/query/alarms', { filter: '{"=": {"name": ["a"]}}' }, 'name'],
+      ['/alarms', { name: 'a', type: 'event', event_rule: { query } }, '1O'],
+      ['/alarms', { name: 'a', type: 'composite', composite_rule }, 'typo'],
+    ] as const) {
+      const answer = await call('member', body === undefined ? 'GET' : 'POST', path, body);
+      expect([answer.status, JSON.stringify(answer.body)]).toEqual([
+        400,
+        expect.stringContaining(why),
+      ]);
+    }
+    const path = `/alarms/${(await create()).alarm_id}`;
+    const listed = () =>
+      Readable.from(doubtfulAlarms(core, new AbortController().signal)).toArray();
+    expect(await listed()).toEqual([]);
+    const rule = JSON.stringify(ruleOf('event', { query }, methods));
+    await core.db.updateTable('alarm').set({ type: 'event', rule }).execute();
+    expect(await listed()).toMatchObject([{ cause: expect.stringContaining('1O') }]);
+    const stored = (await call('member', 'GET', path)).body;
+    expect((await call('member', 'PUT', path, { ...stored, enabled: false })).status).toBe(200);
+  });
+
+  it('keeps its history when the clock jumps forward, and evaluates again when it is set back', async () => {
+    const path = `/alarms/${(await create()).alarm_id}/history`;
+    const expiry = historyExpiry(core);
+    const yearsUs = 2 * 365 * 86_400_000_000;
+    nowUs += yearsUs;
+    await expiry.step(new AbortController().signal);
+    expect((await call('member', 'GET', path)).body).toHaveLength(1);
+    await look(thresholdWatch);
+    nowUs -= yearsUs;
+    await look(thresholdWatch);
+    await look(thresholdWatch);
+    expect(asked).toHaveLength(2);
+    // A process that starts two years later.
+    nowUs += yearsUs;
+    await look(historyExpiry);
+    const left = (await call('member', 'GET', path)).body;
+    expect(left.map(({ type }: { type: string }) => type)).not.toContain('creation');
   });
 
   it('finds, changes and counts alarms, each project its own', async () => {

@@ -1,10 +1,12 @@
 /** Opens the alarm service. */
 import type { MountableService } from '#cloud/api';
-import { type BackgroundWork, startWorker } from '#common';
+import { type BackgroundWork, type DoubtfulSource, startWorker } from '#common';
 import { AlarmCore, type AlarmCoreOptions } from './core.ts';
+import { doubtfulAlarms } from './rule-problems.ts';
 import { type Authenticate, alarmService } from './service.ts';
 import { actWorkflow } from './watch/act.ts';
 import { eventWatch } from './watch/events.ts';
+import { historyExpiry } from './watch/expire-history.ts';
 import { thresholdWatch } from './watch/thresholds.ts';
 
 export interface AlarmsOptions extends AlarmCoreOptions {
@@ -13,6 +15,7 @@ export interface AlarmsOptions extends AlarmCoreOptions {
 
 export interface Alarms {
   readonly service: MountableService;
+  readonly doubtfulAlarms: DoubtfulSource;
   /** Begins to watch; once, when all that is watched is there. */
   watch(): void;
   close(): Promise<void>;
@@ -20,7 +23,6 @@ export interface Alarms {
 
 const lookEveryMs = 1_000;
 const forgetEveryMs = 3_600_000;
-const dayUs = 86_400_000_000;
 
 export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarms {
   const core = new AlarmCore(options);
@@ -31,22 +33,14 @@ export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarm
     running.push(startWorker(work, { clock, log, restRatio: 1, idleMs }));
   return {
     service: alarmService(core, authenticate),
+    doubtfulAlarms: (signal) => doubtfulAlarms(core, signal),
     watch: () => {
       start(thresholdWatch(core), lookEveryMs);
       start(eventWatch(core), lookEveryMs);
-      start(forgetting(core), forgetEveryMs);
+      start(historyExpiry(core), forgetEveryMs);
     },
     close: async () => {
       for (const one of running.toReversed()) await one.stop();
     },
   };
 }
-
-const forgetting = (core: AlarmCore): BackgroundWork => ({
-  name: 'former changes of alarms',
-  step: async () => {
-    const before = core.nowUs() - core.settings.historyDays * dayUs;
-    await core.change((tx) => tx.deleteFrom('alarm_change').where('at_us', '<', before).execute());
-    return 'idle';
-  },
-});

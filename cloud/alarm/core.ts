@@ -17,6 +17,8 @@ export interface Readings {
   readonly methods: ReadonlySet<string>;
   /** One value a period, oldest first. Fails with `missing` when there is no such metric, with `invalid` when it cannot be asked. */
   read(projectId: string, question: Question): Promise<readonly Value[]>;
+  /** Fails with `invalid` when resources of that type cannot be searched so. */
+  checkSearch(search: { readonly resourceType: string; readonly query: unknown }): Promise<void>;
 }
 
 export interface ActionCall {

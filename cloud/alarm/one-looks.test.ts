@@ -27,6 +27,7 @@ beforeEach(async () => {
         events: new Events(parts.state, parts.clock, parts.random),
         readings: {
           methods: new Set(['mean']),
+          checkSearch: async () => undefined,
           read: async () => {
             looks++;
             return [{ atUs: 0, value: 95 }];

@@ -272,6 +272,7 @@ export async function openFront(
   await access.write();
   const doubtful: Readonly<Record<string, DoubtfulSource>> = {
     'price books': billing.doubtfulPriceBooks,
+    alarms: alarms.doubtfulAlarms,
   };
   const calls: Readonly<Record<string, ControlHandler>> = {
     info: () => access.info(),

@@ -11,6 +11,7 @@ import {
 } from '../caller.ts';
 import { type AlarmCore, alarmQuota, type Tx } from '../core.ts';
 import { alarmFailure, invalid, missing } from '../failures.ts';
+import { ruleProblem } from '../rule-problems.ts';
 import type { AlarmRow } from '../tables.ts';
 import { type Change, noteChange } from '../watch/change-state.ts';
 import { feedLock, followFeed } from '../watch/events.ts';
@@ -32,6 +33,7 @@ import {
   compared,
   complexQuery,
   conditionIn,
+  flagIn,
   orderOf,
   pageIn,
 } from './queries.ts';
@@ -179,7 +181,7 @@ async function listed(core: AlarmCore, request: Request): Promise<readonly Alarm
   const { projectId } = askerOf(request);
   const asked = askedIn(request);
   const everywhere = asked.some(
-    ({ field, value }) => field === 'all_projects' && /^(1|true|yes|on|t|y)$/i.test(value),
+    ({ field, value }) => field === 'all_projects' && flagIn(field, value),
   );
   if (everywhere && !request.may('telemetry:get_alarms:all_projects'))
     throw alarmFailure('forbidden-action');
@@ -237,6 +239,7 @@ function ownersOf(request: Request, { project_id, user_id }: Written) {
 
 async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
   const written = writtenIn(core, body, isAdmin(request));
+  await checkRule(core, written);
   const nowUs = core.nowUs();
   const row: AlarmRow = {
     ...{ ...written, ...ownersOf(request, written), id: core.newId() },
@@ -259,12 +262,19 @@ async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
   );
 }
 
+async function checkRule(core: AlarmCore, written: Written): Promise<void> {
+  const problem = await ruleProblem(core, written);
+  if (problem !== undefined) throw invalid(problem);
+}
+
 const delegated = async (core: AlarmCore, request: Request, written: Written) =>
   needsToken(written) ? await core.delegations.delegate(askerOf(request).token) : null;
 
 async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
   const before = await alarmOf(core, request);
   const written = writtenIn(core, body, isAdmin(request));
+  // An alarm with a doubtful rule can still be renamed or disabled.
+  if (written.rule !== before.rule) await checkRule(core, written);
   const nowUs = core.nowUs();
   const isSet = written.state !== before.state;
   const row: AlarmRow = {

@@ -1,7 +1,14 @@
 /** Filters, order and pages of alarms and their changes: as `q.field=…&q.op=eq&q.value=…`, or as an expression in JSON. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import { type Listing, type ListingRules, parseListing } from '#cloud/api';
+import {
+  type Listing,
+  type ListingRules,
+  parseFlag,
+  parseListing,
+  refuseUnknownArguments,
+} from '#cloud/api';
+import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import { invalid, notImplemented } from '../failures.ts';
 
@@ -19,10 +26,20 @@ export interface Asked {
 
 /** The first value belongs to the first field, and so on. */
 export function askedIn({ query }: Pick<Request, 'query'>): readonly Asked[] {
+  refuseUnknownArguments(query, [
+    'q.field',
+    'q.op',
+    'q.value',
+    'q.type',
+    'sort',
+    'limit',
+    'marker',
+  ]);
+  const fields = query.getAll('q.field');
   const [ops, values] = [query.getAll('q.op'), query.getAll('q.value')];
-  return query
-    .getAll('q.field')
-    .map((field, at) => ({ field, op: ops[at] ?? 'eq', value: values[at] ?? '' }));
+  if (values.length !== fields.length || ops.length > fields.length)
+    throw invalid('Each filter needs one q.field and one q.value');
+  return fields.map((field, at) => ({ field, op: ops[at] ?? 'eq', value: values[at] ?? '' }));
 }
 
 const signs: Readonly<Record<string, string>> = {
@@ -48,26 +65,33 @@ function fieldOf(fields: Fields, name: string) {
   );
 }
 
-function typed(kind: Kind, name: string, value: unknown): string | number {
-  const text = String(value);
-  if (kind === 'text') return text;
-  if (kind === 'flag') {
-    if (/^(1|true|yes|on|t|y)$/i.test(text)) return 1;
-    if (/^(0|false|no|off|f|n)$/i.test(text)) return 0;
-  } else {
-    const ms = Date.parse(/(Z|[+-]\d\d:?\d\d)$/i.test(text) ? text : `${text}Z`);
-    if (!Number.isNaN(ms)) return ms * 1_000;
-  }
-  throw invalid(
-    `Unable to convert the value ${text.slice(0, 64)} of ${name} to the expected data type`,
-  );
+const unconvertible = (name: string, text: string) =>
+  invalid(`Unable to convert the value ${text.slice(0, 64)} of ${name} to the expected data type`);
+
+export function flagIn(name: string, text: string): boolean {
+  const flag = parseFlag(text);
+  if (flag === undefined) throw unconvertible(name, text);
+  return flag;
 }
 
-export const complexQuery = Type.Object({
-  filter: Type.Optional(Type.Union([Type.String({ maxLength: 65_536 }), Type.Null()])),
-  orderby: Type.Optional(Type.Union([Type.String({ maxLength: 4_096 }), Type.Null()])),
-  limit: Type.Optional(Type.Union([Type.Integer({ minimum: 1 }), Type.Null()])),
-});
+function typed(kind: Kind, name: string, value: unknown): string | number {
+  if (typeof value === 'object') throw unconvertible(name, JSON.stringify(value));
+  const text = String(value);
+  if (kind === 'text') return text;
+  if (kind === 'flag') return Number(flagIn(name, text));
+  const us = parseIsoTime(text);
+  if (us === undefined) throw unconvertible(name, text);
+  return us;
+}
+
+export const complexQuery = Type.Object(
+  {
+    filter: Type.Optional(Type.Union([Type.String({ maxLength: 65_536 }), Type.Null()])),
+    orderby: Type.Optional(Type.Union([Type.String({ maxLength: 4_096 }), Type.Null()])),
+    limit: Type.Optional(Type.Union([Type.Integer({ minimum: 1 }), Type.Null()])),
+  },
+  { additionalProperties: false },
+);
 export type ComplexQuery = Static<typeof complexQuery>;
 
 const partsMax = 500;
@@ -91,7 +115,7 @@ export function conditionIn(fields: Fields, text: string): Condition {
       return sql<boolean>`(${joined})`;
     }
     const [name, value] = only(operand, 'Filter');
-    const field = formerNames[name] ?? name;
+    const field = (Object.hasOwn(formerNames, name) ? formerNames[name] : undefined) ?? name;
     if (op === 'in') {
       if (!Array.isArray(value) || value.length === 0 || value.length > partsMax)
         throw invalid('Filter expression not valid: in takes a list');

@@ -1,5 +1,8 @@
 /** Whether an event of the cloud is one that an alarm waits for. Events are known by this cloud's names and by those of the original services. */
+
+import { parseFlag } from '#cloud/api';
 import type { CloudEvent } from '#cloud/journal';
+import { parseIsoTime } from '#common';
 import type { Condition, EventRule, Operator } from './rule.ts';
 
 const formerly: Readonly<Record<string, string>> = {
@@ -77,13 +80,22 @@ export function isHit(rule: EventRule, event: CloudEvent): boolean {
   });
 }
 
+/** As a number that can be compared; NaN when it is not of that type. */
+function converted(type: Condition['type'], text: string): number {
+  if (type === 'boolean') return Number(parseFlag(text));
+  if (type === 'datetime') return parseIsoTime(text) ?? Date.parse(text) * 1_000;
+  return text.trim() === '' ? Number.NaN : Number(text);
+}
+
+const isText = (type: Condition['type']) => type === '' || type === 'string';
+
+export function conditionProblem({ field, type, value }: Condition): string | undefined {
+  if (isText(type) || !Number.isNaN(converted(type, value))) return undefined;
+  return `Unable to convert the value ${value.slice(0, 64)} of ${field} to the expected data type ${type}`;
+}
+
 function holds({ op, type, value: wanted }: Condition, value: unknown): boolean {
-  const isNumber = type === 'integer' || type === 'float';
-  if (isNumber) return ordered(op, Number(value) - Number(wanted));
-  if (type === 'boolean')
-    return ordered(op, String(value).toLowerCase() === wanted.toLowerCase() ? 0 : Number.NaN);
-  if (type === 'datetime')
-    return ordered(op, Date.parse(`${String(value)}`) - Date.parse(`${wanted}`));
+  if (!isText(type)) return ordered(op, converted(type, String(value)) - converted(type, wanted));
   const text = String(value);
   return ordered(op, text === wanted ? 0 : text < wanted ? -1 : 1);
 }

@@ -71,7 +71,7 @@ const absent: Readonly<Record<string, string>> = {
 };
 
 export function checkType(type: string): void {
-  const what = absent[type];
+  const what = Object.hasOwn(absent, type) ? absent[type] : undefined;
   if (what !== undefined) throw notImplemented(`${what} are not there yet.`);
   if (!alarmTypes.includes(type))
     throw invalid(
@@ -131,11 +131,37 @@ function compositeOf(given: unknown, methods: ReadonlySet<string>): CompositeRul
 
 /** Clients send numbers as text, and leave out what is usual. */
 export function checked<S extends TSchema>(schema: S, given: unknown, name: string): Static<S> {
-  const value = Value.Default(schema, Value.Convert(schema, withoutNulls(given)));
+  const refuse = (where: string, why: string) =>
+    invalid(
+      `Invalid input for field/attribute ${name}${where.replaceAll('/', '.').slice(0, 200)}: ${why}`,
+    );
+  const sent = withoutNulls(given);
+  const value = Value.Default(schema, Value.Convert(schema, structuredClone(sent)));
+  const misread = misreadNumber(sent, value, '');
+  if (misread !== undefined) throw refuse(misread, 'not a valid number here');
   if (Value.Check(schema, value)) return value;
   const [problem] = Value.Errors(schema, value);
-  const where = problem?.instancePath.replaceAll('/', '.') ?? '';
-  throw invalid(`Invalid input for field/attribute ${name}${where}: ${problem?.message ?? ''}`);
+  const why =
+    problem?.keyword === 'boolean'
+      ? 'unknown attribute'
+      : problem?.keyword === 'enum'
+        ? `should be one of: ${problem.params.allowedValues.join(', ')}`
+        : problem?.message;
+  throw refuse(problem?.instancePath ?? '', why ?? '');
+}
+
+/** Where the conversion made a number that was not sent: 0 of an empty text, 1 of `true` or of 1.5. */
+function misreadNumber(sent: unknown, value: unknown, where: string): string | undefined {
+  if (sent === undefined) return undefined;
+  if (typeof value === 'number') {
+    const isNumber = typeof sent === 'number' || (typeof sent === 'string' && sent.trim() !== '');
+    return isNumber && Number(sent) === value ? undefined : where;
+  }
+  if (typeof value !== 'object' || value === null || typeof sent !== 'object' || sent === null)
+    return undefined;
+  return Object.entries(value)
+    .map(([key, one]) => misreadNumber(Reflect.get(sent, key), one, `${where}/${key}`))
+    .find(Boolean);
 }
 
 const withoutNulls = (given: unknown): unknown =>

@@ -1,4 +1,5 @@
 /** Looks at alarms on measures each time that a period of theirs has ended. */
+import type { ExpressionBuilder } from 'kysely';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { AlarmCore } from '../core.ts';
 import { judged, judgedTogether, lacking, type Sight, see } from '../rules/judge.ts';
@@ -11,12 +12,14 @@ import {
   thresholdsIn,
 } from '../rules/rule.ts';
 import { isWithin, type TimeConstraint } from '../rules/schedule.ts';
-import type { AlarmRow } from '../tables.ts';
+import type { AlarmRow, AlarmTables } from '../tables.ts';
 import { changeState } from './change-state.ts';
 
 const alarmsAtOnce = 500;
 const watchLock = 'alarm-watch';
 const readsAtOnce = 8;
+/** Between the clocks of controllers. */
+const skewUsMax = 600_000_000;
 
 export function thresholdWatch(core: AlarmCore): BackgroundWork {
   return {
@@ -33,10 +36,16 @@ export function thresholdWatch(core: AlarmCore): BackgroundWork {
 /** Those whose time has come. Each is looked at by the one process that sets its next time. */
 async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
   const nowUs = core.nowUs();
+  const isDue = (where: ExpressionBuilder<AlarmTables, 'alarm'>) =>
+    where.or([
+      where('next_at_us', '<=', nowUs),
+      // Evaluated in the future: the clock was set back since.
+      where('next_at_us', '>', nowUs + skewUsMax).and('evaluated_at_us', '>', nowUs + skewUsMax),
+    ]);
   const due = await core.db
     .selectFrom('alarm')
     .selectAll()
-    .where('next_at_us', '<=', nowUs)
+    .where(isDue)
     .orderBy('next_at_us')
     .limit(alarmsAtOnce)
     .execute();
@@ -47,7 +56,7 @@ async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
       .selectFrom('alarm')
       .select('id')
       .where('id', 'in', ids)
-      .where('next_at_us', '<=', nowUs)
+      .where(isDue)
       .execute();
     const own = new Set(left.map(({ id }) => id));
     const alarms = due.filter(({ id }) => own.has(id));

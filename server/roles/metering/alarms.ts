@@ -36,6 +36,7 @@ export function openAlarms(parts: AlarmParts, context: RoleContext, opened: Undo
 
 const readingsOf = (measures: Measures): Readings => ({
   methods: measures.methods,
+  checkSearch: (search) => measures.checkSearch(search),
   read: async (projectId, { of, ...span }) => {
     if (of.kind === 'metrics') return await measures.across(projectId, of.ids, span);
     const { metric, resourceType } = of;

@@ -1,0 +1,19 @@
+/** Deletes changes of alarms that are older than `alarm.historyDays`. */
+import { type BackgroundWork, steadyTime } from '#common';
+import type { AlarmCore } from '../core.ts';
+
+const dayUs = 86_400_000_000;
+
+export function historyExpiry(core: AlarmCore): BackgroundWork {
+  const steadyUs = steadyTime(core.clock);
+  return {
+    name: 'former changes of alarms',
+    step: async () => {
+      const before = steadyUs() - core.settings.historyDays * dayUs;
+      await core.change((tx) =>
+        tx.deleteFrom('alarm_change').where('at_us', '<', before).execute(),
+      );
+      return 'idle';
+    },
+  };
+}
