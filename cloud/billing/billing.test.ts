@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { NewEvent } from '#cloud/journal';
 import type { State } from '#cloud/state';
@@ -17,6 +18,7 @@ import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';
 import { BillingCore } from './core.ts';
+import { doubtfulPriceBooks } from './doubtful-price-books.ts';
 import { billingMigrations } from './migrations/index.ts';
 import { Bill } from './money/charge.ts';
 import { decimalOf, Sum } from './money/exact.ts';
@@ -308,6 +310,65 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('other', 'GET', '/v1/labels')).body).toEqual({ labels: [] });
     const both = `/v2/summary?${march}&groupby=label:team,label:old`;
     expect((await call('member', 'GET', both)).status).toBe(400);
+  });
+
+  it('applies each filter of a report, or refuses it by name', async () => {
+    const text = book('2026-01-01', '1, free: 10');
+    expect((await call('admin', 'POST', '/v1/price_books', { text })).status).toBe(201);
+    const hours = ['2026-04-01T00:00:00', '2026-04-01T10:00:00'] as const;
+    await use('server', 'a', { vcpus: 1, flavor: 'small', state: 'running' }, ...hours);
+    await use('server', 'b', { vcpus: 3, flavor: 'large', state: 'running' }, ...hours);
+    await use('server', 'c', { vcpus: 2, flavor: 'large', state: 'running' }, ...hours, two);
+    // The first project's 40 hours cost 30: its servers share the free ones.
+    for (const [filters, rates] of [
+      ['id:a', [7.5]],
+      ['id:never', []],
+      ['id:a,id:c', [17.5]],
+      ['flavor:large', [32.5]],
+      [`flavor:large,project_id:${two}`, [10]],
+      [`project_id:${one},project_id:${two},type:server`, [40]],
+    ] as const) {
+      const { body } = await call('admin', 'GET', `/v2/summary?filters=${filters}`);
+      expect([filters, body.results.map((row: number[]) => row[3])]).toEqual([filters, rates]);
+    }
+    expect((await call('member', 'GET', '/v2/dataframes?filters=id:c')).body.total).toBe(0);
+    const scopes = await call('admin', 'GET', `/v2/scope?scope_id=${two}`);
+    expect(scopes.body.results).toMatchObject([{ scope_id: two }]);
+    for (const [path, why] of [
+      ['/v2/summary?filters=user_id:u', 'user_id'],
+      ['/v2/dataframes?filters=server', 'NAME:VALUE'],
+      ['/v2/summary?tenant_id=x', 'tenant_id'],
+      ['/v2/summary?response_format=csv', 'response_format'],
+      ['/v2/summary?begin=2026-02-30', 'begin'],
+      ['/v1/report/summary?groupby=project_id', 'project_id'],
+      ['/v1/report/total?all_tenants=all', 'all_tenants'],
+      ['/v1/invoices?month=2026-03', 'month'],
+    ] as const)
+      expect(await call('admin', 'GET', path)).toMatchObject({
+        status: 400,
+        text: expect.stringContaining(why),
+      });
+    const resources = [{ kind: 'server', facts: { vcpu: 2 } }];
+    expect((await call('member', 'POST', '/v1/estimates', { resources })).text).toContain(
+      'no fact',
+    );
+  });
+
+  it('charges by a stored price book that it would refuse now, and lists it while it is in force', async () => {
+    const text = book('2026-01-01', '1').replace('size_gib', 'size');
+    expect((await call('admin', 'POST', '/v1/price_books', { text })).status).toBe(400);
+    const row = { version: 1, text, valid_from_us: at('2026-01-01T00:00:00'), created_at_us: 0 };
+    await core.db.insertInto('billing_price_book').values(row).execute();
+    await use('server', 's', { vcpus: 1, state: 'running' }, '2026-04-09T00:00:00');
+    expect((await call('member', 'GET', '/v1/report/total')).body).toBe('24.00000');
+    await call('admin', 'POST', '/v1/price_books', { text: book('2026-04-11', '1') });
+    const listed = () =>
+      Readable.from(doubtfulPriceBooks(core, new AbortController().signal)).toArray();
+    expect(await listed()).toMatchObject([
+      { resource: 'Price book 1', cause: expect.stringContaining('"size"') },
+    ]);
+    nowUs = at('2026-04-11T00:00:00');
+    expect(await listed()).toEqual([]);
   });
 
   it('says what something would cost', async () => {

@@ -36,6 +36,8 @@ export interface Counted extends Period {
   readonly foresees?: boolean;
   /** A label by whose values charges are told apart. */
   readonly label?: string | undefined;
+  /** Which spans the charges are of; all without it. */
+  readonly shows?: (span: UsageSpan) => boolean;
 }
 
 const pageSpans = 5_000;
@@ -112,7 +114,7 @@ export class BillingCore {
 
   /** Usage up to now: nobody pays for tomorrow. */
   async costs(counted: Counted): Promise<Costs> {
-    const { projectId, version, books, foresees, label, fromUs, toUs } = counted;
+    const { projectId, version, books, foresees, label, shows, fromUs, toUs } = counted;
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
     const bill = new Bill(books ?? (await this.priceBooks(version)), period);
     const digest = createHash('sha256');
@@ -120,7 +122,11 @@ export class BillingCore {
       for await (const page of this.pages(projectId, period)) {
         const labelled = label === undefined ? [] : await withLabels(this.state.db, page, label);
         for (const [at, span] of page.entries()) {
-          bill.add(span, label === undefined ? undefined : labelled[at]?.labels[label]);
+          bill.add(
+            span,
+            label === undefined ? undefined : labelled[at]?.labels[label],
+            shows?.(span),
+          );
           digest.update(factLine(span, period));
         }
       }

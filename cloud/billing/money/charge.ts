@@ -37,18 +37,22 @@ export class Bill {
   private readonly charges = new Map<PriceLine, Map<string, Charge>>();
   /** What has its price only when all is counted: by line and month, costs of a resource that have a most, quantities of a project that have tiers. */
   private readonly held = new Map<PriceLine, Map<string, Map<Charge, Sum>>>();
+  /** Charges of spans that are not shown. */
+  private readonly hidden = new Set<Charge>();
 
   constructor(books: readonly PriceBook[], period: Period) {
     this.sections = sectionsOf(books, period);
   }
 
-  add(span: UsageSpan, label?: string): void {
+  /** A span that is not shown still uses its share of free amounts, tiers and caps. */
+  add(span: UsageSpan, label?: string, isShown = true): void {
     for (const section of this.sections) {
       const fromUs = Math.max(span.fromUs, section.fromUs);
       const toUs = Math.min(span.toUs ?? section.toUs, section.toUs);
       if (fromUs >= toUs) continue;
       for (const line of section.book.lines)
-        if (applies(line, span)) this.charge(section, line, { ...span, label }, toUs - fromUs);
+        if (applies(line, span))
+          this.charge(section, line, { ...span, label, isShown }, toUs - fromUs);
     }
   }
 
@@ -58,24 +62,27 @@ export class Bill {
     this.held.clear();
     const all = [...this.charges.values()].flatMap((projects) => [...projects.values()]);
     const order = this.sections.flatMap(({ book }) => book.lines);
-    return all.sort((a, b) =>
-      a.projectId === b.projectId
-        ? order.indexOf(a.line) - order.indexOf(b.line) || compared(a.label, b.label)
-        : a.projectId < b.projectId
-          ? -1
-          : 1,
-    );
+    return all
+      .filter((charge) => !this.hidden.has(charge))
+      .sort((a, b) =>
+        a.projectId === b.projectId
+          ? order.indexOf(a.line) - order.indexOf(b.line) || compared(a.label, b.label)
+          : a.projectId < b.projectId
+            ? -1
+            : 1,
+      );
   }
 
   private charge({ book, monthUs, fromUs }: Section, line: PriceLine, span: Told, us: number) {
-    const { projectId, resourceId, label, facts } = span;
+    const { projectId, resourceId, label, facts, isShown } = span;
     const groups = this.charges.get(line) ?? new Map<string, Charge>();
     this.charges.set(line, groups);
-    const group = label === undefined ? projectId : `${projectId} ${label}`;
+    const group = `${isShown} ${label === undefined ? projectId : `${projectId} ${label}`}`;
     const charge = groups.get(group) ?? {
       ...{ book, line, projectId, label, amount: new Sum(), quantity: new Sum() },
     };
     groups.set(group, charge);
+    if (!isShown) this.hidden.add(charge);
     const count = line.quantity === undefined ? 1 : Number(facts[line.quantity.fact] ?? 0);
     // Facts are whole numbers; what is none counts for nothing.
     const units = Number.isSafeInteger(count) ? BigInt(count) : 0n;
@@ -103,7 +110,7 @@ export class Bill {
   }
 }
 
-type Told = UsageSpan & Pick<Charge, 'label'>;
+type Told = UsageSpan & Pick<Charge, 'label'> & { readonly isShown: boolean };
 
 const compared = (a = '', b = ''): number => (a === b ? 0 : a < b ? -1 : 1);
 

@@ -2,16 +2,21 @@
  * What a new price book must satisfy beyond being readable. Stored price books are read without these checks: their invoices must stay the same.
  */
 import { isScalar, parseDocument, visit } from 'yaml';
+import { withLineFeeds } from '#common';
 import { invalid } from '../failures.ts';
 import { factProblem, quantityProblem } from './facts.ts';
 import { type PriceBook, type PriceLine, parsePriceBook } from './price-book.ts';
 
 /** A double holds so many significant digits exactly. */
 const digitsMax = 15;
+/** The YAML parser does not end a line there. */
+const bareReturn = /\r(?!\n)/;
 
 /** The price book, and its text as it is to be stored. */
 export function acceptPriceBook(given: string): { book: PriceBook; text: string } {
-  const text = given.replace(/\r(?!\n)/g, '\n');
+  // Tools such as jq put the bytes of any file into the request's JSON.
+  if (given.includes('\0')) throw invalid('The price book is UTF-16 or no text: save it as UTF-8');
+  const text = bareReturn.test(given) ? withLineFeeds(given) : given;
   const book = parsePriceBook(text);
   const [problem] = priceBookProblems(text, book);
   if (problem !== undefined) throw invalid(`The price book is invalid: ${problem}`);
@@ -26,7 +31,7 @@ export function priceBookProblems(text: string, book: PriceBook): string[] {
 function textProblems(text: string, book: PriceBook): string[] {
   const document = parseDocument(text, { schema: 'core' });
   const problems = document.warnings.map(({ message }) => message.replace(/:\n.*/s, ''));
-  if (/\r(?!\n)/.test(text))
+  if (bareReturn.test(text))
     problems.push('it has carriage returns as line ends, so a comment hides the lines after it');
   const day = document.get('valid_from');
   if (new Date(book.validFromUs / 1_000).toISOString().slice(0, 10) !== day)

@@ -90,6 +90,14 @@ export interface Decimal {
   readonly scale: bigint;
 }
 
+/** A number as people write it, without an exponent: `4e-7` is `0.0000004`. */
+export function plainText(value: string | number): string {
+  const found = typeof value === 'number' ? /^(\d)\.?(\d*)e-(\d+)$/.exec(String(value)) : null;
+  if (found === null) return String(value);
+  const [, first, rest, exponent] = found;
+  return `0.${'0'.repeat(Number(exponent) - 1)}${first}${rest}`;
+}
+
 /** `0.0125` to the last digit; undefined when it is no such number. */
 export function decimalOf(text: string): Decimal | undefined {
   const found = /^(-?)(\d{1,18})(?:\.(\d{1,18}))?$/.exec(text);

@@ -2,9 +2,9 @@
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { parseDocument } from 'yaml';
-import { messageOf } from '#common';
+import { messageOf, typingHint } from '#common';
 import { invalid } from '../failures.ts';
-import { type Decimal, decimalOf } from './exact.ts';
+import { type Decimal, decimalOf, plainText } from './exact.ts';
 
 export const chargedKinds = [
   'server',
@@ -24,6 +24,8 @@ const countedKinds: ReadonlySet<string> = new Set(['object-traffic', 'network-tr
 const price = Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]);
 const fact = Type.Union([Type.String({ maxLength: 255 }), Type.Number(), Type.Boolean()]);
 
+const GivenTier = Type.Object({ above: price, price }, { additionalProperties: false });
+
 const Line = Type.Object(
   {
     name: Type.String({ minLength: 1, maxLength: 100 }),
@@ -36,7 +38,7 @@ const Line = Type.Object(
     monthly_cap: Type.Optional(price),
     free: Type.Optional(price),
     tiers: Type.Optional(
-      Type.Array(Type.Object({ above: price, price }, { additionalProperties: false }), {
+      Type.Array(GivenTier, {
         minItems: 1,
         maxItems: 20,
       }),
@@ -98,12 +100,8 @@ export interface PriceBook {
 
 export function parsePriceBook(text: string): PriceBook {
   const given = contentOf(text);
-  if (!Value.Check(Book, given)) {
-    const first = Value.Errors(Book, given)[0];
-    throw invalid(
-      `The price book is wrong at ${first?.instancePath || 'its beginning'}: ${first?.message}`,
-    );
-  }
+  if (!Value.Check(Book, given))
+    throw invalid(`The price book is wrong at ${schemaProblem(given)}${typingHint(text)}`);
   const validFromMs = Date.parse(`${given.valid_from}T00:00:00Z`);
   if (Number.isNaN(validFromMs)) throw invalid(`valid_from is no day: ${given.valid_from}`);
   const names = new Set(given.lines.map(({ name }) => name));
@@ -122,11 +120,30 @@ export function parsePriceBook(text: string): PriceBook {
 export const unitOf = ({ unit, per }: PriceLine): string =>
   per === undefined ? unit : `${unit} ${per}`;
 
+/** A place, and what is wrong there. An unknown field comes first: it is often a required one, mistyped. */
+function schemaProblem(given: unknown): string {
+  const errors = Value.Errors(Book, given);
+  const error = errors.find(({ keyword }) => keyword === 'boolean') ?? errors[0];
+  const path = error?.instancePath ?? '';
+  const place = path.slice(0, 200) || 'its beginning';
+  if (error?.keyword === 'boolean') {
+    const within = path.includes('/tiers/') ? GivenTier : path.startsWith('/lines/') ? Line : Book;
+    const comma = /\/\d+$/.test(path) ? ' (write decimals with a point, and no separators)' : '';
+    return `${place}: unknown field${comma}; the fields are ${Object.keys(within.properties).join(', ')}`;
+  }
+  if (error?.keyword === 'enum')
+    return `${place}: must be one of ${error.params.allowedValues.join(', ')}`;
+  if (path === '/currency') return `${place}: must be three capital letters, such as EUR`;
+  if (path === '/valid_from') return `${place}: must be a day written as 2026-12-01`;
+  return `${place}: ${error?.message}`;
+}
+
 function contentOf(text: string): unknown {
   // A number of up to 15 digits prints as it was written, so a price is its text.
   const document = parseDocument(text, { uniqueKeys: true, schema: 'core' });
   const [error] = document.errors;
-  if (error !== undefined) throw invalid(`The price book is no YAML: ${messageOf(error)}`);
+  if (error !== undefined)
+    throw invalid(`The price book is no YAML${typingHint(text)}: ${messageOf(error)}`);
   try {
     return document.toJS({ maxAliasCount: 0 });
   } catch (failure) {
@@ -136,9 +153,11 @@ function contentOf(text: string): unknown {
 
 function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine {
   const decimal = (name: string, value: string | number): Decimal => {
-    const found = decimalOf(String(value));
+    const found = decimalOf(plainText(value));
     if (found === undefined || found.units < 0n)
-      throw invalid(`The ${name} of ${line.name} is no amount: ${value}`);
+      throw invalid(
+        `The ${name} of ${line.name} is no amount: ${value}; write a plain number such as 0.05, without a unit`,
+      );
     return found;
   };
   const tiers = tiersOf(line, decimal);
@@ -156,7 +175,9 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
     unit: line.unit ?? line.kind,
     quantity: line.quantity === undefined ? undefined : quantityOf(line.quantity),
     price: decimal('price', line.price),
-    priceText: [line.price, ...(line.tiers ?? []).map((tier) => tier.price)].join(' / '),
+    priceText: [line.price, ...(line.tiers ?? []).map((tier) => tier.price)]
+      .map(plainText)
+      .join(' / '),
     monthlyCap:
       line.monthly_cap === undefined ? undefined : decimal('monthly_cap', line.monthly_cap),
     ...{ tiers, tax: decimal('tax', line.tax ?? usualTax) },

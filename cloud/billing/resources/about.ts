@@ -1,10 +1,11 @@
 /** What the service says about itself, in CloudKitty's words, and what of CloudKitty it does not do. */
-import type { Route } from '#cloud/api';
+import { type Route, refuseUnknownArguments } from '#cloud/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, missing } from '../failures.ts';
 import { factNames } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
+import { listOf, wholeNumberOf } from './report-query.ts';
 
 const metric = (name: (typeof chargedKinds)[number]) => ({
   ...{ metric_id: name, metadata: factNames(name), unit: name },
@@ -72,18 +73,7 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
       method: 'GET',
       path: '/v2/scope',
       policy: 'scope:get_state',
-      handle: async () => {
-        const until = new Date(core.nowUs() / 1_000).toISOString().slice(0, 19);
-        const ids = await core.projects();
-        return {
-          body: {
-            results: ids.map((scope_id) => ({
-              ...{ scope_id, scope_key: 'project_id', fetcher: 'keystone', collector: 'usage' },
-              ...{ state: until, last_processed_timestamp: until, active: true },
-            })),
-          },
-        };
-      },
+      handle: async (request) => ({ body: { results: await scopes(core, request) } }),
     }),
     ...refused.map(([method, path]) =>
       route({
@@ -98,6 +88,23 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
       }),
     ),
   ];
+}
+
+const scopeFilters = ['scope_id', 'scope_key', 'fetcher', 'collector'] as const;
+
+async function scopes(core: BillingCore, request: Request) {
+  refuseUnknownArguments(request.query, [...scopeFilters, 'offset', 'limit']);
+  const until = new Date(core.nowUs() / 1_000).toISOString().slice(0, 19);
+  let found = (await core.projects()).map((scope_id) => ({
+    ...{ scope_id, scope_key: 'project_id', fetcher: 'keystone', collector: 'usage' },
+    ...{ state: until, last_processed_timestamp: until, active: true },
+  }));
+  for (const name of scopeFilters) {
+    const wanted = new Set(listOf(request, name));
+    if (wanted.size > 0) found = found.filter((scope) => wanted.has(scope[name]));
+  }
+  const offset = wholeNumberOf(request, 'offset', 0);
+  return found.slice(offset, offset + wholeNumberOf(request, 'limit', found.length));
 }
 
 const refused = [

@@ -1,6 +1,6 @@
 /** Budgets: each project sets its own. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { type Route, refuseUnknownArguments } from '#cloud/api';
 import { type Spending, spendingOf, spendingView } from '../budgets.ts';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -56,6 +56,7 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'budget:get',
       target: ofProject,
       handle: async (request) => {
+        refuseUnknownArguments(request.query, ['project_id']);
         const projectId = String(ofProject(request).project_id ?? '');
         const rows = await core.db
           .selectFrom('billing_budget')

@@ -1,6 +1,7 @@
 /** Whom invoices are for, and credits that pay for them: set by operators, seen by the project. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { type Route, refuseUnknownArguments } from '#cloud/api';
+import { parseIsoTime } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -93,6 +94,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'credit:get',
       target: ofProject,
       handle: async (request) => {
+        refuseUnknownArguments(request.query, ['project_id']);
         const rows = await core.db
           .selectFrom('billing_credit')
           .selectAll()
@@ -109,12 +111,12 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'credit:set',
       body: Credit,
       handle: async ({ body: { valid_until: until, amount: given, ...rest } }) => {
-        const untilMs = until === undefined ? null : Date.parse(`${until}T00:00:00Z`);
-        if (Number.isNaN(untilMs)) throw invalid(`valid_until is no day: ${until}`);
+        const untilUs = until === undefined ? null : parseIsoTime(until);
+        if (untilUs === undefined) throw invalid(`valid_until is no day: ${until}`);
         const amount = amountIn(given);
         const row: CreditRow = {
           ...{ ...rest, id: core.newId(), amount, remaining: amount },
-          valid_until_us: untilMs === null ? null : untilMs * 1_000,
+          valid_until_us: untilUs,
           created_at_us: core.nowUs(),
         };
         await core.change((tx) => tx.insertInto('billing_credit').values(row).execute());

@@ -4,7 +4,9 @@ import type { Route } from '#cloud/api';
 import type { UsageFacts } from '#cloud/usage';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
+import { invalid } from '../failures.ts';
 import { estimateOf } from '../money/estimate.ts';
+import { factProblem } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
 
 /** Of rates, as in reports. */
@@ -37,6 +39,16 @@ const Quoted = Type.Object({
   ),
 });
 
+/** A mistyped fact would cost nothing. CloudKitty's `desc` is free metadata, and is not checked. */
+function checkFacts({ kind, facts }: Type.Static<typeof Wanted>['resources'][number]): void {
+  for (const [name, value] of Object.entries(facts)) {
+    const problem = value === null ? undefined : factProblem(kind, name, value);
+    // Quantities may come as text.
+    if (problem !== undefined && factProblem(kind, name, Number(value)) !== undefined)
+      throw invalid(`Invalid input: ${problem}`);
+  }
+}
+
 export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
   return [
     route({
@@ -61,6 +73,7 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
       isQuestion: true,
       body: Wanted,
       handle: async ({ body: { resources } }) => {
+        resources.forEach(checkFacts);
         const book = await core.presentBook();
         if (book === undefined) return { body: { estimate: null } };
         const wanted = resources.map((one) => ({ count: 1, ...one }));

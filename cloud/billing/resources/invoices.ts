@@ -1,7 +1,7 @@
 /** Invoices and credit notes: written by operators, read by whom they are for. */
 import { Buffer } from 'node:buffer';
 import Type from 'typebox';
-import type { ApiReply, PolicyTarget, Route } from '#cloud/api';
+import { type ApiReply, type PolicyTarget, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -21,6 +21,7 @@ import { pageOf } from '../invoices/page.ts';
 import { sheetOf } from '../invoices/sheet.ts';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
+import { wholeNumberOf } from './report-query.ts';
 
 const path = '/v1/invoices';
 const one = `${path}/:number`;
@@ -61,9 +62,10 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
       path,
       policy: 'any-token',
       handle: async (request) => {
+        refuseUnknownArguments(request.query, ['project_id', 'marker', 'limit']);
         const all = request.may('context_is_admin');
         const project = all ? request.query.get('project_id') : (request.caller?.projectId ?? '');
-        const after = Number(request.query.get('marker') ?? 0) || 0;
+        const after = wholeNumberOf(request, 'marker', 0);
         const rows = await core.db
           .selectFrom('billing_invoice')
           .selectAll()
@@ -72,7 +74,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
             project === null ? where.lit(true) : where('project_id', '=', project),
           )
           .orderBy('number')
-          .limit(pageMax)
+          .limit(Math.min(wholeNumberOf(request, 'limit', pageMax), pageMax))
           .execute();
         return { body: { invoices: rows.map(view) } };
       },
@@ -99,6 +101,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'invoice:get',
       target: ofProject,
       handle: async (request) => {
+        refuseUnknownArguments(request.query, ['project_id', 'format']);
         const project_id = String((await ofProject(request)).project_id ?? '');
         const head = { project_id, month: parameter(request, 'month'), corrects: null };
         const draft = await written(core, { ...head, price_book: await newestBook(core) });

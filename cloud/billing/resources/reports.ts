@@ -1,14 +1,18 @@
 /** CloudKitty's reports, versions 1 and 2: what usage cost, by project and kind. */
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type BillingCaller, type Request, route } from '../caller.ts';
-import type { BillingCore } from '../core.ts';
+import type { BillingCore, Counted } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';
-import { type Charge, monthStartUs, type Period } from '../money/charge.ts';
+import type { Charge } from '../money/charge.ts';
 import { Sum } from '../money/exact.ts';
 import { unitOf } from '../money/price-book.ts';
+import { filtersOf, listOf, pageOf, periodOf, projectAsked } from './report-query.ts';
 
 /** Of rates in reports: more than any currency has, so that small ones are seen. */
 const digits = 5;
+
+const v1Arguments = ['begin', 'end', 'service', 'tenant_id', 'all_tenants'];
+const v2Arguments = ['begin', 'end', 'service', 'filters', 'offset', 'limit'];
 
 export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
   const asked = (request: Request) => ({ project_id: projectAsked(request) });
@@ -26,16 +30,19 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
       path: '/v1/report/total',
       policy: 'report:get_total',
       target: asked,
-      handle: async (request) => ({
-        body: totalOf(await chargesFor(core, request, projectAsked(request))).text(digits),
-      }),
+      handle: async (request) => {
+        refuseUnknownArguments(request.query, v1Arguments);
+        const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
+        return { body: totalOf(charges).text(digits) };
+      },
     }),
     route({
       method: 'GET',
       path: '/v1/report/tenants',
       policy: 'report:list_tenants',
       handle: async (request) => {
-        const charges = await chargesFor(core, request, undefined);
+        refuseUnknownArguments(request.query, ['begin', 'end', 'service']);
+        const charges = await chargesFor(core, request, { projectId: undefined });
         return { body: [...new Set(charges.map(({ projectId }) => projectId))] };
       },
     }),
@@ -59,8 +66,11 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
       policy: 'summary:get_summary',
       target: own,
       handle: async (request) => {
-        const { project } = filtersOf(request);
-        return { body: { labels: await core.labelNames(project) } };
+        refuseUnknownArguments(request.query, ['filters']);
+        if (listOf(request, 'filters').length > 1)
+          throw invalid('Labels are listed for one project at a time');
+        const { projectId } = filtersOf(request, ['project_id']);
+        return { body: { labels: await core.labelNames(projectId) } };
       },
     }),
     route({
@@ -73,39 +83,12 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
   ];
 }
 
-/** Undefined for all projects, which only operators may ask for. */
-function projectAsked({ query, caller }: Pick<Request, 'query' | 'caller'>): string | undefined {
-  if (/^(1|true)$/i.test(query.get('all_tenants') ?? '')) return undefined;
-  return query.get('tenant_id') || caller?.projectId;
-}
-
-/** From the beginning of this month on, unless the request says otherwise. */
-export function periodOf(core: BillingCore, { query }: Pick<Request, 'query'>): Period {
-  const time = (name: string, usual: number) => {
-    const text = query.get(name);
-    if (text === null || text === '') return usual;
-    const plain = text.trim().replace(' ', 'T');
-    // Without a zone it is UTC.
-    const ms = Date.parse(
-      /(z|[+-]\d\d:?\d\d)$/i.test(plain) || !plain.includes('T') ? plain : `${plain}Z`,
-    );
-    if (Number.isNaN(ms)) throw invalid(`${name} is no time: ${text.slice(0, 64)}`);
-    return ms * 1_000;
-  };
-  const nowUs = core.nowUs();
-  const fromUs = time('begin', monthStartUs(nowUs));
-  const toUs = time('end', monthStartUs(nowUs, 1));
-  if (fromUs > toUs) throw invalid('The period ends before it begins');
-  return { fromUs, toUs };
-}
-
 async function chargesFor(
   core: BillingCore,
   request: Request,
-  projectId: string | undefined,
-  label?: string,
+  counted: Pick<Counted, 'projectId' | 'label' | 'shows'>,
 ): Promise<readonly Charge[]> {
-  const { charges } = await core.costs({ projectId, label, ...periodOf(core, request) });
+  const { charges } = await core.costs({ ...counted, ...periodOf(core, request) });
   const service = request.query.get('service');
   return service === null ? charges : charges.filter(({ line }) => line.kind === service);
 }
@@ -120,8 +103,12 @@ const timeText = (us: number) => new Date(us / 1_000).toISOString().slice(0, 19)
 
 async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
   const period = periodOf(core, request);
-  const charges = await chargesFor(core, request, projectAsked(request));
-  const by = (request.query.get('groupby') ?? '').split(',');
+  refuseUnknownArguments(request.query, [...v1Arguments, 'groupby']);
+  const by = listOf(request, 'groupby');
+  const unknown = by.find((one) => one !== 'tenant_id' && one !== 'res_type');
+  if (unknown !== undefined)
+    throw invalid(`Unknown groupby ${unknown.slice(0, 64)}: use tenant_id or res_type`);
+  const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
   const groups = Map.groupBy(charges, ({ projectId, line }) =>
     JSON.stringify([
       by.includes('tenant_id') ? projectId : 'ALL',
@@ -129,7 +116,7 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
     ]),
   );
   // A sum of nothing is a sum.
-  if (groups.size === 0 && by.join('') === '') groups.set('["ALL","ALL"]', []);
+  if (groups.size === 0 && by.length === 0) groups.set('["ALL","ALL"]', []);
   return {
     body: {
       summary: [...groups].map(([key, some]) => {
@@ -145,7 +132,8 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
 
 async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   const { fromUs, toUs } = periodOf(core, request);
-  const charges = await chargesFor(core, request, projectAsked(request));
+  refuseUnknownArguments(request.query, [...v1Arguments, 'resource_type']);
+  const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
   const type = request.query.get('resource_type');
   const wanted = type === null ? charges : charges.filter(({ line }) => line.kind === type);
   const projects = Map.groupBy(wanted, ({ projectId }) => projectId);
@@ -162,40 +150,24 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   };
 }
 
-/** `type:server,project_id:…`, as a member only of his own project. */
-function filtersOf(request: Request): {
-  readonly project: string | undefined;
-  readonly kind?: string;
-} {
-  const filters = new Map<string, string>();
-  for (const part of request.query.getAll('filters').flatMap((text) => text.split(',')))
-    if (part !== '') filters.set(part.split(':', 1)[0] ?? '', part.slice(part.indexOf(':') + 1));
-  const isAdmin = request.may('context_is_admin');
-  const project = isAdmin ? filters.get('project_id') : request.caller?.projectId;
-  const kind = filters.get('type');
-  return kind === undefined ? { project } : { project, kind };
-}
-
-async function filtered(
-  core: BillingCore,
-  request: Request,
-  label?: string,
-): Promise<readonly Charge[]> {
-  const { project, kind } = filtersOf(request);
-  const charges = await chargesFor(core, request, project, label);
-  return kind === undefined ? charges : charges.filter(({ line }) => line.kind === kind);
-}
-
 const groupable = ['project_id', 'type'] as const;
 /** `label:team`: by the values of one label; what has none is null. */
 const labelled = /^label:(.+)$/;
 
 async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   const { fromUs, toUs } = periodOf(core, request);
-  const by = request.query
-    .getAll('groupby')
-    .flatMap((text) => text.split(','))
-    .filter((one) => one !== '');
+  if (request.query.get('custom_fields'))
+    throw billingFailure('not-implemented', { why: 'custom_fields is not there yet' });
+  refuseUnknownArguments(request.query, [
+    ...v2Arguments,
+    'groupby',
+    'response_format',
+    'custom_fields',
+  ]);
+  const format = request.query.get('response_format') || 'table';
+  if (format !== 'table' && format !== 'object')
+    throw invalid(`response_format is table or object, not ${format.slice(0, 64)}`);
+  const by = listOf(request, 'groupby');
   const labels = by.flatMap((one) => labelled.exec(one)?.[1] ?? []);
   if (labels.length > 1) throw invalid('Costs are told apart by one label at a time');
   const unknown = by.find((one) => !labelled.test(one) && !groupable.some((name) => name === one));
@@ -203,13 +175,12 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
     throw billingFailure('not-implemented', {
       why: `Groups by ${unknown.slice(0, 64)} are not there yet`,
     });
-  const charges = await filtered(core, request, labels[0]);
+  const charges = await chargesFor(core, request, { ...filtersOf(request), label: labels[0] });
   const groups = Map.groupBy(charges, ({ projectId, line, label = null }) =>
     JSON.stringify(
       by.map((name) => (name === 'type' ? line.kind : name === 'project_id' ? projectId : label)),
     ),
   );
-  const format = request.query.get('response_format') ?? 'table';
   const columns = ['begin', 'end', 'qty', 'rate', ...by];
   const { offset, limit } = pageOf(request);
   const rows = [...groups].map(([key, some]) => {
@@ -235,20 +206,11 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   };
 }
 
-function pageOf({ query }: Pick<Request, 'query'>) {
-  const whole = (name: string, usual: number) => {
-    const text = query.get(name);
-    if (text === null) return usual;
-    if (!/^\d{1,9}$/.test(text)) throw invalid(`${name} must be a whole number`);
-    return Number(text);
-  };
-  return { offset: whole('offset', 0), limit: Math.min(whole('limit', 100), 1_000) };
-}
-
 async function newerFrames(core: BillingCore, request: Request): Promise<ApiReply> {
   const { fromUs, toUs } = periodOf(core, request);
   const { offset, limit } = pageOf(request);
-  const charges = await filtered(core, request);
+  refuseUnknownArguments(request.query, v2Arguments);
+  const charges = await chargesFor(core, request, filtersOf(request));
   const usage = Object.groupBy(charges.slice(offset, offset + limit), ({ line }) => line.kind);
   return {
     body: {

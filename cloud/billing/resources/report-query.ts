@@ -1,0 +1,94 @@
+/** The arguments of reports: periods, pages and filters. */
+import { parseFlag } from '#cloud/api';
+import { parseIsoTime } from '#common';
+import type { Request } from '../caller.ts';
+import type { BillingCore, Counted } from '../core.ts';
+import { invalid } from '../failures.ts';
+import { monthStartUs, type Period } from '../money/charge.ts';
+import { factNames } from '../money/facts.ts';
+import { chargedKinds } from '../money/price-book.ts';
+
+/** Undefined for all projects, which only operators may ask for. */
+export function projectAsked({
+  query,
+  caller,
+}: Pick<Request, 'query' | 'caller'>): string | undefined {
+  const text = query.get('all_tenants') || 'false';
+  const isAll = parseFlag(text);
+  if (isAll === undefined) throw invalid(`all_tenants is true or false, not ${text.slice(0, 64)}`);
+  return isAll ? undefined : query.get('tenant_id') || caller?.projectId;
+}
+
+/** From the beginning of this month on, unless the request says otherwise. */
+export function periodOf(core: BillingCore, { query }: Pick<Request, 'query'>): Period {
+  const time = (name: string, usual: number) => {
+    const text = query.get(name);
+    if (text === null || text === '') return usual;
+    const us = parseIsoTime(text);
+    if (us === undefined)
+      throw invalid(`${name} is no time: ${text.slice(0, 64)}; write it as 2026-12-01T00:00:00`);
+    return us;
+  };
+  const nowUs = core.nowUs();
+  const fromUs = time('begin', monthStartUs(nowUs));
+  const toUs = time('end', monthStartUs(nowUs, 1));
+  if (fromUs > toUs) throw invalid('The period ends before it begins');
+  return { fromUs, toUs };
+}
+
+export function wholeNumberOf(
+  { query }: Pick<Request, 'query'>,
+  name: string,
+  usual: number,
+): number {
+  const text = query.get(name) || String(usual);
+  if (!/^\d{1,9}$/.test(text)) throw invalid(`${name} must be a whole number`);
+  return Number(text);
+}
+
+export const pageOf = (request: Pick<Request, 'query'>) => ({
+  offset: wholeNumberOf(request, 'offset', 0),
+  limit: Math.min(wholeNumberOf(request, 'limit', 100), 1_000),
+});
+
+/** An argument may be repeated, and may hold several values with commas between them. */
+export const listOf = ({ query }: Pick<Request, 'query'>, name: string): readonly string[] =>
+  query
+    .getAll(name)
+    .flatMap((text) => text.split(','))
+    .filter((one) => one !== '');
+
+const usageFilters = [...new Set(['project_id', 'type', 'id', ...chargedKinds.flatMap(factNames)])];
+
+/** `filters=type:server,project_id:…`. Several values of one name are alternatives. A member gets only their own project. */
+export function filtersOf(
+  request: Request,
+  known: readonly string[] = usageFilters,
+): Pick<Counted, 'projectId' | 'shows'> {
+  const filters = new Map<string, Set<string>>();
+  for (const part of listOf(request, 'filters')) {
+    const [, name = '', value = ''] = /^([^:]*):(.*)$/s.exec(part) ?? [];
+    if (!known.includes(name))
+      throw invalid(
+        `Unknown filter ${part.slice(0, 64)}: write NAME:VALUE, with one of ${known.join(', ')}`,
+      );
+    filters.set(name, (filters.get(name) ?? new Set()).add(value));
+  }
+  if (!request.may('context_is_admin'))
+    filters.set('project_id', new Set([request.caller?.projectId ?? '']));
+  const [projectId, ...more] = filters.get('project_id') ?? [];
+  return {
+    projectId: more.length === 0 ? projectId : undefined,
+    shows: ({ facts, kind, resourceId, projectId: project_id }) => {
+      const values: Readonly<Record<string, unknown>> = {
+        ...facts,
+        type: kind,
+        id: resourceId,
+        project_id,
+      };
+      return [...filters].every(
+        ([name, wanted]) => name in values && wanted.has(String(values[name])),
+      );
+    },
+  };
+}
