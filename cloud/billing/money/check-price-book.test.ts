@@ -14,6 +14,7 @@ it.each([
   [book(`${server}, when: { vcpus: "2" }`), 'without quotes'],
   [book(`${server}, when: { flavor: 1 }`), 'put it in quotes'],
   [book('kind: floating-ip, price: 1, per: hour, when: { network: public }'), 'an ID, not a name'],
+  ['# Nothing yet\n', 'it is empty'],
   [book(server, '2026-02-30'), 'not a day of the calendar'],
   [book(server, '01.02.2026'), 'written as 2026-12-01'],
   [book('kind: server, prize: 1, per: hour'), '/lines/0/prize: unknown field; the fields are name'],

@@ -133,6 +133,7 @@ function schemaProblem(given: unknown): string {
   }
   if (error?.keyword === 'enum')
     return `${place}: must be one of ${error.params.allowedValues.join(', ')}`;
+  if (given === null) return `${place}: it is empty`;
   if (path === '/currency') return `${place}: must be three capital letters, such as EUR`;
   if (path === '/valid_from') return `${place}: must be a day written as 2026-12-01`;
   return `${place}: ${error?.message}`;

@@ -109,8 +109,11 @@ function indirect(
       ...call.headers,
       ...{ 'x-project-id': team.projectId, 'x-tenant-id': team.projectId },
     };
-    const path = `${call.path}?${asked}`;
-    return [probe({ ...call, path, headers }, true)];
+    // These refuse a request with any argument that they do not know, so each is sent alone.
+    const queries = ['rating', 'alarming'].includes(place.service)
+      ? [...asked].map((one) => new URLSearchParams([one]))
+      : [asked];
+    return queries.map((query) => probe({ ...call, path: `${call.path}?${query}`, headers }, true));
   }
   return place
     .asked(team.ids, 'all', other.ids)
