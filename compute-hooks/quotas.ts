@@ -74,7 +74,7 @@ export async function refuseManyItems(
 }
 
 function sentenceOf(facts: Facts): string {
-  const name = String(facts.resource).slice('compute.'.length);
+  const name = String(facts.resource).replace(/^\w+\./, '');
   if (name === 'key_pairs') return 'Quota exceeded, too many key pairs.';
   if (name === 'server_groups') return 'Quota exceeded, too many server groups.';
   return `Quota exceeded for ${name}: Requested ${facts.requested}, but already used ${facts.used} of ${facts.limit} ${name}`;

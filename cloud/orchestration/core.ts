@@ -142,6 +142,11 @@ export class StackCore {
     this.log = options.log;
   }
 
+  /** How long what an update removes can be restored; 0 for not at all. */
+  get restorableSeconds(): number {
+    return Math.ceil(this.settings.restorableMs / 1_000);
+  }
+
   newId(): string {
     return randomUuid(this.random);
   }

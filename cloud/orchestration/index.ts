@@ -19,3 +19,4 @@ export {
 export type { ReplayView } from './resources/replay.ts';
 export { type OrchestrationSettings, orchestrationSettings } from './settings.ts';
 export type { TemplateReader, TemplateStore } from './stacks/fetched.ts';
+export { harmView } from './stacks/losses.ts';

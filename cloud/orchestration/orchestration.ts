@@ -9,6 +9,7 @@ import { type GuestSignal, takeGuestSignal } from './signals/guests.ts';
 import { scheduleWork } from './signals/schedules.ts';
 import { nestedStacks } from './things/nested.ts';
 import { convergeWorkflow } from './workflows/converge.ts';
+import { expireWorkflow } from './workflows/expire.ts';
 
 export interface OrchestrationOptions extends CoreOptions {
   readonly authenticate: Authenticate;
@@ -30,7 +31,7 @@ export function createOrchestration({
   ...options
 }: OrchestrationOptions): Orchestration {
   const core = new StackCore(options, nestedStacks);
-  core.operations.add([convergeWorkflow(core)]);
+  core.operations.add([convergeWorkflow(core), expireWorkflow(core)]);
   return {
     service: stackService(core, authenticate),
     operators: stackOperators(core),

@@ -30,6 +30,14 @@ export const orchestrationSettings = declareSettings({
     max: 10_080,
     about: 'How long a change of a stack may take when its owner does not say.',
   },
+  restorableMs: {
+    type: 'integer',
+    default: 86_400_000,
+    min: 0,
+    max: 2_592_000_000,
+    about:
+      'How long servers and volumes that an update replaces or removes, and the disks that it rebuilds, can be restored; 0 keeps none.',
+  },
   templateHosts: {
     type: 'text',
     default: '',

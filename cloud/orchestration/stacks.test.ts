@@ -486,7 +486,11 @@ outputs:
     const left = [...things.keys()].filter((one) =>
       /^\/(v2\/images|backups|volumes)\/.*-\d+$/.test(one),
     );
-    expect(left).toEqual([expect.stringMatching(/^\/backups\//)]);
+    // The disk that the restore erased stays restorable; the backup is the one that the policy asked for.
+    expect(left.map((one) => [one.split('-')[0], things.get(one)?.name])).toEqual([
+      ['/v2/images/image', expect.stringMatching(/^kept-server-.*-before-rebuild$/)],
+      ['/backups/backup', expect.stringMatching(/^kept-disk-/)],
+    ]);
   });
 
   test('is abandoned, and adopted with all that it has', async () => {

@@ -13,6 +13,10 @@ export type StackRow = {
   /** The newest revision, and the one that everything was last brought to. */
   readonly wanted: number;
   readonly settled: number;
+  /** The newest revision whose cleanup has begun, and the target of a rollback; 0 if there is none. */
+  readonly committed: number;
+  /** Of a nested stack: 1 while it keeps replaced resources until the stack around it commits. */
+  readonly has_leftovers: number;
   /** What the newest revision is for: CREATE, UPDATE, DELETE, ROLLBACK … */
   readonly action: string;
   /** Why the newest revision came to nothing. */

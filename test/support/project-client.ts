@@ -24,7 +24,7 @@ export class ProjectClient {
       method,
       headers: {
         'x-auth-token': this.token,
-        'content-type': 'application/json',
+        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         'openstack-api-version': 'compute 2.90,volume 3.59',
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),

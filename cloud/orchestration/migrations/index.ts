@@ -1,11 +1,13 @@
 import type { RoomMigrations } from '#cloud/state';
 import { createStackTables } from './0001-stacks.ts';
 import { createDeployments } from './0002-deployments.ts';
+import { addCommits } from './0003-commits.ts';
 
 export const orchestrationMigrations: RoomMigrations = {
   room: 'orchestration',
   steps: [
     { number: 1, name: 'stacks', apply: createStackTables },
     { number: 2, name: 'deployments', apply: createDeployments },
+    { number: 3, name: 'commits', apply: addCommits },
   ],
 };

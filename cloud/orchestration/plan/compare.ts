@@ -20,12 +20,16 @@ export interface Comparison {
 const isPolicy = (name: string): boolean => name.endsWith('_policy');
 
 export function compare(
-  type: Pick<ResourceType, 'properties' | 'replaces' | 'update' | 'anyProperty'>,
+  type: Pick<ResourceType, 'properties' | 'update' | 'anyProperty'> & {
+    readonly replaces?: ResourceType['replaces'] | undefined;
+  },
   before: ValueMap,
   after: ValueMap,
   unknown: ReadonlySet<string> = new Set(),
 ): Comparison {
   const names = new Set([...Object.keys(before), ...Object.keys(after), ...unknown]);
+  // What is not known yet will have some value.
+  const assumed = { ...after, ...Object.fromEntries([...unknown].map((name) => [name, ''])) };
   const changes = [...names]
     .filter(
       (name) => unknown.has(name) || !isEqual(at(before, name) ?? null, at(after, name) ?? null),
@@ -39,7 +43,7 @@ export function compare(
       return {
         ...{ property, before: at(before, property) ?? null },
         after: unknown.has(property) ? undefined : (at(after, property) ?? null),
-        replaces: !inPlace || type.replaces?.(property, before, after) === true,
+        replaces: !inPlace || type.replaces?.(property, before, assumed) === true,
       };
     });
   const counting = changes.filter(({ property }) => !isPolicy(property));

@@ -1,8 +1,9 @@
 /** What becomes of a resource that is there when a revision wants it so: plans say it, and changes do it, by this one rule. */
-import { at, isMap, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
 import type { ThingRecord } from '../things/state.ts';
+import { resourceTypes } from '../types/all.ts';
 import type { Configs, ResourceType } from '../types/type.ts';
-import { type Comparison, compare } from './compare.ts';
+import { type Comparison, compare, type PropertyChange } from './compare.ts';
 
 export interface Wanted {
   readonly type: ResourceType;
@@ -15,13 +16,17 @@ export interface Wanted {
   readonly surroundings: string;
   /** Configurations that properties name. */
   readonly find: Configs['find'];
+  /** A rollback of this very resource: what was changed in place is changed back in place, whatever its update policies say. */
+  readonly isUndoing?: boolean;
 }
 
 export interface Judgement extends Comparison {
   /** Why, where no property says it. */
   readonly reason: string | undefined;
-  /** What it has for certain. */
-  readonly before: ValueMap;
+  /** Why the change cannot be made. The resource then stays as it is. */
+  readonly refusal: string | undefined;
+  /** Properties that may not have their applied value, and are set again. */
+  readonly unsure: readonly string[];
 }
 
 /** In the data of a stack within: what it was made with beside its properties. */
@@ -30,55 +35,108 @@ export const surroundingsKey = 'surroundings';
 /** In the progress of a check: properties that others have changed, as they are now. */
 export const driftKey = 'drift';
 
-const driftOf = ({ status, action, state }: ThingRecord): ValueMap => {
+/** In the progress of a check. A resource that a user marked unhealthy lacks it. */
+export const checkedKey = 'isChecked';
+
+/** In the progress of an update: the judgement's `unsure`. */
+export const unsureKey = 'unsure';
+
+export const driftOf = ({ status, action, state }: ThingRecord): ValueMap => {
   const drift = status === 'FAILED' && action === 'CHECK' ? at(state.progress, driftKey) : {};
   return isMap(drift) ? drift : {};
 };
 
 export async function judge(current: ThingRecord, wanted: Wanted): Promise<Judgement> {
-  const { type, standsFor, properties, unknown } = wanted;
+  const { type, properties, unknown, isUndoing = false } = wanted;
   const { row, state, status } = current;
   const isStack = type.visit !== undefined;
   const drift = driftOf(current);
-  const before = beforeOf(current, isStack);
-  const { effect, changes } = compare(type, { ...before, ...drift }, properties, unknown);
-  const as = (judged: Comparison['effect'], reason?: string): Judgement => ({
-    ...{ effect: judged, changes, reason, before },
+  const before = state.applied ?? (isStack ? state.wanted : {});
+  const rules = isUndoing ? { ...type, replaces: undefined } : type;
+  const compared = compare(rules, { ...before, ...drift }, properties, unknown);
+  const unsure = unsureOf(current, type);
+  const changes = [...compared.changes, ...setAgain(current, unsure, compared, properties)];
+  const as = (effect: Comparison['effect'], reason?: string, refusal?: string): Judgement => ({
+    ...{ effect, changes, reason, refusal, unsure },
   });
-  if (row.stands_for !== standsFor)
+  if (!isSameType(row.stands_for, wanted.standsFor))
     return { ...as('replace', `It was a ${row.type}`), changes: [] };
   if (status === 'FAILED' && isBroken(current, isStack)) return as('replace', row.reason);
   if (state.applied === null && !isStack) return as('replace', 'It was never finished');
-  if (type.isRenewed === true) return as('replace', 'Every change makes a new one');
-  if (effect === 'replace') return as(effect);
-  const renews = effect !== 'none' && (await type.renews?.(before, properties, wanted.find));
-  if (renews === true) return as('replace', 'An input of its configuration makes a new one');
-  if (effect !== 'none')
-    return as(effect, Object.keys(drift).length === 0 ? undefined : row.reason);
+  const immutable = immutableIn(compared, current, type);
+  if (immutable !== undefined) return as('update', undefined, immutable);
+  if (type.isRenewed === true && !isUndoing) return as('replace', 'Every change makes a new one');
+  if (compared.effect === 'replace') return as('replace');
+  const isChanged = compared.effect !== 'none';
+  if (isChanged && !isUndoing && (await type.renews?.(before, properties, wanted.find)) === true)
+    return as('replace', 'An input of its configuration makes a new one');
+  const refusal = isUndoing ? undefined : type.forbids?.(before, properties);
+  if (isChanged)
+    return as('update', Object.keys(drift).length === 0 ? undefined : row.reason, refusal);
   if (status === 'FAILED') return as('update', row.reason);
-  const isElsewhere = isStack && at(state.data, surroundingsKey) !== wanted.surroundings;
+  const isElsewhere =
+    isStack &&
+    (at(state.data, surroundingsKey) !== wanted.surroundings ||
+      row.stands_for !== wanted.standsFor);
   return isElsewhere ? as('update', 'Its files or its environment have changed') : as('none');
+}
+
+/** As in Heat, all templates are one type: a nested stack survives when its file is renamed or sent from another directory. */
+const isSameType = (one: string, other: string): boolean =>
+  one === other || !(resourceTypes.has(one) || resourceTypes.has(other));
+
+/** In Heat's words. A property that is not known yet may turn out unchanged. */
+function immutableIn(
+  { changes }: Comparison,
+  { row }: ThingRecord,
+  type: ResourceType,
+): string | undefined {
+  const names = changes
+    .filter(({ property, after }) => after !== undefined && type.properties[property]?.immutable)
+    .map(({ property }) => property);
+  if (names.length === 0) return undefined;
+  return `Update to properties ${names.sort().join(', ')} of ${row.name} (${row.type}) is not supported.`;
 }
 
 /** What of a stack within has failed is judged there; all of it is broken when somebody has said so, and no check. */
 function isBroken(thing: ThingRecord, isStack: boolean): boolean {
   const { action, state } = thing;
-  if (isStack) return action === 'CHECK' && at(state.progress, 'asked') === undefined;
+  if (isStack)
+    return (
+      action === 'CHECK' &&
+      ['asked', checkedKey].every((key) => at(state.progress, key) === undefined)
+    );
   const isOther = Object.keys(driftOf(thing)).length > 0;
   return ['CREATE', 'DELETE', 'CHECK'].includes(action) && !isOther;
 }
 
-/** After a change that failed half way, properties that it was about may be either way, and are set again; so is what others have changed. */
-function beforeOf(thing: ThingRecord, isStack: boolean): ValueMap {
-  const { state, status } = thing;
-  if (state.applied === null) return isStack ? state.wanted : {};
-  if (status !== 'FAILED') return state.applied;
-  const drift = driftOf(thing);
-  return Object.fromEntries(
-    Object.entries(state.applied).filter(
-      ([name, value]) =>
-        at(drift, name) === undefined &&
-        JSON.stringify(value) === JSON.stringify(at(state.wanted, name)),
-    ),
+export function unsureIn(progress: ValueMap): string[] {
+  const names = at(progress, unsureKey);
+  return isList(names) ? names.map(textOf) : [];
+}
+
+/** After an update that failed half way, the properties that it was about may have either value; and others have changed those that drifted. */
+function unsureOf(thing: ThingRecord, type: ResourceType): string[] {
+  const { applied, wanted, progress } = thing.state;
+  if (applied === null || thing.status !== 'FAILED') return [];
+  const untouched = type.untouched?.(progress) ?? [];
+  const attempted = Object.keys(applied).filter(
+    (name) =>
+      !untouched.includes(name) && !isEqual(at(applied, name) ?? null, at(wanted, name) ?? null),
   );
+  return [...new Set([...unsureIn(progress), ...attempted, ...Object.keys(driftOf(thing))])];
+}
+
+function setAgain(
+  { state }: ThingRecord,
+  unsure: readonly string[],
+  { changes }: Comparison,
+  properties: ValueMap,
+): PropertyChange[] {
+  return unsure
+    .filter((name) => !changes.some(({ property }) => property === name))
+    .map((property) => ({
+      ...{ property, before: at(state.wanted, property) ?? null },
+      ...{ after: at(properties, property) ?? null, replaces: false },
+    }));
 }

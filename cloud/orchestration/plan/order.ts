@@ -72,17 +72,28 @@ export const isAllReady = (
 export const unwanted = <T extends Standing>(wanted: Definitions, standings: readonly T[]): T[] =>
   standings.filter((one) => !one.isCurrent || !wanted.has(one.name));
 
-/** Which of those go now: whoever uses one of them goes first. */
-export function removable<T extends Standing>(
-  wanted: Definitions,
-  standings: readonly T[],
-  revision: number,
-): T[] {
-  const going = unwanted(wanted, standings);
-  const used = new Set(going.flatMap((one) => one.requires.filter((name) => name !== one.name)));
+/** Which of these go now: whoever uses one of them goes first. */
+export function removable<T extends Standing>(going: readonly T[], revision: number): T[] {
   // What is being made may go, too; who has been asked to go, or could not in this revision, is left alone.
   const waits = ({ action, revision: own }: T) => !(action === 'DELETE' && own === revision);
-  const free = going.filter((one) => !used.has(one.name));
+  const free = unused(going);
   // Two revisions may have turned a dependency around: then nobody is first, and the services say who can go.
   return (free.length > 0 ? free : going).filter(waits);
+}
+
+/** Those that none of the others requires. */
+export function unused<T extends Standing>(all: readonly T[]): T[] {
+  const used = new Set(all.flatMap((one) => one.requires.filter((name) => name !== one.name)));
+  return all.filter((one) => !used.has(one.name));
+}
+
+/** Without the resources that were never begun. */
+export function begun(wanted: Definitions, standings: readonly Standing[]): Definitions {
+  const current = currentOf(standings);
+  const exists = (name: string) => current.has(name);
+  return new Map(
+    [...wanted]
+      .filter(([name]) => exists(name))
+      .map(([name, { requires }]) => [name, { requires: new Set([...requires].filter(exists)) }]),
+  );
 }

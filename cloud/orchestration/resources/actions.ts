@@ -4,9 +4,11 @@ import type { Route } from '#cloud/api';
 import { type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';
-import { contentOf } from '../stacks/content.ts';
+import { canRollBack, rollbackOf } from '../stacks/change.ts';
+import { contentOf, lasting } from '../stacks/content.ts';
 import { liveStackOf } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
+import type { StackRow } from '../tables.ts';
 import { reviseFor } from './stack.ts';
 
 const visits = ['suspend', 'resume', 'check'];
@@ -39,34 +41,36 @@ async function visit(core: StackCore, request: Request, action: string): Promise
   await reviseFor(core, request, id, async (stack, tx) => {
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
-    return { action, content: await contentOf(core, id, stack.wanted, tx) };
+    return { action, content: lasting(await contentOf(core, id, stack.wanted, tx)) };
   });
 }
 
 /** Back to what it was; or no further, and as it is. */
 async function cancel(core: StackCore, request: Request, goesBack: boolean): Promise<void> {
-  const { id, name, action, settled, ...rest } = await liveStackOf(core, request);
-  const isUnderWay = statusOf({ action, settled, ...rest }) === 'IN_PROGRESS';
-  if (!isUnderWay || (action !== 'UPDATE' && (goesBack || action !== 'CREATE')))
-    throw stackFailure('not-supported', {
-      feature: `Cancelling update when stack is ${action}_${statusOf({ action, settled, ...rest })}`,
+  const stack = await liveStackOf(core, request);
+  const { id, action, wanted } = stack;
+  if (goesBack)
+    return await reviseFor(core, request, id, async (now, tx) => {
+      refuseUnlessUnderWay(now, ['UPDATE']);
+      if (canRollBack(now)) return await rollbackOf(core, tx, now, 'Stack UPDATE cancelled');
+      const why = now.committed === 0 ? 'was never complete' : 'is deleting the replaced resources';
+      throw stackFailure('not-supported', { feature: `Rolling back ${now.name}, which ${why},` });
     });
-  if (goesBack) {
-    if (settled === 0)
-      throw stackFailure('not-supported', {
-        feature: `Going back with ${name}, which was never complete,`,
-      });
-    return await reviseFor(core, request, id, async (_, tx) => ({
-      ...{ action: 'ROLLBACK', content: await contentOf(core, id, settled, tx) },
-      set: { cause: 'Stack UPDATE cancelled' },
-    }));
-  }
+  refuseUnlessUnderWay(stack, ['UPDATE', 'CREATE']);
   await core.change(async (tx) => {
     await tx
       .updateTable('stack')
       .set({ failure: `Stack ${action} cancelled` })
       .where('id', '=', id)
-      .where('wanted', '=', rest.wanted)
+      .where('wanted', '=', wanted)
       .execute();
   });
+}
+
+function refuseUnlessUnderWay(stack: StackRow, actions: readonly string[]): void {
+  const status = statusOf(stack);
+  if (status !== 'IN_PROGRESS' || !actions.includes(stack.action))
+    throw stackFailure('not-supported', {
+      feature: `Cancelling update when stack is ${stack.action}_${status}`,
+    });
 }

@@ -7,6 +7,7 @@ import { revise } from '../stacks/change.ts';
 import { type Content, contentOf, definitionOf, emptied } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { liveStackOf, stackOf, viewFor, wantedFor } from '../stacks/find.ts';
+import { harmView } from '../stacks/losses.ts';
 import { maskedChanges } from '../stacks/masked.ts';
 import { type PlannedChange, planChanges } from '../stacks/plan.ts';
 import {
@@ -151,10 +152,11 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
   const of = (effect: PlannedChange['effect']) =>
     changes
       .filter((one) => one.effect === effect)
-      .map(({ name, type, physicalId, reason, changes: properties }) => ({
+      .map(({ name, type, physicalId, reason, changes: properties, ...harm }) => ({
         ...{ resource_name: name, resource_type: type, physical_resource_id: physicalId },
         // Beyond upstream: why, property by property.
         ...{ reason: reason ?? null, property_changes: properties },
+        ...harmView(harm),
         ...{
           stack_name: stack.name,
           stack_identity: {

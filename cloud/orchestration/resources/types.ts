@@ -130,6 +130,7 @@ function propertyView(property: Property): object {
     type,
     required,
     updates,
+    immutable,
     default: otherwise,
     constraints = [],
     finds,
@@ -138,7 +139,12 @@ function propertyView(property: Property): object {
   } = property;
   const all = constraintsOf(constraints, finds);
   return {
-    ...{ type, required: required === true, update_allowed: updates === true, immutable: false },
+    ...{
+      type,
+      required: required === true,
+      update_allowed: updates === true,
+      immutable: immutable === true,
+    },
     ...(otherwise === undefined ? {} : { default: otherwise }),
     ...(all.length === 0 ? {} : { constraints: all }),
     ...(item === undefined ? {} : { schema: { '*': propertyView(item) } }),

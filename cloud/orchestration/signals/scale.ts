@@ -2,7 +2,9 @@
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { revise } from '../stacks/change.ts';
-import { numbered, type StackView } from '../stacks/view.ts';
+import { statusOf } from '../stacks/status.ts';
+import { findStack, numbered, type StackView } from '../stacks/view.ts';
+import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { contentWithin } from '../things/nested.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
@@ -56,7 +58,7 @@ export async function scaleOnTime(
     const policy = await read(core, tx, thing);
     const group = await read(core, tx, groupOf(view, policy));
     if (Number(at(policy.state.data, scheduledKey) ?? 0) >= timeMs) return true;
-    if (group.status === 'IN_PROGRESS') return false;
+    if (await isBeingChanged(tx, view.stack, group)) return false;
     const { said, data } = await scale(view, tx, { policy, group, priced, isScheduled: true });
     await write(core, tx, policy, { ...data, [scheduledKey]: timeMs });
     await tellOf(core, tx, policy.row, `it is time, ${said}`);
@@ -83,6 +85,16 @@ async function read(core: StackCore, tx: Tx, { id, name }: ThingRecord): Promise
   return openThing(core.sealer, row);
 }
 
+/** Also while an update of a stack around it may still be rolled back to members that scaling would delete. */
+async function isBeingChanged(tx: Tx, around: StackRow, group: ThingRecord): Promise<boolean> {
+  if (group.status === 'IN_PROGRESS') return true;
+  const find = (id: string) => findStack({ db: tx }, id);
+  if ((await find(group.id))?.has_leftovers !== 1) return false;
+  let stack = await find(around.id);
+  while (stack?.parent_id) stack = await find(stack.parent_id);
+  return stack !== undefined && statusOf(stack) === 'IN_PROGRESS';
+}
+
 interface Scaling {
   readonly policy: ThingRecord;
   readonly group: ThingRecord;
@@ -104,7 +116,7 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   const properties = propertiesOf(group);
   const members = membersIn(group.state.data);
   const only = (said: string): Scaled => ({ said, data: {} });
-  if (members === undefined || group.status === 'IN_PROGRESS')
+  if (members === undefined || (await isBeingChanged(tx, view.stack, group)))
     return only(`${group.name} is being changed and was not scaled`);
   const nowMs = core.nowUs() / 1000;
   const restS = [policy, group].map((one) => {
@@ -171,8 +183,8 @@ export async function dismiss(
     const group = await read(core, tx, thing);
     const { names, untilMs } = leavingIn(group.state.data);
     const members = membersIn(group.state.data);
-    const isDue = names.length > 0 && untilMs <= nowMs && group.status !== 'IN_PROGRESS';
-    if (!isDue || members === undefined) return;
+    const isDue = names.length > 0 && untilMs <= nowMs;
+    if (!isDue || members === undefined || (await isBeingChanged(tx, view.stack, group))) return;
     await reviseGroup(view, tx, group, members.names);
     await write(core, tx, group, leavingData({ names: [], untilMs: 0 }));
     await tellOf(core, tx, group.row, `${names.length} that had left the list go`);
@@ -181,7 +193,12 @@ export async function dismiss(
 
 async function write(core: StackCore, tx: Tx, thing: ThingRecord, data: ValueMap): Promise<void> {
   if (Object.keys(data).length === 0) return;
-  const changed = withChange(thing, {}, { data: { ...thing.state.data, ...data } });
+  // A group that has scaled since a failed update no longer has the members from before it.
+  const changed = withChange(
+    thing,
+    {},
+    { data: { ...thing.state.data, ...data }, undo: undefined },
+  );
   const { state } = sealedRow(core.sealer, changed);
   await tx.updateTable('stack_resource').set({ state }).where('id', '=', thing.id).execute();
 }

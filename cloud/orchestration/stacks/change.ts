@@ -3,7 +3,7 @@ import type { Operations } from '#cloud/operations';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
-import { type Content, sealContent } from './content.ts';
+import { type Content, contentOf, emptied, lasting, sealContent } from './content.ts';
 import { ofStack, writeEvents } from './events.ts';
 import { endSnapshot } from './snapshots.ts';
 import { reasonOf } from './status.ts';
@@ -51,6 +51,7 @@ export async function createStack(
     },
     ...{ parent_id: parent?.id ?? null, parent_resource: parent?.resource ?? null },
     ...{ depth: parent === undefined ? 0 : parent.depth + 1, wanted: 0, settled: 0 },
+    ...{ committed: 0, has_leftovers: 0 },
     ...{ action: 'CREATE', failure: null, cause: null, delegation: stack.delegation },
     ...{ rollback: stack.rollback ? 1 : 0, timeout_mins: stack.timeoutMins ?? null },
     tags_json: JSON.stringify(stack.tags),
@@ -118,6 +119,24 @@ export async function revise(
   ]);
   return changed;
 }
+
+/** The revision that undoes the newest one: the last committed content, or nothing if the stack never had any. */
+export async function rollbackOf(
+  core: StackCore,
+  tx: Tx,
+  stack: StackRow,
+  cause: string,
+): Promise<Revision> {
+  const { id, committed, wanted } = stack;
+  const known = await contentOf(core, id, committed === 0 ? wanted : committed, tx);
+  const content = committed === 0 ? emptied(known) : lasting(known);
+  const rollback = { sinceUs: Number(stack.begun_at_us) };
+  return { action: 'ROLLBACK', content: { ...content, rollback }, set: { cause } };
+}
+
+/** Not once its cleanup has begun; and never to an empty stack, unless it is the creation that is undone. */
+export const canRollBack = ({ action, committed, wanted }: StackRow): boolean =>
+  committed !== wanted && (action === 'CREATE' || (action === 'UPDATE' && committed > 0));
 
 async function awake(core: StackCore, tx: Tx, stack: StackRow): Promise<string> {
   if (stack.operation_id === null) return await startConverging(core.operations, tx, stack);

@@ -23,6 +23,14 @@ export interface Content {
   readonly visit?: number;
   /** Of a change: whether each resource is looked at first, and what others have changed is changed back. */
   readonly converge?: boolean;
+  /** Of a rollback, here or in a stack around: when the change began that it undoes. */
+  readonly rollback?: { readonly sinceUs: number };
+  /** Of a nested stack: it keeps what it replaces until the stack around it commits. A rolling update may stop doing so `while-room` runs out. */
+  readonly defers?: 'always' | 'while-room';
+  /** Of a nested stack: this revision only deletes what earlier ones have kept. */
+  readonly isCleanup?: true;
+  /** Of the deletion of a nested stack: an update asked for it, not a user. */
+  readonly isAutomatic?: true;
 }
 
 /** Without what one revision alone was for. */

@@ -36,6 +36,7 @@ export function maskedChanges(
   const masked = maskerOf(...definitions);
   return plan.map((change) => ({
     ...change,
+    refusal: change.refusal && textOf(masked(change.refusal)),
     changes: change.changes.map((one) => ({
       ...{ ...one, before: masked(one.before) },
       after: one.after === undefined ? undefined : masked(one.after),

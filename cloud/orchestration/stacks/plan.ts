@@ -1,17 +1,30 @@
 /** What a revision would change, each with its reason, before anything happens. */
+import { isFailure } from '#common';
 import { compare, type PropertyChange } from '../plan/compare.ts';
-import { judge } from '../plan/judge.ts';
 import { currentOf } from '../plan/order.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { Unknown } from '../template/language.ts';
 import { lined } from '../template/problem.ts';
-import type { Value } from '../template/value.ts';
-import { configsOf } from '../things/configs.ts';
+import type { Value, ValueMap } from '../template/value.ts';
+import { LiveThing } from '../things/live-thing.ts';
+import { contentWithin } from '../things/nested.ts';
 import { checked, propertiesPath } from '../things/properties.ts';
+import { type ThingRecord, withChange } from '../things/state.ts';
 import { typeOf } from '../things/types.ts';
 import { StackValues } from '../things/values.ts';
-import { asItIs } from '../workflows/act.ts';
-import { type Content, surroundingsOf } from './content.ts';
+import type { ResourceType } from '../types/type.ts';
+import { type Choice, choose } from '../workflows/choose.ts';
+import { type Content, definitionOf, lasting, surroundingsOf } from './content.ts';
+import {
+  below,
+  type DataLoss,
+  lossOf,
+  lostInCleanup,
+  lostWith,
+  lostWithin,
+  nestedView,
+  uncertain,
+} from './losses.ts';
 import type { StackView } from './view.ts';
 
 export type Effect = 'create' | 'update' | 'replace' | 'delete' | 'none';
@@ -24,35 +37,70 @@ export interface PlannedChange {
   readonly changes: readonly PropertyChange[];
   /** Why, where no property says it. */
   readonly reason: string | undefined;
+  /** Why the update would fail at this resource, or at one nested in it. */
+  readonly refusal: string | undefined;
+  readonly losses: readonly DataLoss[];
+}
+
+interface Planning {
+  readonly view: StackView;
+  readonly definition: StackDefinition;
+  readonly content: Content;
+  readonly token: string;
+}
+
+interface Foreseen {
+  readonly type: ResourceType;
+  readonly after: ValueMap;
+  readonly unknown: ReadonlySet<string>;
 }
 
 export async function planChanges(
-  view: StackView,
+  known: StackView,
   definition: StackDefinition,
   content: Content,
   token: string,
 ): Promise<PlannedChange[]> {
+  // What is planned is an update, also after a rollback.
+  const view = { ...known, content: lasting(known.content) };
+  const planning = { view, definition, content, token };
   const planned = new Map<string, PlannedChange>();
-  const values = new StackValues(view, token, (name, what) => {
-    const effect = planned.get(name)?.effect;
-    return (
-      effect === 'create' || effect === 'replace' || (what === 'attribute' && effect === 'update')
-    );
-  });
-  const current = currentOf(view.things);
-  for (const resource of inOrder(definition))
-    planned.set(resource.name, await plan(view, values, definition, content, resource));
-  const dropped = [...current.values()].filter(({ name }) => !definition.resources.has(name));
-  return [
-    ...planned.values(),
-    ...dropped.map(
-      ({ name, row }): PlannedChange => ({
-        ...{ name, type: row.type, effect: 'delete', physicalId: row.physical_id, changes: [] },
-        reason: 'The template has it no more',
-      }),
-    ),
-  ];
+  const returning = new Map<string, ThingRecord>();
+  const valuesNow = () => {
+    const back = [...returning.values()].map((one) => withChange(one, { is_current: 1 }));
+    return new StackValues({ ...view, things: [...view.things, ...back] }, token, (name, what) => {
+      const { effect, changes = [] } = planned.get(name) ?? {};
+      if (returning.has(name)) return what === 'attribute' && changes.length > 0;
+      return (
+        effect === 'create' || effect === 'replace' || (what === 'attribute' && effect === 'update')
+      );
+    });
+  };
+  let values = valuesNow();
+  for (const resource of inOrder(definition)) {
+    const { change, chosen } = await plan(planning, values, resource);
+    planned.set(resource.name, change);
+    if (chosen === undefined || chosen.isCurrent) continue;
+    returning.set(resource.name, chosen);
+    values = valuesNow();
+  }
+  const all = [...planned.values()];
+  for (const thing of view.things) {
+    const stays = thing.isCurrent
+      ? planned.has(thing.name)
+      : returning.get(thing.name)?.id === thing.id;
+    if (stays) continue;
+    const losses = await lostWith(view, thing);
+    if (thing.isCurrent || losses.length > 0) all.push(deletionOf(thing, losses));
+  }
+  return all;
 }
+
+const deletionOf = ({ name, row, isCurrent }: ThingRecord, losses: DataLoss[]): PlannedChange => ({
+  ...{ name, type: row.type, effect: 'delete', physicalId: row.physical_id, changes: [] },
+  reason: isCurrent ? 'The template has it no more' : 'An earlier update replaced it',
+  ...{ refusal: undefined, losses },
+});
 
 /** Requirements first. */
 function inOrder({ resources }: StackDefinition): ResourceDefinition[] {
@@ -67,44 +115,122 @@ function inOrder({ resources }: StackDefinition): ResourceDefinition[] {
 }
 
 async function plan(
-  view: StackView,
+  planning: Planning,
   values: StackValues,
-  definition: StackDefinition,
-  content: Content,
   resource: ResourceDefinition,
-): Promise<PlannedChange> {
-  const { name, type: typeName } = resource;
-  const known = currentOf(view.things).get(name);
-  const isSeen = content.converge === true && known?.row.stands_for === resource.standsFor;
-  const record = isSeen ? await asItIs(view, known) : known;
-  const said = { name, type: typeName, physicalId: record?.row.physical_id ?? null };
+): Promise<{ readonly change: PlannedChange; readonly chosen?: ThingRecord }> {
+  const { view, definition, content } = planning;
+  const { name, standsFor } = resource;
+  const current = currentOf(view.things).get(name);
+  const said = { name, type: resource.type, physicalId: current?.row.physical_id ?? null };
+  const harmless = { ...said, changes: [], reason: undefined, refusal: undefined, losses: [] };
   try {
-    const type = typeOf(resource, content.files);
-    const unknown = new Set<string>();
-    const given: Record<string, Value> = {};
-    for (const [property, value] of Object.entries(resource.properties))
-      try {
-        given[property] = await values.resolve(
-          value,
-          [...propertiesPath(name), property],
-          definition,
-        );
-      } catch (error) {
-        if (!(error instanceof Unknown)) throw error;
-        unknown.add(property);
-      }
-    const after = checked(type, resource, given, unknown);
-    if (record === undefined) {
+    if (resource.externalId !== null)
+      return { change: { ...harmless, effect: current === undefined ? 'create' : 'none' } };
+    const foreseen = await foresee(planning, values, resource);
+    const { type, after, unknown } = foreseen;
+    if (current === undefined) {
       const { changes } = compare(type, {}, after, unknown);
-      return { ...said, effect: 'create', changes, reason: 'The template has it new' };
+      return {
+        change: { ...harmless, effect: 'create', changes, reason: 'The template has it new' },
+      };
     }
-    const { before: _, ...judged } = await judge(record, {
-      ...{ type, standsFor: resource.standsFor, properties: after, unknown },
-      surroundings: surroundingsOf(content),
-      find: configsOf(view.core, view.stack.project_id, record.id).find,
+    const choice = await choose(view, current, {
+      ...{ type, standsFor, properties: after, unknown },
+      ...{ surroundings: surroundingsOf(content), converges: content.converge === true },
     });
-    return { ...said, ...judged };
+    const { thing, judged } = choice;
+    const { effect, changes, reason } = judged;
+    const change = {
+      ...said,
+      effect,
+      changes,
+      reason,
+      ...(await harmOf(planning, choice, foreseen)),
+    };
+    if (thing.isCurrent || judged.refusal !== undefined) return { change };
+    const back = `It returns to ${thing.row.physical_id}, which an earlier update replaced`;
+    const losses = [...(await lostWith(view, current)), ...change.losses];
+    return { change: { ...change, effect: 'replace', reason: back, losses }, chosen: thing };
   } catch (error) {
     throw lined(error, definition.template.lineOf);
+  }
+}
+
+async function foresee(
+  { definition, content }: Planning,
+  values: StackValues,
+  resource: ResourceDefinition,
+): Promise<Foreseen> {
+  const type = typeOf(resource, content.files);
+  const unknown = new Set<string>();
+  const given: Record<string, Value> = {};
+  for (const [property, value] of Object.entries(resource.properties))
+    try {
+      const path = [...propertiesPath(resource.name), property];
+      given[property] = await values.resolve(value, path, definition);
+    } catch (error) {
+      if (!(error instanceof Unknown)) throw error;
+      unknown.add(property);
+    }
+  return { type, after: checked(type, resource, given, unknown), unknown };
+}
+
+type Harm = Pick<PlannedChange, 'losses' | 'refusal'>;
+
+async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): Promise<Harm> {
+  const { view } = planning;
+  const { thing, judged } = choice;
+  const { effect, changes, refusal, reason } = judged;
+  const { type, after } = foreseen;
+  const known = changes.filter((one) => one.after !== undefined);
+  if (refusal !== undefined) return { refusal, losses: [] };
+  if (effect === 'none') return { refusal, losses: await lostInCleanup(view, thing) };
+  if (effect === 'replace') {
+    const losses = await lostWith(view, thing);
+    const isCertain = reason !== undefined || known.some(({ replaces }) => replaces);
+    return { refusal, losses: isCertain ? losses : uncertain(losses) };
+  }
+  if (type.visit !== undefined) return await harmWithin(planning, thing, foreseen);
+  const { holds } = type;
+  if (holds === undefined) return { refusal, losses: [] };
+  const overwritten = (some: readonly PropertyChange[]) =>
+    holds.overwritten?.(
+      thing.state.applied ?? {},
+      after,
+      some.map(({ property }) => property),
+    );
+  const losses = lossOf(view, thing, holds, overwritten(changes));
+  return { refusal, losses: overwritten(known) === undefined ? uncertain(losses) : losses };
+}
+
+/** Plans the nested stack. If its template or parameters are not known yet, any of its data may be lost. */
+async function harmWithin(
+  { view, content, token }: Planning,
+  thing: ThingRecord,
+  { type, after, unknown }: Foreseen,
+): Promise<Harm> {
+  const { core, stack, things: siblings } = view;
+  const nested = await nestedView(view, thing);
+  if (nested === undefined) return { refusal: undefined, losses: [] };
+  const around = { core, stack, siblings, content, token };
+  const live = new LiveThing(thing, around, after, thing.state.applied ?? {});
+  const wanted =
+    unknown.size > 0 ? undefined : ((await type.withinAfter?.(live)) ?? type.within?.(after));
+  if (wanted === undefined)
+    return { refusal: undefined, losses: uncertain(await lostWithin(view, thing)) };
+  try {
+    const within = contentWithin(content, wanted, thing.name, 'UPDATE');
+    const definition = definitionOf(core, nested.stack, within);
+    const changes = await planChanges(nested, definition, within, token);
+    const refused = changes.find((one) => one.refusal !== undefined);
+    const losses = changes.flatMap((one) => one.losses);
+    return {
+      refusal: refused && `resources.${refused.name}: ${refused.refusal}`,
+      losses: below(thing.name, losses),
+    };
+  } catch (error) {
+    if (!isFailure(error, 'invalid')) throw error;
+    return { refusal: error.message, losses: [] };
   }
 }

@@ -27,6 +27,8 @@ export const numbered = <T extends StackRow | undefined>(row: T): T =>
     ...row,
     wanted: Number(row.wanted),
     settled: Number(row.settled),
+    committed: Number(row.committed),
+    has_leftovers: Number(row.has_leftovers),
     depth: Number(row.depth),
   };
 

@@ -138,6 +138,7 @@ export async function startStackCloud(engine: EngineName = 'sqlite') {
     services,
     call,
     state,
+    operations,
     ...room,
     /** Resolves with the stack once its change has ended. */
     settled: async (name: string) => {

@@ -14,6 +14,10 @@ export interface MemoryServices {
   load: Awaited<ReturnType<LoadHistory>>;
   /** So many servers from now on end in error. */
   errors: number;
+  /** Paths of what was deleted so that it can be restored. */
+  readonly retired: string[];
+  /** Creations under a path are refused while it has this many. */
+  readonly quotas: Map<string, number>;
   /** The next creation under this path is refused. */
   refuse(path: string, status: number, message: string): void;
 }
@@ -64,6 +68,9 @@ export function memoryServices(): MemoryServices {
       refusals.delete(path);
       return refused;
     }
+    const used = [...things.keys()].filter((one) => one.startsWith(`${path}/`)).length;
+    if (used >= (services.quotas.get(path) ?? Infinity))
+      return reply(403, { error: { message: 'Quota exceeded' } });
     const [entity, given] = Object.entries(body).find(([, value]) => isMap(value)) ?? ['thing', {}];
     // Key pairs are known by their names.
     const id =
@@ -163,6 +170,8 @@ export function memoryServices(): MemoryServices {
   const services: MemoryServices = {
     things,
     changes,
+    retired: [],
+    quotas: new Map(),
     stored: '',
     errors: 0,
     load: [],
@@ -194,6 +203,7 @@ export function memoryServices(): MemoryServices {
       if (call.method === 'DELETE') {
         if (thing === undefined) return reply(404);
         things.delete(path);
+        if (query.startsWith('retire_for=')) services.retired.push(path);
         // A group's rules go with it.
         for (const [one, { security_group_id: group }] of things)
           if (path === `/v2.0/security-groups/${group}`) things.delete(one);

@@ -11,13 +11,14 @@ import type {
   Configs,
   Deployments,
   NestedStacks,
+  Removal,
   ServiceRequest,
   Signalling,
   Thing,
 } from '../types/type.ts';
 import { configsOf } from './configs.ts';
 import { askService } from './requests.ts';
-import type { ThingRecord } from './state.ts';
+import { type ThingRecord, undoOf } from './state.ts';
 
 export interface Surroundings {
   readonly core: StackCore;
@@ -40,6 +41,8 @@ export class LiveThing implements Thing {
   readonly progress: ValueMap;
   readonly begunMs: number;
   readonly nowMs: number;
+  /** What `created` was told. */
+  createdId: string | undefined;
   private readonly record: ThingRecord;
   private readonly around: Surroundings;
 
@@ -100,12 +103,35 @@ export class LiveThing implements Thing {
     );
   }
 
-  get predecessor(): string | undefined {
+  // An arrow: types that wrap others call it on an object that inherits from this one.
+  readonly created = (physicalId: string): void => {
+    this.createdId = physicalId;
+  };
+
+  get removal(): Removal {
+    const removal = at(this.progress, removalKey);
+    return removal === 'retired' || removal === 'discarded' ? removal : 'requested';
+  }
+
+  get restorableSeconds(): number {
+    return this.around.core.restorableSeconds;
+  }
+
+  get rollbackSinceMs(): number | undefined {
+    const { rollback } = this.around.content;
+    return rollback && rollback.sinceUs / 1000;
+  }
+
+  get undo(): ValueMap | undefined {
+    return undoOf(this.around.stack, this.record);
+  }
+
+  get predecessors(): Thing['predecessors'] {
     const { row } = this.record;
-    const former = this.around.siblings.filter(
-      (one) => one.name === this.name && !one.isCurrent && one.row.stands_for === row.stands_for,
-    );
-    return former.at(-1)?.row.physical_id ?? undefined;
+    return this.around.siblings
+      .filter((one) => one.name === this.name && one.id !== this.id)
+      .filter((one) => one.row.stands_for === row.stands_for)
+      .map((one) => new LiveThing(one, this.around, one.state.applied ?? one.state.wanted));
   }
 
   get successor(): string | undefined {
@@ -163,6 +189,9 @@ export class LiveThing implements Thing {
 
 /** Data of an adopted resource: what it is called where nobody has said so. */
 export const nameKey = 'physical_name';
+
+/** Progress of a deletion: why it is made. */
+export const removalKey = 'removal';
 
 /** Progress of a change: the `update_policy` by which it is made. */
 export const policyKey = 'policy';

@@ -8,7 +8,7 @@ import { findStack, numbered, viewOf } from '../stacks/view.ts';
 import { registryWithin } from '../template/environment.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
-import type { Surroundings } from './live-thing.ts';
+import { removalKey, type Surroundings } from './live-thing.ts';
 import type { ThingRecord } from './state.ts';
 import { StackValues } from './values.ts';
 
@@ -35,6 +35,8 @@ export function nestedStacks(
       await revise(core, tx, numbered(row), revision);
     });
   const { delegation } = record.row;
+  const { rollback, defers = stack.rollback === 1 ? 'always' : 'while-room' } = around.content;
+  const undoing = rollback === undefined ? {} : { rollback };
   return {
     ensure: async (wanted) => {
       const { action } = stack;
@@ -46,17 +48,27 @@ export function nestedStacks(
       if (nested === undefined) return await begin(around, record, name, wanted, content);
       const is = await contentOf(core, id, nested.wanted);
       const isThere = nested.failure === null && nested.action !== 'DELETE';
-      const compared = isAgain ? is : lasting(is);
-      if (isThere && isEqual(plain(compared), plain(content))) return;
+      const { rollback: _, defers: _defers, ...asked } = is;
+      if (isThere && isEqual(plain(isAgain ? asked : lasting(is)), plain(content))) return;
       await change({
-        ...{ action: content.restore === undefined ? 'UPDATE' : 'RESTORE', content, delegation },
+        ...{ action: content.restore === undefined ? 'UPDATE' : 'RESTORE', delegation },
+        content: { ...content, ...undoing, ...(wanted.cleansUp === true ? {} : { defers }) },
       });
+    },
+    makeRoom: async () => {
+      const nested = await findStack(core, id);
+      if (defers === 'always' || nested?.has_leftovers !== 1) return false;
+      const content = lasting(await contentOf(core, id, nested.settled));
+      await change({ action: 'UPDATE', content: { ...content, isCleanup: true }, delegation });
+      return true;
     },
     remove: async () => {
       const nested = await findStack(core, id);
       if (nested === undefined || nested.deleted_at_us !== null) return;
       if (nested.action === 'DELETE' && nested.failure === null) return;
-      const content = emptied(await contentOf(core, id, nested.wanted));
+      const empty = emptied(await contentOf(core, id, nested.wanted));
+      const isRequested = (at(record.state.progress, removalKey) ?? 'requested') === 'requested';
+      const content: Content = isRequested ? empty : { ...empty, ...undoing, isAutomatic: true };
       await change({ action: 'DELETE', content, delegation: stack.delegation });
     },
     visit: async (action) => {
@@ -106,6 +118,7 @@ export function nestedStacks(
       const isMade = ({ action, status }: ThingRecord) =>
         action !== 'CREATE' || status === 'COMPLETE';
       const names = view.things
+        .filter((one) => view.definition.resources.has(one.name))
         .filter((one) => one.isCurrent && (only === undefined || isMade(one)))
         .map((one) => one.name);
       return Object.fromEntries(names.map((one) => [one, all.reference(one)]));

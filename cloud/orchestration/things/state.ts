@@ -1,7 +1,8 @@
 /** A resource's row with what is sealed in it. */
+import { createHash } from 'node:crypto';
 import type { Sealing } from '../core.ts';
 import type { Standing } from '../plan/order.ts';
-import type { ResourceRow } from '../tables.ts';
+import type { ResourceRow, StackRow } from '../tables.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 
 export interface ThingState {
@@ -13,6 +14,8 @@ export interface ThingState {
   /** Of the action under way. */
   readonly progress: ValueMap;
   readonly metadata: Value;
+  /** What its type noted for a rollback, and in which revision. */
+  readonly undo?: { readonly revision: number; readonly values: ValueMap } | undefined;
 }
 
 export interface ThingRecord extends Standing {
@@ -60,3 +63,19 @@ export const withChange = (
     { ...record.state, ...state },
     record.hasNewState || state !== undefined,
   );
+
+/** A row's id follows from the revision that creates it, so that deciding twice decides the same. */
+export function rowIdOf(stackId: string, name: string, revision: number): string {
+  const hex = createHash('sha256').update(`${stackId}/${name}/${revision}`).digest('hex');
+  return hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}
+
+/** Whether it existed when its stack last committed to a revision. */
+export function isCommitted({ id, committed, wanted }: StackRow, thing: ThingRecord): boolean {
+  for (let revision = committed + 1; revision <= wanted; revision++)
+    if (rowIdOf(id, thing.name, revision) === thing.id) return false;
+  return true;
+}
+
+export const undoOf = ({ committed }: StackRow, { state }: ThingRecord): ValueMap | undefined =>
+  state.undo !== undefined && state.undo.revision > committed ? state.undo.values : undefined;

@@ -63,6 +63,7 @@ export function entityType(declared: Entity): ResourceType {
     ...{ name, properties, attributes, show },
     create: async (thing) => {
       const id = thing.physicalId ?? (await create(declared, thing));
+      thing.created(id);
       await setTags(declared, thing, id, []);
       await declared.after?.(thing, id);
       return done({ physicalId: id });
@@ -90,6 +91,14 @@ export function entityType(declared: Entity): ResourceType {
       (async (thing, attribute) => at((await show(thing)) ?? {}, attribute) ?? null),
   };
 }
+
+/** What makes the DELETE of a server or volume keep it restorable, where that is due. */
+export const retirementQuery = ({ removal, restorableSeconds: seconds }: Thing): string =>
+  removal === 'retired' && seconds > 0 ? `?retire_for=${seconds}` : '';
+
+/** It exists and has its data, but is not in the state that a check expects. */
+export const unready = (what: string, status: string): Failure =>
+  new Failure('invalid', 'resource-unready', `The ${what} is ${status}`, { worded: true });
 
 export const gone = (what: string): Failure =>
   new Failure('missing', 'resource-gone', `The ${what} is not there any more`, { worded: true });

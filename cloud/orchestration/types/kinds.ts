@@ -1,5 +1,5 @@
 /** What other things are made by: flavors, kinds of volumes, pools of addresses. */
-import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { entityType, tags } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
 import {
@@ -15,6 +15,7 @@ import {
   text,
 } from './schema.ts';
 import { done, type ResourceType, type Thing } from './type.ts';
+import { hasOnlyRestorable } from './volume/restorable.ts';
 
 export const flavor = entityType({
   ...{ name: 'OS::Nova::Flavor', entity: 'flavor', path: '/flavors', service: 'compute' },
@@ -114,21 +115,23 @@ function goneFrom({ before }: Thing, name: string, now: ValueMap[string] | undef
     : [];
 }
 
-export const volumeType = entityType({
+const volumeTypeEntity = entityType({
   ...{ name: 'OS::Cinder::VolumeType', entity: 'volume_type', path: '/types', service: 'volume' },
   properties: {
     description: text(inPlace),
     is_public: boolean({ ...inPlace, default: true }),
-    metadata: map(),
+    metadata: map(undefined, inPlace),
     name: text({ ...needed, ...inPlace }),
     projects: list(text(), { ...inPlace, default: [] }),
   },
   attributes: {},
-  after: (thing, id) =>
-    lend(thing, {
+  after: async (thing, id) => {
+    await lend(thing, {
       ...{ service: 'volume', path: `/types/${id}/action`, property: 'projects' },
       ...{ word: 'project', whenNone: [] },
-    }),
+    });
+    if (Object.keys(thing.before).length > 0) await changeSpecs(thing, id);
+  },
   body: ({ metadata, projects: _, is_public: isPublic, ...rest }, thing) => ({
     ...rest,
     // Creation and change call it by two names.
@@ -138,6 +141,34 @@ export const volumeType = entityType({
     ...(metadata === undefined || thing.physicalId !== undefined ? {} : { extra_specs: metadata }),
   }),
 });
+
+async function changeSpecs(thing: Thing, id: string): Promise<void> {
+  const { metadata: specs = {} } = thing.properties;
+  if (isEqual(specs, thing.before.metadata ?? {})) return;
+  const place = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
+  if (!isEqual(specs, {}))
+    await thing.ask({ ...place, method: 'POST', step: 'specs', body: { extra_specs: specs } });
+  for (const name of goneFrom(thing, 'metadata', specs))
+    await thing.ask({
+      ...place,
+      method: 'DELETE',
+      path: `${place.path}/${encodeURIComponent(name)}`,
+    });
+}
+
+export const volumeType: ResourceType = {
+  ...volumeTypeEntity,
+  remove: async (thing) => {
+    const { physicalId: id, properties } = thing;
+    if (id === undefined || !(await hasOnlyRestorable(thing, id)))
+      return await volumeTypeEntity.remove(thing);
+    // Its name is free at once, for a stack that is created again.
+    const name = `${textOf(properties.name ?? '').slice(0, 200)}-retired-${id}`;
+    const place = { service: 'volume', path: `/types/${id}` } as const;
+    await thing.ask({ ...place, method: 'PUT', body: { volume_type: { name } } });
+    return done({ expiry: place });
+  },
+};
 
 const length = integer({ ...inPlace, constraints: [{ range: { min: 0 } }] });
 
@@ -206,8 +237,10 @@ export const encryptedVolumeType: ResourceType = {
     return done();
   },
   remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({ service: 'volume', method: 'DELETE', path: `${ofType(thing)}/provider` });
+    if (thing.physicalId === undefined) return done();
+    const place = { service: 'volume', path: `${ofType(thing)}/provider` } as const;
+    if (await hasOnlyRestorable(thing, thing.physicalId)) return done({ expiry: place });
+    await thing.ask({ ...place, method: 'DELETE' });
     return done();
   },
   show: encryption,

@@ -62,6 +62,7 @@ export const found = (finds: Lookup, more: More = {}): Property => text({ finds,
 
 /** In place, with what is within. */
 export const inPlace = { updates: true } as const;
+export const fixed = { immutable: true } as const;
 export const needed = { required: true } as const;
 
 /** Properties as a template gives them, in their types, with defaults. `unknown` names those that nobody can know yet. */

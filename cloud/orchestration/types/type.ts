@@ -18,8 +18,21 @@ export interface Thing {
   readonly name: string;
   readonly stack: { readonly id: string; readonly name: string; readonly projectId: string };
   readonly physicalId: string | undefined;
-  /** What this one replaces, as long as that is there. */
-  readonly predecessor: string | undefined;
+  /** The other resources of its name that still exist: those that it replaces, or that replaced it before a rollback. */
+  readonly predecessors: readonly Pick<Thing, 'physicalId' | 'physicalName' | 'properties'>[];
+  /** Records the id of what a service has just created, so that it is deleted even if the rest of the action fails. */
+  created(physicalId: string): void;
+  /**
+   * Why it is being deleted: its stack's deletion was `requested`; an update has `retired` it, and its data must stay restorable; or it is
+   * `discarded`, because its creation failed or is rolled back.
+   */
+  readonly removal: Removal;
+  /** How long data that an update removes must stay restorable; 0 for not at all. */
+  readonly restorableSeconds: number;
+  /** During a rollback: when the change began that is undone. */
+  readonly rollbackSinceMs: number | undefined;
+  /** What its type has noted for a rollback, until the stack commits to the change. */
+  readonly undo: ValueMap | undefined;
   /** What has taken the place of this one. */
   readonly successor: string | undefined;
   /** Whether something of this physical id belongs to the stack. */
@@ -54,6 +67,8 @@ export interface Thing {
   dataOf(id: string): Promise<ValueMap | undefined>;
 }
 
+export type Removal = 'requested' | 'retired' | 'discarded';
+
 /** Where signals for a resource go, and by whose right. */
 export interface Signalling {
   /** Of the API, which wants the token in a header. */
@@ -85,6 +100,8 @@ export interface NestedStack {
   /** The surrounding environment's types and defaults hold within, unless said. */
   readonly ownEnvironment?: true;
   readonly timeoutMins?: number;
+  /** It deletes what it replaces without waiting for the stack around it to commit. */
+  readonly cleansUp?: true;
 }
 
 export interface NestedState {
@@ -98,6 +115,8 @@ export interface NestedStacks {
   /** Creates it, or updates it to this. */
   ensure(stack: NestedStack): Promise<void>;
   remove(): Promise<void>;
+  /** After a failed change: starts deleting what earlier changes have replaced. False if there is nothing, or a rollback may need it. */
+  makeRoom(): Promise<boolean>;
   /** Undefined when it is gone. */
   state(): Promise<NestedState | undefined>;
   /** All of them, those that cannot be had as null; or the one that is named, which may fail. */
@@ -155,6 +174,15 @@ export interface Progress {
   readonly progress?: ValueMap;
   /** Properties that others have changed. */
   readonly drift?: ValueMap;
+  /** Becomes the resource's `undo`. */
+  readonly undo?: ValueMap;
+  readonly expiry?: Expiry;
+}
+
+/** Something that is needed only to restore data, and is deleted when that is no longer possible. */
+export interface Expiry extends Pick<ServiceRequest, 'service' | 'path'> {
+  /** It is deleted only if it still has this name: renaming it keeps it. */
+  readonly name?: string;
 }
 
 export const done = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: true, ...more });
@@ -183,9 +211,17 @@ export interface ResourceType {
   /** Changes in place what `before` and `properties` differ in. */
   readonly update?: Act;
   readonly remove: Act;
+  /** Before a replaced resource is used again: takes back what its replacement took from it. Runs before `update`. */
+  readonly reclaim?: Act;
+  /** It only connects other resources, and `create` restores it. An `exclusive` link keeps its target from being linked elsewhere. */
+  readonly link?: 'shared' | 'exclusive';
+  /** Properties that a failed update with this progress has certainly not changed. */
+  untouched?(progress: ValueMap): readonly string[];
+  /** Why this change in place is refused, if it is. */
+  forbids?(before: ValueMap, after: ValueMap): string | undefined;
   readonly suspend?: Act;
   readonly resume?: Act;
-  /** Fails when the thing is not as it should be. */
+  /** Fails when the resource is not as it should be. Only a failure of kind `missing` or with the code `resource-in-error` justifies replacing it. */
   readonly check?: Act;
   /** Properties that others have changed, as they are now; of those alone that `update` can change back. */
   drift?(thing: Thing): Promise<ValueMap>;
@@ -203,6 +239,8 @@ export interface ResourceType {
   visit?(thing: Thing, action: string): Promise<Progress>;
   /** Of a stack within: what it will be, as far as properties say. */
   within?(properties: ValueMap): NestedStack;
+  /** The same after an update of one that exists, where that depends on more than properties. */
+  withinAfter?(thing: Thing): Promise<NestedStack>;
   /** Fails when what it names is wrong, before anything is made. */
   examine?(properties: ValueMap, region: string): void;
   /** Takes over what is there; where it does not say how, looking at it is enough. */

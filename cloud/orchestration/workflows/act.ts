@@ -1,16 +1,16 @@
 /** Goes on with whatever is under way in a stack, eight at a time, and tells what has come of it. */
 import { Gate, isFailure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
-import { driftKey } from '../plan/judge.ts';
+import { driftKey, unsureIn } from '../plan/judge.ts';
 import type { StackView } from '../stacks/view.ts';
-import { at, isMap, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { LiveThing, tokenFor } from '../things/live-thing.ts';
 import { Lookups, withIds } from '../things/lookups.ts';
 import { askService } from '../things/requests.ts';
 import { type ThingRecord, withChange } from '../things/state.ts';
 import { typeOf } from '../things/types.ts';
 import { stack as stackType } from '../types/heat/stacks.ts';
-import type { Act, Progress, ResourceType } from '../types/type.ts';
+import type { Act, Expiry, Progress, ResourceType } from '../types/type.ts';
 import { heldBack, hookOf, isIdle, isPast, pausedReason, rested } from './hooks.ts';
 
 const atOnceMax = 8;
@@ -18,11 +18,15 @@ const atOnceMax = 8;
 /** Actions that go over what is there, and change no definition. */
 export const visits: ReadonlySet<string> = new Set(['SUSPEND', 'RESUME', 'CHECK', 'SNAPSHOT']);
 
+/** In the progress of an update: the resource had been replaced, and has not yet taken back what its replacement took. */
+export const returningKey = 'isReturning';
+
 export interface Acted {
   readonly thing: ThingRecord;
   /** Whether there is news: the action has ended, or its type has found something out. */
   readonly changed: boolean;
   readonly gone: boolean;
+  readonly expiry?: Expiry | undefined;
 }
 
 export async function actAll(view: StackView): Promise<Acted[]> {
@@ -45,25 +49,6 @@ export async function actAll(view: StackView): Promise<Acted[]> {
   );
 }
 
-/**
- * A resource as a change has to take it: where it has been changed by others or is gone, as a check leaves it. What is within a stack is looked at
- * there.
- */
-export async function asItIs(view: StackView, thing: ThingRecord): Promise<ThingRecord> {
-  const isExternal = at(thing.state.data, 'external') !== undefined;
-  if (thing.status !== 'COMPLETE' || isExternal) return thing;
-  if (typeOfRecord(thing, view.content.files).visit !== undefined)
-    return withChange(thing, { action: 'UPDATE', status: 'FAILED', reason: 'It is looked over' });
-  const wanted = thing.state.applied ?? thing.state.wanted;
-  const looking = withChange(
-    thing,
-    { action: 'CHECK', status: 'IN_PROGRESS', begun_at_us: view.core.nowUs() },
-    { progress: {}, wanted },
-  );
-  const { thing: looked } = await act(view, looking, lookupsFor(view));
-  return looked.status === 'FAILED' ? looked : thing;
-}
-
 /** Most of what resources name is the stack's own. */
 export function lookupsFor({ core, stack, things }: StackView): Lookups {
   const asker = { key: '', token: () => tokenFor(core, stack.delegation, stack) };
@@ -80,25 +65,37 @@ export function lookupsFor({ core, stack, things }: StackView): Lookups {
 const isId = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 async function act(view: StackView, thing: ThingRecord, lookups: Lookups): Promise<Acted> {
+  let live: LiveThing | undefined;
   try {
     if (hookOf(thing) !== undefined) return { thing, changed: false, gone: false };
     if (isIdle(thing)) return { thing: rested(thing), changed: true, gone: false };
-    const news = isPast(thing)
-      ? { done: true }
-      : heldBack(view, thing, await run(view, thing, lookups));
-    return ended(thing, news);
+    if (isPast(thing)) return ended(thing, { done: true });
+    live = await liveOf(view, thing, lookups);
+    return ended(thing, heldBack(view, thing, await run(view, thing, live)));
   } catch (error) {
+    const id = live?.createdId;
+    const known = id === undefined ? thing : withChange(thing, { physical_id: id });
     // Somebody is busy or away: again, until the stack's time is up.
-    if (isPassing(error)) return { thing, changed: false, gone: false };
+    if (isPassing(error))
+      return {
+        thing: known,
+        changed: known.row.physical_id !== thing.row.physical_id,
+        gone: false,
+      };
     if (!isFailure(error) || error.kind === 'bug')
       view.core.log.error(
         { err: error, stack: view.stack.id, resource: thing.name },
         'a resource failed unexpectedly',
       );
-    const reason = `resources.${thing.name}: ${messageOf(error)}`.slice(0, 2_000);
-    return { thing: withChange(thing, { status: 'FAILED', reason }), changed: true, gone: false };
+    return { thing: failed(known, error), changed: true, gone: false };
   }
 }
+
+export const failed = (thing: ThingRecord, error: unknown): ThingRecord =>
+  withChange(thing, {
+    status: 'FAILED',
+    reason: `resources.${thing.name}: ${messageOf(error)}`.slice(0, 2_000),
+  });
 
 /** A file that its template was in may be gone with the revision that had it; a stack is a stack all the same. */
 export function typeOfRecord(
@@ -112,30 +109,51 @@ export function typeOfRecord(
     : typeOf({ type: row.type, standsFor: row.stands_for }, files);
 }
 
-async function run(view: StackView, record: ThingRecord, lookups: Lookups): Promise<Progress> {
+/** The resource as its type sees it during the action that is under way. */
+export async function liveOf(
+  view: StackView,
+  record: ThingRecord,
+  lookups: Lookups,
+): Promise<LiveThing> {
   const { row, state } = record;
   const type = typeOfRecord(record, view.content.files);
-  const isRemoval = row.action === 'DELETE';
-  const schema = type.properties;
   const kept = at(state.progress, 'restore');
   const wanted = isMap(kept)
     ? (type.restored?.properties(state.wanted, kept) ?? state.wanted)
     : state.wanted;
-  // What is named may be gone by now, and then so is what it was needed for.
-  const named = isRemoval
-    ? withIds(lookups, schema, wanted).catch(() => wanted)
-    : withIds(lookups, schema, wanted);
-  const before =
-    row.action === 'UPDATE' && state.applied !== null
-      ? await withIds(lookups, schema, state.applied)
-      : {};
-  const around = {
-    core: view.core,
-    stack: view.stack,
-    siblings: view.things,
-    content: view.content,
+  // What an unchanged property names may be gone by now, such as the image of a running server.
+  const named = async (name: string, value: Value) => {
+    const isOld = row.action === 'DELETE' || isEqual(at(state.applied ?? {}, name) ?? null, value);
+    try {
+      return Object.entries(await withIds(lookups, type.properties, { [name]: value }));
+    } catch (error) {
+      if (!isOld || isPassing(error)) throw error;
+      return [[name, value] as const];
+    }
   };
-  const thing = new LiveThing(record, around, await named, before);
+  const allNamed = async (entries: readonly (readonly [string, Value])[]): Promise<ValueMap> =>
+    Object.fromEntries((await Promise.all(entries.map((one) => named(...one)))).flat());
+  const unsure = unsureIn(state.progress);
+  const applied = Object.entries((row.action === 'UPDATE' ? state.applied : null) ?? {});
+  const before = await allNamed(applied.filter(([name]) => !unsure.includes(name)));
+  const { core, stack, things: siblings, content } = view;
+  const properties = await allNamed(Object.entries(wanted));
+  return new LiveThing(record, { core, stack, siblings, content }, properties, before);
+}
+
+export async function run(
+  view: StackView,
+  record: ThingRecord,
+  thing: LiveThing,
+): Promise<Progress> {
+  const { row, state } = record;
+  const type = typeOfRecord(record, view.content.files);
+  const isRemoval = row.action === 'DELETE';
+  const reclaim = type.reclaim ?? (type.link === undefined ? undefined : type.create);
+  if (reclaim !== undefined && at(state.progress, returningKey) === true) {
+    const news = await reclaim(thing);
+    return { ...news, done: false, progress: { ...news.progress, [returningKey]: !news.done } };
+  }
   if (isRemoval && row.deletion_policy === 'Snapshot' && state.applied !== null) {
     const last = await keepLast(type, thing);
     if (last !== undefined) return last;
@@ -181,7 +199,14 @@ function actionOf(type: ResourceType, action: string): Act | undefined {
   return acts[action];
 }
 
-function ended(thing: ThingRecord, progress: Progress): Acted {
+export function ended(thing: ThingRecord, progress: Progress): Acted {
+  const { undo: values, expiry } = progress;
+  if (values === undefined && expiry === undefined) return advanced(thing, progress);
+  const undo = values === undefined ? {} : { undo: { revision: thing.revision, values } };
+  return { ...advanced(withChange(thing, {}, undo), progress), changed: true, expiry };
+}
+
+function advanced(thing: ThingRecord, progress: Progress): Acted {
   const { state, row } = thing;
   const physical = progress.physicalId === undefined ? {} : { physical_id: progress.physicalId };
   const data = { ...state.data, ...progress.data };

@@ -2,7 +2,7 @@
  * Brings a stack to its newest revision, look by look:
  *
  *  1. What is under way goes on (`act.ts`): a resource's row says what is to be done before anybody asks a service to do it.
- *  2. What has its requirements begins, what nobody wants goes (`decide.ts`).
+ *  2. What has its requirements begins (`decide.ts`); at the end, what nobody wants goes (`cleanup.ts`).
  *  3. All that is written at once, with the operation's step (`record.ts`). Killed before, the next one does the same again: requests carry
  *     keys by which services know them, so that what was made is found.
  */

@@ -1,17 +1,8 @@
 /** What is to begin now, seen from what is there: nothing is done here, and nothing written. */
-import { createHash } from 'node:crypto';
 import { Failure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
-import { judge, surroundingsKey } from '../plan/judge.ts';
-import {
-  apart,
-  currentOf,
-  isAllReady,
-  removable,
-  reversed,
-  startable,
-  unwanted,
-} from '../plan/order.ts';
+import { checkedKey, surroundingsKey, unsureKey } from '../plan/judge.ts';
+import { apart, begun, currentOf, isAllReady, reversed, startable } from '../plan/order.ts';
 import { unadoptable } from '../stacks/adopt.ts';
 import { keptKey, snapshotKey } from '../stacks/snapshots.ts';
 import type { StackView } from '../stacks/view.ts';
@@ -20,12 +11,12 @@ import { wordsFor } from '../template/environment.ts';
 import { Unknown } from '../template/language.ts';
 import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { configsOf } from '../things/configs.ts';
 import { nameKey, policyKey } from '../things/live-thing.ts';
 import { checked, propertiesPath } from '../things/properties.ts';
 import {
   noState,
   recordOf,
+  rowIdOf,
   type ThingRecord,
   type ThingState,
   withChange,
@@ -34,20 +25,11 @@ import { typeOf } from '../things/types.ts';
 import { StackValues } from '../things/values.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
-import { asItIs, visits } from './act.ts';
+import { returningKey, visits } from './act.ts';
+import { choose } from './choose.ts';
+import { cleanUp } from './cleanup.ts';
+import { type Decision, nothing } from './decision.ts';
 import { hookOf, idleKey, stopped, stopsBefore } from './hooks.ts';
-
-export interface Decision {
-  /** New ones, and others with what has changed of them. */
-  readonly things: readonly ThingRecord[];
-  /** Removed without anything being done to what they stand for. */
-  readonly dropped: readonly ThingRecord[];
-  /** Everything is as the revision wants it. */
-  readonly settled: boolean;
-  readonly failure: string | undefined;
-}
-
-const nothing: Decision = { things: [], dropped: [], settled: false, failure: undefined };
 
 export async function decide(view: StackView): Promise<Decision> {
   const { stack, things, core } = view;
@@ -67,33 +49,25 @@ export async function decide(view: StackView): Promise<Decision> {
       things: busy.map(aborted),
     };
   }
+  if (view.content.isCleanup === true) return await cleanUp(view);
+  const isVisit = visits.has(stack.action);
+  const all = isVisit ? begun(resources, things) : resources;
   const order =
-    stack.action === 'SUSPEND'
-      ? reversed(resources)
-      : stack.action === 'CHECK'
-        ? apart(resources)
-        : resources;
+    stack.action === 'SUSPEND' ? reversed(all) : stack.action === 'CHECK' ? apart(all) : all;
   const next = startable(order, things, stack.wanted);
   if (next.length > 0) {
     const values = new StackValues(view);
-    const begun = await Promise.all(
+    const started = await Promise.all(
       next.flatMap((name) => {
         const definition = resources.get(name);
         return definition === undefined ? [] : [begin(view, values, definition)];
       }),
     );
-    return { ...nothing, things: begun.flat().map((one) => stopped(view, one)) };
+    return { ...nothing, things: started.flat().map((one) => stopped(view, one)) };
   }
-  if (!isAllReady(resources, things, stack.wanted)) return nothing;
-  const going = removable(resources, things, stack.wanted).filter(isKnown);
-  const kept = going.filter(({ row }) => row.deletion_policy === 'Retain');
-  const removed = going
-    .filter((one) => !kept.includes(one))
-    .map((one) => stopped(view, removing(view, one)));
-  return {
-    ...{ things: removed, dropped: kept, failure: undefined },
-    settled: going.length === 0 && unwanted(resources, things).length === 0,
-  };
+  if (!isAllReady(all, things, stack.wanted)) return nothing;
+  // A check or a snapshot after a failed update must not finish that update by deleting the originals.
+  return isVisit ? { ...nothing, settled: true } : await cleanUp(view);
 }
 
 /** It waits for somebody's word, which may never come. */
@@ -103,22 +77,14 @@ const isPatient = (thing: ThingRecord) =>
 const aborted = (thing: ThingRecord): ThingRecord =>
   withChange(thing, { status: 'FAILED', reason: `${thing.action} aborted` });
 
-/** Whoever was killed while making it has to look first what came of it. */
-const isKnown = (thing: ThingRecord): boolean =>
-  thing.status !== 'IN_PROGRESS' || thing.row.physical_id !== null || hookOf(thing) !== undefined;
-
 async function begin(
   view: StackView,
   values: StackValues,
   definition: ResourceDefinition,
 ): Promise<ThingRecord[]> {
   const { name } = definition;
-  const known = currentOf(view.things).get(name);
-  let current = known;
+  const current = currentOf(view.things).get(name);
   try {
-    const isLookedAt = view.content.converge === true && view.stack.action === 'UPDATE';
-    if (isLookedAt && known?.row.stands_for === definition.standsFor)
-      current = await asItIs(view, known);
     if (visits.has(view.stack.action)) return current === undefined ? [] : [visited(view, current)];
     const type = typeOf(definition, view.content.files);
     const path = ['resources', name];
@@ -155,9 +121,6 @@ async function begin(
 
 const withMetadata = ({ record, metadata }: { record: ThingRecord; metadata: ValueMap[string] }) =>
   withChange(record, {}, { metadata });
-
-const former = (current: ThingRecord | undefined): ThingRecord[] =>
-  current === undefined ? [] : [withChange(current, { is_current: 0 })];
 
 /** A thing that exists already: it is looked at, and never removed. */
 const lookedAt = (thing: ThingRecord, id: string): ThingRecord =>
@@ -200,37 +163,43 @@ async function changed(
 ): Promise<ThingRecord[]> {
   const { wanted, progress, metadata } = fresh.state;
   const { standsFor } = definition;
-  const judged = await judge(current, {
+  const isRestored = at(progress, 'restore') !== undefined;
+  const { thing, judged } = await choose(view, current, {
     ...{ type, standsFor, properties: wanted, surroundings: view.surroundings },
-    find: configsOf(view.core, view.stack.project_id, current.id).find,
+    converges: view.content.converge === true && view.stack.action === 'UPDATE',
   });
-  const { before, changes, effect: found } = judged;
-  const isRestored = at(progress, 'restore') !== undefined && found !== 'replace';
+  const { changes, unsure, refusal, effect: found } = judged;
   const restored = type.restored?.replaces === true ? 'replace' : 'update';
-  const effect = isRestored ? restored : found;
+  const effect = isRestored && found !== 'replace' ? restored : found;
+  if (refusal !== undefined && effect !== 'replace')
+    throw new Failure('invalid', 'not-supported', `NotSupported: ${refusal}`, { worded: true });
   const isChange = effect === 'replace' || changes.length > 0 || isRestored;
-  if (effect !== 'none' && isChange && current.state.applied !== null && type.isRenewed !== true)
-    refuseRestricted(view, current, effect);
+  if (effect !== 'none' && isChange && thing.state.applied !== null && type.isRenewed !== true)
+    refuseRestricted(view, thing, effect);
+  const former = withChange(current, { is_current: 0 });
+  if (effect === 'replace') return [fresh, former];
   const same = {
     ...{ revision: view.stack.wanted, deletion_policy: definition.deletionPolicy },
     ...{ requires_json: fresh.row.requires_json, delegation: view.stack.delegation },
+    ...{ type: definition.type, stands_for: standsFor, is_current: 1 },
   };
-  if (effect === 'replace') return [fresh, ...former(current)];
-  const isIdle = effect === 'none';
-  const isSaid = isEqual(metadata, current.state.metadata);
-  if (isIdle && !stopsBefore(view, current.name))
-    return [withChange(current, same, isSaid ? undefined : { metadata })];
+  const isIdle = effect === 'none' && thing.isCurrent;
+  const isSaid = isEqual(metadata, thing.state.metadata);
+  if (isIdle && !stopsBefore(view, thing.name))
+    return [withChange(thing, same, isSaid ? undefined : { metadata })];
   const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
-  const data = { ...current.state.data, ...fresh.state.data };
-  return [
-    withChange(
-      current,
-      { ...same, ...under, begun_at_us: view.core.nowUs() },
-      isIdle
-        ? { progress: { [idleKey]: true }, metadata }
-        : { wanted, applied: before, progress, metadata, data },
-    ),
-  ];
+  const isReturning = !thing.isCurrent || at(thing.state.progress, returningKey) === true;
+  const update: Partial<ThingState> = {
+    ...{ wanted, metadata, applied: thing.state.applied ?? thing.state.wanted },
+    data: { ...thing.state.data, ...fresh.state.data },
+    progress: { ...progress, [unsureKey]: unsure, [returningKey]: isReturning },
+  };
+  const updating = withChange(
+    thing,
+    { ...same, ...under, begun_at_us: view.core.nowUs() },
+    isIdle ? { progress: { [idleKey]: true }, metadata } : update,
+  );
+  return thing.isCurrent ? [updating] : [updating, former];
 }
 
 /** What is there already is looked at, and belongs to the stack from then on. */
@@ -292,7 +261,10 @@ function refuseRestricted({ content }: StackView, { name }: ThingRecord, effect:
 
 const visited = ({ stack, core, content }: StackView, thing: ThingRecord): ThingRecord => {
   const { [keptKey]: _, ...data } = thing.state.data;
-  const progress = content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot };
+  const progress = {
+    ...(content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot }),
+    ...(stack.action === 'CHECK' ? { [checkedKey]: true } : {}),
+  };
   return withChange(
     thing,
     {
@@ -308,23 +280,6 @@ const visited = ({ stack, core, content }: StackView, thing: ThingRecord): Thing
   );
 };
 
-const removing = ({ stack, core }: StackView, thing: ThingRecord): ThingRecord =>
-  withChange(
-    thing,
-    {
-      ...{
-        action: 'DELETE',
-        status: 'IN_PROGRESS',
-        reason: 'state changed',
-        revision: stack.wanted,
-      },
-      ...{ begun_at_us: core.nowUs(), delegation: stack.delegation },
-    },
-    // What it has is what there is to take back.
-    { progress: {}, wanted: thing.state.applied ?? thing.state.wanted },
-  );
-
-/** Its id follows from what it is for, so that deciding twice decides the same. */
 function freshThing(
   { stack, core }: StackView,
   definition: ResourceDefinition,
@@ -336,7 +291,7 @@ function freshThing(
   const record = recordOf(
     {
       ...{
-        id: idOf(stack.id, name, stack.wanted),
+        id: rowIdOf(stack.id, name, stack.wanted),
         stack_id: stack.id,
         name,
         type,
@@ -350,15 +305,4 @@ function freshThing(
     { ...noState, wanted, ...more },
   );
   return { record };
-}
-
-function idOf(stackId: string, name: string, revision: number): string {
-  const hex = createHash('sha256').update(`${stackId}/${name}/${revision}`).digest('hex');
-  return [
-    hex.slice(0, 8),
-    hex.slice(8, 12),
-    hex.slice(12, 16),
-    hex.slice(16, 20),
-    hex.slice(20, 32),
-  ].join('-');
 }

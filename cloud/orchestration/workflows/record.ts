@@ -1,15 +1,16 @@
 /** Writes what has come of a look at a stack, in the transaction of the operation's step. */
 import type { StackCore, Tx } from '../core.ts';
-import { revise } from '../stacks/change.ts';
-import { contentOf, emptied } from '../stacks/content.ts';
+import { canRollBack, revise, rollbackOf } from '../stacks/change.ts';
+import { contentOf, lasting } from '../stacks/content.ts';
 import { type NewStackEvent, ofStack, writeEvents } from '../stacks/events.ts';
 import { endSnapshot, writeKept } from '../stacks/snapshots.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
-import { numbered, type StackView } from '../stacks/view.ts';
+import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { sealedRow, type ThingRecord } from '../things/state.ts';
 import type { Acted } from './act.ts';
-import type { Decision } from './decide.ts';
+import type { Decision } from './decision.ts';
+import { startExpiry } from './expire.ts';
 import { hookOf, shownOf } from './hooks.ts';
 
 const eventOf = (thing: ThingRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
@@ -36,6 +37,8 @@ export async function record(
   for (const { thing, gone } of news)
     if (gone) await tx.deleteFrom('stack_resource').where('id', '=', thing.id).execute();
     else await save(core, tx, thing);
+  for (const { expiry } of news)
+    if (expiry !== undefined) await startExpiry(core, tx, view.stack, expiry);
   await writeKept(
     core,
     tx,
@@ -69,15 +72,31 @@ export async function record(
     eventOf(one, { action: 'DELETE', status: 'COMPLETE', reason: 'state changed' }),
   );
   await writeEvents(core, tx, [...events, ...begun.map((one) => eventOf(one)), ...dropped]);
+  const committed = decision.commits ? stack.wanted : stack.committed;
+  if (committed !== stack.committed)
+    await tx.updateTable('stack').set({ committed }).where('id', '=', stack.id).execute();
+  for (const nested of decision.cleanups) await beginCleanup(view, tx, nested);
   if (decision.failure !== undefined) {
     for (const thing of decision.things) await giveUpWithin(core, tx, thing);
     await fail(core, tx, stack, decision.failure);
-  } else if (decision.settled) await settle(core, tx, stack);
+  } else if (decision.settled) await settle(core, tx, { ...stack, committed }, decision);
+}
+
+async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: StackRow) {
+  const nested = await findStack({ db: tx }, seen.id);
+  // A signal has changed it meanwhile.
+  if (nested?.wanted !== seen.wanted) return;
+  const own = lasting(await contentOf(core, nested.id, nested.wanted, tx));
+  const { rollback } = content;
+  await revise(core, tx, nested, {
+    ...{ action: 'UPDATE', delegation: stack.delegation },
+    content: { ...own, isCleanup: true, ...(rollback === undefined ? {} : { rollback }) },
+  });
 }
 
 const isNews = (thing: ThingRecord, before: ThingRecord | undefined): boolean =>
   before === undefined ||
-  (thing.isCurrent === before.isCurrent &&
+  ((thing.isCurrent || !before.isCurrent) &&
     (thing.status !== before.status || thing.action !== before.action));
 
 /** Found as it shall be: only the revision that says so is another. */
@@ -153,18 +172,24 @@ async function giveUpWithin(
   for (const thing of under) await giveUpWithin(core, tx, thing);
 }
 
-async function settle(core: StackCore, tx: Tx, stack: StackRow): Promise<void> {
+async function settle(core: StackCore, tx: Tx, stack: StackRow, decision: Decision): Promise<void> {
+  const { hasLeftovers = stack.has_leftovers === 1 } = decision;
   const isGone = stack.action === 'DELETE';
   const settled: StackRow = { ...stack, settled: stack.wanted };
   await tx
     .updateTable('stack')
-    .set({ settled: stack.wanted, ...(isGone ? { deleted_at_us: core.nowUs() } : {}) })
+    .set({
+      settled: stack.wanted,
+      has_leftovers: hasLeftovers ? 1 : 0,
+      ...(isGone ? { deleted_at_us: core.nowUs() } : {}),
+    })
     .where('id', '=', stack.id)
     .execute();
   await tx
     .deleteFrom('stack_revision')
     .where('stack_id', '=', stack.id)
     .where('number', '<', stack.wanted)
+    .where('number', '<>', stack.committed)
     .execute();
   if (stack.action === 'SNAPSHOT') await endSnapshot(tx, stack.id, 'COMPLETE', reasonOf(settled));
   await writeEvents(core, tx, [
@@ -183,13 +208,8 @@ export async function fail(
   await writeEvents(core, tx, [
     ofStack(stack, { action: stack.action, status: 'FAILED', reason: failure }),
   ]);
-  if (stack.rollback === 1 && (stack.action === 'CREATE' || stack.action === 'UPDATE')) {
-    const number = stack.settled === 0 ? stack.wanted : stack.settled;
-    const content = await contentOf(core, stack.id, number, tx);
-    await revise(core, tx, stack, {
-      ...{ action: 'ROLLBACK', content: stack.settled === 0 ? emptied(content) : content },
-      set: { cause: failure },
-    });
+  if (stack.rollback === 1 && canRollBack(stack)) {
+    await revise(core, tx, stack, await rollbackOf(core, tx, stack, failure));
     return;
   }
   await tx.updateTable('stack').set({ failure }).where('id', '=', stack.id).execute();

@@ -4,7 +4,7 @@ import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../temp
 import { server } from '../compute/server.ts';
 import { mime, mimePart, partsOf } from '../heat/mime.ts';
 import { securityGroup } from '../network/ports.ts';
-import { found, inPlace, integer, list, map, needed, type Schema, text } from '../schema.ts';
+import { fixed, found, inPlace, integer, list, map, needed, type Schema, text } from '../schema.ts';
 import { type Act, done, type ResourceType, type Thing } from '../type.ts';
 import { volume, volumeAttachment } from '../volume/volumes.ts';
 
@@ -26,12 +26,15 @@ function renamed({ of, told, ...declared }: Renamed): ResourceType {
   const act = (own: Act | undefined, name: string) =>
     own === undefined ? {} : { [name]: (thing: Thing) => own(as(thing)) };
   const { create, update, remove, suspend, resume, check, show, snapshot } = of;
+  const { reclaim, holds, link } = of;
   return {
     ...declared,
     create: (thing) => create(as(thing)),
     remove: (thing) => remove(as(thing)),
     ...{ ...act(update, 'update'), ...act(suspend, 'suspend'), ...act(resume, 'resume') },
-    ...act(check, 'check'),
+    ...{ ...act(check, 'check'), ...act(reclaim, 'reclaim') },
+    ...(link === undefined ? {} : { link }),
+    ...(holds === undefined ? {} : { holds: { ...holds, what: (own) => holds.what(told(own)) } }),
     ...(snapshot === undefined ? {} : { snapshot: (thing, isLast) => snapshot(as(thing), isLast) }),
     ...(show === undefined ? {} : { show }),
   };
@@ -62,11 +65,11 @@ export const ec2Instance = renamed({
     ImageId: found('glance.image', needed),
     InstanceType: found('nova.flavor', { ...needed, ...inPlace }),
     KeyName: found('nova.keypair'),
-    NetworkInterfaces: list(),
+    NetworkInterfaces: list(undefined, inPlace),
     NovaSchedulerHints: list(map({ Key: text(needed), Value: text(needed) })),
     SecurityGroupIds: list(),
     SecurityGroups: list(),
-    SubnetId: found('neutron.subnet'),
+    SubnetId: found('neutron.subnet', inPlace),
     Tags: tag,
     UserData: text(),
     Volumes: list(map({ Device: text(needed), VolumeId: text(needed) })),
@@ -122,9 +125,9 @@ export const ec2Instance = renamed({
 export const ec2Volume = renamed({
   ...{ name: 'AWS::EC2::Volume', of: volume },
   properties: {
-    AvailabilityZone: text(),
-    Size: integer({ constraints: [{ range: { min: 1 } }] }),
-    SnapshotId: found('cinder.snapshot'),
+    AvailabilityZone: text(fixed),
+    Size: integer({ ...fixed, constraints: [{ range: { min: 1 } }] }),
+    SnapshotId: found('cinder.snapshot', fixed),
     Tags: tag,
   },
   attributes: {},
@@ -140,9 +143,9 @@ export const ec2Volume = renamed({
 export const ec2VolumeAttachment = renamed({
   ...{ name: 'AWS::EC2::VolumeAttachment', of: volumeAttachment },
   properties: {
-    Device: text(needed),
-    InstanceId: text(needed),
-    VolumeId: found('cinder.volume', needed),
+    Device: text({ ...needed, ...fixed }),
+    InstanceId: text({ ...needed, ...fixed }),
+    VolumeId: found('cinder.volume', { ...needed, ...fixed }),
   },
   attributes: {},
   told: ({ Device: mountpoint, InstanceId: server_, VolumeId: id }) =>
@@ -230,6 +233,7 @@ export const ec2Address: ResourceType = {
     });
     const made = answer && at(answer, 'floatingip');
     const id = textOf((isMap(made) ? made.id : undefined) ?? '');
+    thing.created(id);
     if (at(thing.properties, 'InstanceId') !== undefined) await lead(thing, id, thing.properties);
     return done({
       physicalId: id,
@@ -253,6 +257,7 @@ export const ec2Address: ResourceType = {
 
 export const ec2AddressAssociation: ResourceType = {
   name: 'AWS::EC2::EIPAssociation',
+  link: 'shared',
   properties: {
     AllocationId: text(inPlace),
     EIP: text(inPlace),
@@ -263,7 +268,7 @@ export const ec2AddressAssociation: ResourceType = {
   create: associate,
   update: associate,
   remove: async (thing) => {
-    const id = await addressOf(thing);
+    const id = thing.physicalId === undefined ? undefined : await addressOf(thing);
     if (id !== undefined) await lead(thing, id, {});
     return done();
   },

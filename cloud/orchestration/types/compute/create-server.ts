@@ -5,6 +5,7 @@
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Thing, waiting } from '../type.ts';
 import { compute, failed, isReady, serverOf } from './find-server.ts';
+import { spareVolumes } from './remove-server.ts';
 import { serverRequest } from './server-request.ts';
 import { takeOverPorts } from './take-over-ports.ts';
 
@@ -25,7 +26,10 @@ export async function createServer(thing: Thing): Promise<Progress> {
     return isReady(server, ['ACTIVE']) ? done() : waiting();
   const pauseMs = pausesMs[tries];
   if (pauseMs === undefined) throw failed(server ?? {});
-  if (!isGone) await thing.ask({ ...compute, method: 'DELETE', path: `/servers/${id}` });
+  if (!isGone) {
+    await spareVolumes(thing, id);
+    await thing.ask({ ...compute, method: 'DELETE', path: `/servers/${id}` });
+  }
   return waiting({
     progress: { isLost: true, tries: tries + 1, againAtMs: thing.nowMs + pauseMs },
   });

@@ -14,6 +14,9 @@ export async function serverOf(thing: Thing, id = thing.physicalId): Promise<Val
   return isMap(server) ? server : undefined;
 }
 
+export const isDeleted = (server: ValueMap | undefined): boolean =>
+  server === undefined || server.status === 'DELETED' || server.status === 'SOFT_DELETED';
+
 export const isReady = (server: ValueMap, statuses: readonly string[]): boolean =>
   statuses.includes(textOf(at(server, 'status') ?? '')) &&
   at(server, 'OS-EXT-STS:task_state') === null;

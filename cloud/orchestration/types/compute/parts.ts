@@ -8,6 +8,10 @@ const compute = { service: 'compute' } as const;
 
 export const keyPair: ResourceType = {
   name: 'OS::Nova::KeyPair',
+  holds: {
+    what: ({ save_private_key: isSaved, public_key: given }) =>
+      isSaved === true && given === undefined ? 'the private key' : undefined,
+  },
   properties: {
     name: text({ ...needed, constraints: [{ length: { min: 1, max: 255 } }] }),
     public_key: text(),

@@ -3,8 +3,12 @@ import { Failure } from '#common';
 import { at, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Thing, waiting } from '../type.ts';
 
-export async function imageServer(thing: Thing, isLast = false): Promise<Progress> {
-  const { physicalId: id, physicalName: name, properties, progress } = thing;
+export async function imageServer(
+  thing: Thing,
+  isLast = false,
+  name = thing.physicalName,
+): Promise<Progress> {
+  const { physicalId: id, properties, progress } = thing;
   // Where it boots from a volume, the volume's own resource keeps the data. What goes has no other chance.
   if (id === undefined || (at(properties, 'image') === undefined && !isLast)) return done();
   const known = at(progress, 'image');

@@ -31,7 +31,13 @@ export async function networkOf(thing: Thing, wanted: ValueMap, index: number): 
   return { uuid: id, ...(address === undefined ? {} : { fixed_ip: address }), ...tagged };
 }
 
-const portName = (thing: Thing, index: number | string) => `${thing.physicalName}-port-${index}`;
+type Named = Pick<Thing, 'physicalName'>;
+
+const portName = (server: Named, index: number | string) => `${server.physicalName}-port-${index}`;
+
+/** Whether the stack created this port for this server. */
+export const isOwnPort = (server: Named, { name = '' }: ValueMap): boolean =>
+  textOf(name).startsWith(portName(server, ''));
 
 async function ownPort(thing: Thing, wanted: ValueMap, index: number): Promise<string> {
   const { fixed_ip: address, subnet, port_extra_properties: extra } = wanted;
@@ -80,7 +86,7 @@ async function networkOfSubnet(thing: Thing, id: Value): Promise<Value> {
   return (isMap(shown) ? at(shown, 'network_id') : undefined) ?? null;
 }
 
-const networksOf = (properties: ValueMap): ValueMap[] => listIn(properties, 'networks');
+export const networksOf = (properties: ValueMap): ValueMap[] => listIn(properties, 'networks');
 
 /** Whether this port is what is wanted, whatever words had asked for it. */
 function fits(port: ValueMap, wanted: ValueMap): boolean {
@@ -117,8 +123,8 @@ export async function changeNetworks(thing: Thing): Promise<ValueMap | undefined
   const lacking = new Map<number, ValueMap>();
   for (const [index, one] of inOrder) {
     const found = left.findIndex((port) => fits(port, one));
-    if (found < 0) lacking.set(index, one);
-    else left.splice(found, 1);
+    if (found >= 0) left.splice(found, 1);
+    else if (one.allocate_network === undefined) lacking.set(index, one);
   }
   // What others have plugged in is theirs.
   const former = networksOf(thing.before);
@@ -153,8 +159,8 @@ async function removeOwnPort(thing: Thing, id: string): Promise<void> {
   const path = `/v2.0/ports/${id}`;
   const answer = await thing.ask({ ...network, method: 'GET', path });
   const port = answer && at(answer, 'port');
-  const name = isMap(port) ? textOf(port.name ?? '') : '';
-  if (name.startsWith(portName(thing, ''))) await thing.ask({ ...network, method: 'DELETE', path });
+  if (isMap(port) && isOwnPort(thing, port))
+    await thing.ask({ ...network, method: 'DELETE', path });
 }
 
 /** In the data of a server whose networks have changed: how many it has had at most. */

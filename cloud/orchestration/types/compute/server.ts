@@ -8,6 +8,7 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
+import { unready } from '../entity.ts';
 import {
   done,
   type Progress,
@@ -17,12 +18,15 @@ import {
   waiting,
 } from '../type.ts';
 import { createServer } from './create-server.ts';
-import { compute, failed, gone, isReady, serverOf } from './find-server.ts';
+import { compute, failed, gone, isDeleted, isReady, serverOf } from './find-server.ts';
+import { overwrittenByRebuild, rebuildServer, untouchedByRebuild } from './rebuild-server.ts';
+import { removeServer } from './remove-server.ts';
 import { driftOfServer } from './server-drift.ts';
 import { imageServer, restoredServer } from './server-image.ts';
-import { changeNetworks, networkCount, removeOwnPorts } from './server-networks.ts';
-import { metadataOf, userData } from './server-request.ts';
+import { changeNetworks, networkCount } from './server-networks.ts';
+import { metadataOf } from './server-request.ts';
 import { serverProperties } from './server-schema.ts';
+import { reclaimPorts } from './take-over-ports.ts';
 
 const act = async (thing: Thing, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
   await thing.ask({
@@ -79,22 +83,7 @@ const changes: readonly (readonly [
       await act(thing, { resize: { flavorRef: at(thing.properties, 'flavor') ?? null } });
     },
   ],
-  [['image', 'user_data'], rebuild],
 ];
-
-async function rebuild(thing: Thing): Promise<void> {
-  const { properties, before } = thing;
-  const policy = at(properties, 'user_data_update_policy');
-  const imageStays = isEqual(at(properties, 'image') ?? null, at(before, 'image') ?? null);
-  if (imageStays && policy !== 'REBUILD') return;
-  const data = policy === 'REBUILD' ? await userData(thing) : {};
-  const keep = at(properties, 'image_update_policy') === 'REBUILD_PRESERVE_EPHEMERAL';
-  const rebuild = {
-    ...{ imageRef: at(properties, 'image') ?? null, ...data },
-    ...(keep ? { preserve_ephemeral: true } : {}),
-  };
-  await act(thing, { rebuild }, { version: Object.keys(data).length > 0 ? '2.57' : '2.36' });
-}
 
 async function setTags(thing: Thing): Promise<void> {
   const tags = at(thing.properties, 'tags') ?? [];
@@ -107,7 +96,7 @@ async function setTags(thing: Thing): Promise<void> {
 async function update(thing: Thing): Promise<Progress> {
   const step = Number(at(thing.progress, 'step') ?? 0);
   const server = await serverOf(thing);
-  if (server === undefined) throw gone();
+  if (server === undefined || isDeleted(server)) throw gone();
   const status = textOf(at(server, 'status') ?? '');
   if (status === 'ERROR') throw failed(server);
   if (at(server, 'OS-EXT-STS:task_state') !== null) return waiting();
@@ -129,21 +118,29 @@ async function update(thing: Thing): Promise<Progress> {
     const next = isMap(more) ? at_ : at_ + 1;
     return waiting({ progress: { ...(isMap(more) ? more : {}), step: next }, ...data });
   }
+  if (step > changes.length) return done();
+  const rebuilt = await rebuildServer(thing);
+  if (!rebuilt.done) return rebuilt;
+  return waiting({ progress: { step: changes.length + 1 } });
+}
+
+/** A server that is off or paused fails the check at once, but is no reason for a replacement. */
+async function check(thing: Thing): Promise<Progress> {
+  const server = await serverOf(thing);
+  if (server === undefined || isDeleted(server)) throw gone();
+  if (server.status === 'ERROR') throw failed(server);
+  if (server['OS-EXT-STS:task_state'] !== null || server.status === 'BUILD') return waiting();
+  if (server.status !== 'ACTIVE') throw unready('server', textOf(server.status ?? ''));
   return done();
 }
 
-async function remove(thing: Thing): Promise<Progress> {
-  if (thing.physicalId === undefined) return done();
-  if (at(thing.progress, 'asked') === undefined)
-    await thing.ask({ ...compute, method: 'DELETE', path: `/servers/${thing.physicalId}` });
-  const server = await serverOf(thing);
-  const left =
-    server !== undefined &&
-    at(server, 'status') !== 'DELETED' &&
-    at(server, 'status') !== 'SOFT_DELETED';
-  if (left) return waiting({ progress: { asked: true } });
-  await removeOwnPorts(thing);
-  return done();
+/** Without volumes that existed before it. */
+function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: newer }: ValueMap) {
+  const disks = [older, newer].flatMap((all) => (isList(all) ? all.filter(isMap) : []));
+  const isOwn = (disk: ValueMap) =>
+    disk.ephemeral_size !== undefined ||
+    (disk.volume_id === undefined && disk.delete_on_termination === true);
+  return image !== undefined || disks.some(isOwn) ? 'the disks of the server' : undefined;
 }
 
 /** By network's name and id, as upstream: an address with its port. */
@@ -207,8 +204,11 @@ export const server: ResourceType = {
     return made;
   },
   update,
-  remove,
-  check: (thing) => until(thing, ['ACTIVE']),
+  remove: removeServer,
+  reclaim: reclaimPorts,
+  holds: { what: disksOf, isRestorable: true, overwritten: overwrittenByRebuild },
+  untouched: untouchedByRebuild,
+  check,
   drift: driftOfServer,
   snapshot: imageServer,
   restored: restoredServer,

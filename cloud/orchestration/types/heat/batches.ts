@@ -2,6 +2,7 @@
  * Members of a group changed a few at a time, so that enough of them serve meanwhile. Each batch is a template of the stack within; which members have
  * the new definition after how many batches follows from how the group was at first, so that a batch that is begun twice is the same.
  */
+import { isFailure } from '#common';
 import {
   at,
   isEqual,
@@ -13,7 +14,7 @@ import {
 } from '../../template/value.ts';
 import { integer, map, number, type Schema } from '../schema.ts';
 import { done, type Progress, type Thing, waiting } from '../type.ts';
-import { settle } from './within.ts';
+import { settle, settled } from './within.ts';
 
 export interface Pace {
   /** How many are made or changed at once. */
@@ -139,12 +140,35 @@ export async function settleInBatches(
     ]),
   );
   const template = { heat_template_version: '2015-04-30', resources };
-  const news = await settle(thing, { template, parameters: {} }, step);
+  const news = await settleBatch(thing, template, step);
   const more = { ...news, last, progress: { ...kept, ...news.progress } };
   if (!news.done) return more;
   if (step + 1 >= stages.length) return { ...done({ physicalId: thing.id }), last };
   const next = { ...kept, batch: step + 1, restsUntilMs: nowMs + pace.pauseMs };
   return { ...waiting({ physicalId: thing.id, progress: next }), last };
+}
+
+const isOutOfRoom = /quota|OverLimit|No valid host/i;
+
+/**
+ * Replaced members are kept until the whole update has succeeded. If that leaves no room for a batch, and no rollback depends on them, they are
+ * deleted, the batch is tried again, and each later batch deletes its own.
+ */
+async function settleBatch(thing: Thing, template: Value, step: number): Promise<Progress> {
+  const room = at(thing.progress, 'room');
+  if (room === 'clearing') {
+    const cleared = await settled(thing);
+    return cleared.done ? waiting({ progress: { room: 'scarce', asked: null } }) : cleared;
+  }
+  const wanted = { template, parameters: {} };
+  if (room === 'scarce') return await settle(thing, { ...wanted, cleansUp: true }, step);
+  try {
+    return await settle(thing, wanted, step);
+  } catch (error) {
+    const mayHelp = step > 0 && isFailure(error) && isOutOfRoom.test(error.message);
+    if (!mayHelp || !(await thing.nested.makeRoom())) throw error;
+    return waiting({ progress: { room: 'clearing' } });
+  }
 }
 
 /** Where members follow by age, those that are there change in batches, and all that lack are made at once. */

@@ -10,8 +10,8 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { inPlace, integer, map, needed, number, oneOf, text } from '../schema.ts';
-import { done, type Progress, type ResourceType, type Thing } from '../type.ts';
-import { byAge, paceFrom, rolling, settleInBatches } from './batches.ts';
+import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { byAge, byPlace, paceFrom, rolling, settleInBatches } from './batches.ts';
 import { settle, stackActs } from './within.ts';
 
 const membersMax = 1_000;
@@ -77,39 +77,59 @@ export const templateOf = (properties: ValueMap, { names }: Pick<Members, 'names
   resources: Object.fromEntries(names.map((name) => [name, at(properties, 'resource') ?? {}])),
 });
 
-/** Signals have changed its size since: a new template alone does not. */
-async function settleScaling(thing: Thing): Promise<Progress> {
-  const { properties, before, data, progress } = thing;
-  const start = at(progress, 'start');
-  const known = membersIn(isMap(start) ? start : data);
+/** The members that an update leads to. Signals have changed the group's size: a new template alone does not. */
+function membersAfter(thing: Thing, known: Members | undefined): Members {
+  const { properties, before } = thing;
+  const original = originalsOf(thing, known);
+  if (original !== undefined && thing.rollbackSinceMs !== undefined) return original;
   const desired = at(properties, 'desired_capacity');
   // One that is adopted is as large as it is.
   const isOld = Object.keys(before).length > 0;
   const isAsked = isOld && desired !== undefined && desired !== at(before, 'desired_capacity');
   const wanted = known === undefined || isAsked ? Number(desired ?? 0) : known.names.length;
-  const members = resized(known ?? { names: [], next: 0 }, wanted, properties);
+  return resized(original ?? known ?? { names: [], next: 0 }, wanted, properties);
+}
+
+/** The members from before an update that is not committed, if the group returns to their definition. They still exist. */
+function originalsOf({ undo, properties }: Thing, known: Members | undefined): Members | undefined {
+  const original = undo && membersIn(undo);
+  if (original === undefined || !isEqual(undo?.resource ?? null, properties.resource ?? null))
+    return undefined;
+  return { names: original.names, next: Math.max(original.next, known?.next ?? 0) };
+}
+
+async function settleScaling(thing: Thing): Promise<Progress> {
+  const { properties, before, data, progress } = thing;
+  const start = at(progress, 'start');
+  const known = membersIn(isMap(start) ? start : data);
+  const former = at(before, 'resource');
+  if (known !== undefined && start === undefined) {
+    const isFirst = thing.undo === undefined && former !== undefined;
+    const undo = isFirst ? { undo: { ...membersData(known), resource: former } } : {};
+    return waiting({ progress: { start: membersData(known) }, ...undo });
+  }
+  const members = membersAfter(thing, known);
   const resource = at(properties, 'resource') ?? {};
   const pace = paceFrom(at(properties, 'rolling_updates'));
-  const former = at(before, 'resource');
-  if (
-    known === undefined ||
-    pace === undefined ||
+  const isReturning = originalsOf(thing, known) !== undefined;
+  // Originals that come back are running already, beside their replacements.
+  const isAtOnce =
     former === undefined ||
-    isEqual(former, resource)
-  ) {
+    isEqual(former, resource) ||
+    (isReturning && !isEqual(members.names, known?.names ?? []));
+  if (known === undefined || pace === undefined || isAtOnce) {
     const template = templateOf(properties, members);
     const news = await settle(thing, { template, parameters: {} });
     return { ...news, data: membersData(members) };
   }
+  const size = members.names.length;
+  const spare = Array.from({ length: pace.batchMax }, (_, index) => String(known.next + index));
+  const by = isReturning ? byPlace([...members.names, ...spare], size) : byAge(known.next);
   const { last, ...news } = await settleInBatches(thing, {
-    ...{ size: members.names.length, pace, by: byAge(known.next), definition: () => resource },
+    ...{ size, pace, by, definition: () => resource },
   });
   const next = Math.max(known.next, ...last.members.map((name) => Number(name) + 1));
-  return {
-    ...news,
-    ...(news.done ? { data: membersData({ names: last.members, next }) } : {}),
-    progress: { ...news.progress, start: membersData(known) },
-  };
+  return { ...news, ...(news.done ? { data: membersData({ names: last.members, next }) } : {}) };
 }
 
 const range = (min: number) => ({ constraints: [{ range: { min } }] });
@@ -149,6 +169,10 @@ export const autoScalingGroup: ResourceType = {
     const members = resized({ names: [], next: 0 }, desired, properties);
     return { template: templateOf(properties, members), parameters: {} };
   },
+  withinAfter: async (thing) => ({
+    template: templateOf(thing.properties, membersAfter(thing, membersIn(thing.data))),
+    parameters: {},
+  }),
   anyAttribute: true,
   attribute: async (thing, name, path) => {
     // Who is still being made or about to go is not listed, so that nobody is led to it.

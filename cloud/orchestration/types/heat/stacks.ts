@@ -200,6 +200,8 @@ function filled(value: Value, marker: string, name: string): Value {
 
 /** Members are named by policies: by name, or by what they stand for. */
 async function removedOf(thing: Thing): Promise<string[]> {
+  const original = thing.rollbackSinceMs === undefined ? undefined : thing.undo?.removed;
+  if (isList(original)) return original.map(textOf);
   const policies = at(thing.properties, 'removal_policies');
   const named = (isList(policies) ? policies : []).flatMap((policy) => {
     const all = isMap(policy) ? at(policy, 'resource_list') : undefined;
@@ -237,12 +239,17 @@ async function settleGroup(thing: Thing): Promise<Progress> {
   const member = memberOf(thing.properties);
   const names = memberNames(thing.properties, removed);
   const [was, is] = [thing.before, thing.properties].map((one) => at(one, 'resource_def') ?? {});
-  const pace = paceOf(thing, !isEqual(was ?? {}, is ?? {}));
+  // Members that a rollback brings back are running already.
+  const isReturning = thing.rollbackSinceMs !== undefined && thing.undo !== undefined;
+  const pace = paceOf(thing, !isEqual(was ?? {}, is ?? {}) && !isReturning);
+  const former = at(thing.data, 'removed') ?? removed;
+  const isFirst = thing.undo === undefined && !isEqual(former, removed);
+  const undo = isFirst ? { undo: { removed: former } } : {};
   const news =
     pace === undefined || (names.length === 0 && thing.physicalId === undefined)
       ? await settle(thing, groupWith(names, member))
       : await inBatches(thing, { names, removed, pace, member });
-  return { ...news, progress: { ...news.progress, removed }, data: { removed } };
+  return { ...news, ...undo, progress: { ...news.progress, removed }, data: { removed } };
 }
 
 interface Batched {
@@ -285,6 +292,8 @@ export const resourceGroup: ResourceType = {
   },
   ...stackActs(settleGroup),
   within: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
+  withinAfter: async (thing) =>
+    groupWith(memberNames(thing.properties, await removedOf(thing)), memberOf(thing.properties)),
   policies: groupPolicies,
   attribute: async (thing, name, path) => {
     const references = await thing.nested.references();

@@ -111,6 +111,7 @@ function randomText(thing: Thing): string {
 
 export const randomString: ResourceType = {
   name: 'OS::Heat::RandomString',
+  holds: { what: () => 'the generated string' },
   properties: {
     character_classes: list(
       map({ class: oneOf(Object.keys(classes), { default: 'lettersdigits' }), min: least }),

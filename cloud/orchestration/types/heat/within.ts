@@ -21,7 +21,7 @@ export async function settle(thing: Thing, wanted: NestedStack, step = 0): Promi
   return await settled(thing);
 }
 
-async function settled(thing: Thing): Promise<Progress> {
+export async function settled(thing: Thing): Promise<Progress> {
   const state = await thing.nested.state();
   if (state === undefined)
     throw new Failure('missing', 'resource-gone', 'The nested stack is not there any more', {

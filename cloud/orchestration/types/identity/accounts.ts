@@ -6,7 +6,7 @@ import { boolean, inPlace, list, map, needed, text } from '../schema.ts';
 import type { Thing } from '../type.ts';
 
 const identity = { service: 'identity', change: 'PATCH' } as const;
-const domain = text({ default: 'default' });
+const domain = text({ ...inPlace, default: 'default' });
 const described = { description: text({ ...inPlace, default: '' }), name: text(inPlace) };
 const roles = list(map({ role: text(needed), project: text(), domain: text() }), inPlace);
 
@@ -46,17 +46,17 @@ export async function setRoles(
   properties = thing.properties,
   before = thing.before,
 ): Promise<void> {
-  const pathsOf = async (from: ValueMap) => {
-    const given = at(from, 'roles');
-    return await Promise.all(
-      (isList(given) ? given.filter(isMap) : []).map((one) => placeOf(thing, kind, id, one)),
-    );
-  };
-  const wanted = await pathsOf(properties);
+  const wanted = await rolePaths(thing, kind, id, properties);
   for (const path of wanted) await thing.ask({ service: 'identity', method: 'PUT', path });
-  for (const path of await pathsOf(before))
+  for (const path of await rolePaths(thing, kind, id, before))
     if (!wanted.includes(path)) await thing.ask({ service: 'identity', method: 'DELETE', path });
 }
+
+/** Fails if a role or project does not exist. */
+export const rolePaths = (thing: Thing, kind: string, id: string, { roles: given }: ValueMap) =>
+  Promise.all(
+    (isList(given) ? given.filter(isMap) : []).map((one) => placeOf(thing, kind, id, one)),
+  );
 
 async function placeOf(thing: Thing, kind: string, id: string, given: ValueMap): Promise<string> {
   const { role: named = '', project: within, domain: of = 'default' } = given;

@@ -1,9 +1,9 @@
 /** Domains, regions, services and their endpoints, and who plays which role where: for administrators' templates. */
-import { at, textOf, type ValueMap } from '../../template/value.ts';
+import { at, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
 import { boolean, inPlace, list, map, needed, oneOf, text } from '../schema.ts';
 import { done, type ResourceType, type Thing } from '../type.ts';
-import { idOf, setRoles } from './accounts.ts';
+import { idOf, rolePaths, setRoles } from './accounts.ts';
 
 const identity = { service: 'identity', change: 'PATCH' } as const;
 const enabled = boolean({ ...inPlace, default: true });
@@ -68,27 +68,34 @@ export const endpoint = entityType({
 
 /** Roles of somebody who is there already. */
 function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
-  const set = async (thing: Thing, properties: ValueMap, before: ValueMap) => {
-    const many = `${who}s` as const;
-    const id = await idOf(thing, many, at(thing.properties, who) ?? '');
-    await setRoles(thing, many, id, properties, before);
-  };
+  const many = `${who}s` as const;
+  const holderOf = (thing: Thing, from: ValueMap) =>
+    idOf(thing, many, at(from, who) ?? at(thing.properties, who) ?? '');
   return {
-    ...{ name, attributes: {} },
+    ...{ name, attributes: {}, link: 'shared' },
     properties: {
       roles: list(map({ role: text(needed), project: text(), domain: text() }), inPlace),
-      [who]: text(needed),
+      [who]: text({ ...needed, ...inPlace }),
     },
     create: async (thing) => {
-      await set(thing, thing.properties, {});
-      return done({ physicalId: textOf(thing.id) });
+      const id = await holderOf(thing, thing.properties);
+      // From here on some roles may be granted; before, there is nothing to revoke.
+      await rolePaths(thing, many, id, thing.properties);
+      thing.created(thing.id);
+      await setRoles(thing, many, id, thing.properties, {});
+      return done({ physicalId: thing.id });
     },
     update: async (thing) => {
-      await set(thing, thing.properties, thing.before);
+      const { properties, before } = thing;
+      const [id, former] = [await holderOf(thing, properties), await holderOf(thing, before)];
+      await setRoles(thing, many, id, properties, id === former ? before : {});
+      if (id !== former) await setRoles(thing, many, former, {}, before);
       return done();
     },
     remove: async (thing) => {
-      if (thing.physicalId !== undefined) await set(thing, {}, thing.properties);
+      const { physicalId, properties } = thing;
+      if (physicalId !== undefined)
+        await setRoles(thing, many, await holderOf(thing, properties), {}, properties);
       return done();
     },
   };

@@ -1,6 +1,7 @@
 /** Images that the image service fetches from an address. */
 import { Failure } from '#common';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { gone, unready } from '../entity.ts';
 import {
   boolean,
   inPlace,
@@ -15,6 +16,8 @@ import {
 import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
 
 const image = { service: 'image' } as const;
+
+const patchType = 'application/openstack-images-v2.1-json-patch';
 
 async function imageOf(thing: Thing): Promise<ValueMap | undefined> {
   if (thing.physicalId === undefined) return undefined;
@@ -77,8 +80,23 @@ async function update(thing: Thing): Promise<Progress> {
   if (changes.length > 0)
     await thing.ask({
       ...{ ...image, method: 'PATCH', path: `/v2/images/${thing.physicalId}`, body: changes },
-      contentType: 'application/openstack-images-v2.1-json-patch',
+      contentType: patchType,
     });
+  return done();
+}
+
+async function remove(thing: Thing): Promise<Progress> {
+  const shown = await imageOf(thing);
+  if (shown === undefined) return done();
+  const place = { ...image, path: `/v2/images/${thing.physicalId}` };
+  // Protection is for an image that was in use, not for the remains of a failed creation.
+  const isRemnant = thing.removal === 'discarded' || shown.status === 'queued';
+  if (isRemnant && shown.protected === true)
+    await thing.ask({
+      ...{ ...place, method: 'PATCH', contentType: patchType },
+      body: [{ op: 'replace', path: '/protected', value: false }],
+    });
+  await thing.ask({ ...place, method: 'DELETE' });
   return done();
 }
 
@@ -98,33 +116,32 @@ const common: Schema = {
   name: text(),
   os_distro: text(inPlace),
   owner: text(inPlace),
-  protected: boolean({ default: false }),
+  protected: boolean({ ...inPlace, default: false }),
   ramdisk_id: text(inPlace),
   tags: list(text(), inPlace),
 };
 
 const imageType = (name: string, properties: Schema): ResourceType => ({
   ...{ name, properties: { ...common, ...properties }, attributes: {}, create, update },
-  remove: async (thing) => {
-    if (thing.physicalId !== undefined)
-      await thing.ask({ ...image, method: 'DELETE', path: `/v2/images/${thing.physicalId}` });
-    return done();
-  },
+  holds: { what: () => 'the image' },
+  remove,
   check: async (thing) => {
-    if (at((await imageOf(thing)) ?? {}, 'status') === 'active') return done();
-    throw new Failure('missing', 'resource-gone', 'The image is not there any more', {
-      worded: true,
-    });
+    const status = textOf(at((await imageOf(thing)) ?? {}, 'status') ?? 'deleted');
+    if (status === 'active') return done();
+    throw status === 'deactivated' ? unready('image', status) : gone('image');
   },
   show: imageOf,
 });
 
 export const webImage = imageType('OS::Glance::WebImage', {
   os_version: text(inPlace),
-  visibility: oneOf(['public', 'private', 'community', 'shared'], { default: 'private' }),
+  visibility: oneOf(['public', 'private', 'community', 'shared'], {
+    ...inPlace,
+    default: 'private',
+  }),
 });
 
 /** The older name of the same. */
 export const glanceImage = imageType('OS::Glance::Image', {
-  is_public: boolean({ default: false }),
+  is_public: boolean({ ...inPlace, default: false }),
 });

@@ -148,6 +148,7 @@ const sideOf = ({ properties }: Thing): ValueMap => {
 
 export const routerInterface: ResourceType = {
   name: 'OS::Neutron::RouterInterface',
+  link: 'shared',
   properties: {
     router: found('neutron.router', { ...needed, formerly: ['router_id'] }),
     subnet: found('neutron.subnet', { formerly: ['subnet_id'] }),

@@ -13,6 +13,7 @@ const setGateway = async (thing: Thing, info: ValueMap | null) =>
 
 export const routerGateway: ResourceType = {
   name: 'OS::Neutron::RouterGateway',
+  link: 'shared',
   properties: {
     network: found('neutron.network', { ...needed, formerly: ['network_id'] }),
     router_id: found('neutron.router', needed),
@@ -24,12 +25,17 @@ export const routerGateway: ResourceType = {
     return done({ physicalId: `${router}:${network}` });
   },
   remove: async (thing) => {
-    const router = await thing.ask({
+    if (thing.physicalId === undefined) return done();
+    const answer = await thing.ask({
       service: 'network',
       method: 'GET',
       path: `/v2.0/routers/${thing.properties.router_id}`,
     });
-    if (router !== undefined) await setGateway(thing, null);
+    const router = answer && at(answer, 'router');
+    const gateway = isMap(router) ? at(router, 'external_gateway_info') : undefined;
+    // Its replacement may have set another one.
+    if (isMap(gateway) && gateway.network_id === thing.properties.network)
+      await setGateway(thing, null);
     return done();
   },
 };
@@ -58,6 +64,7 @@ const lead = async (thing: Thing, ip: string, port: string | null) =>
 
 export const novaFloatingIpAssociation: ResourceType = {
   name: 'OS::Nova::FloatingIPAssociation',
+  link: 'shared',
   properties: {
     floating_ip: text({ ...needed, ...inPlace }),
     server_id: found('nova.server', { ...needed, ...inPlace }),
@@ -66,6 +73,7 @@ export const novaFloatingIpAssociation: ResourceType = {
   create: associate,
   update: associate,
   remove: async (thing) => {
+    if (thing.physicalId === undefined) return done();
     const ip = textOf(thing.properties.floating_ip ?? '');
     const there = await thing.ask({
       service: 'network',

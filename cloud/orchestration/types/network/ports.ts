@@ -3,6 +3,7 @@ import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../temp
 import { entityType, tags, valueSpecs } from '../entity.ts';
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
 import { done, type ResourceType, type Thing } from '../type.ts';
+import { reclaimAddresses, takeOverAddresses } from './port-addresses.ts';
 
 const addressPair = map({ ip_address: text(needed), mac_address: text() });
 const fixedIp = map({
@@ -10,7 +11,7 @@ const fixedIp = map({
   subnet: found('neutron.subnet', { formerly: ['subnet_id'] }),
 });
 
-export const port = entityType({
+const portEntity = entityType({
   name: 'OS::Neutron::Port',
   entity: 'port',
   path: '/v2.0/ports',
@@ -88,16 +89,7 @@ export const port = entityType({
   },
 });
 
-/** An address belongs to one port at a time: the port that is replaced gives up those that its successor names. */
-async function takeOverAddresses(thing: Thing): Promise<void> {
-  const { predecessor, properties } = thing;
-  const ips = at(properties, 'fixed_ips');
-  const names = isList(ips) && ips.some((ip) => isMap(ip) && at(ip, 'ip_address') !== undefined);
-  if (predecessor === undefined || !names) return;
-  const path = `/v2.0/ports/${predecessor}`;
-  if ((await thing.ask({ service: 'network', method: 'GET', path })) !== undefined)
-    await thing.ask({ service: 'network', method: 'PUT', path, body: { port: { fixed_ips: [] } } });
-}
+export const port: ResourceType = { ...portEntity, reclaim: reclaimAddresses };
 
 const fixedIpOf = (ip: Value): Value => {
   if (!isMap(ip)) return ip;
@@ -298,6 +290,7 @@ const associate = async (thing: Thing, floatingIpId: Value, portId: Value, addre
 
 export const floatingIpAssociation: ResourceType = {
   name: 'OS::Neutron::FloatingIPAssociation',
+  link: 'shared',
   properties: {
     fixed_ip_address: text(inPlace),
     floatingip_id: text({ ...needed, ...inPlace }),

@@ -36,6 +36,7 @@ const route = { destination: text(needed), nexthop: text(needed) };
 
 export const extraRouteSet: ResourceType = {
   name: 'OS::Neutron::ExtraRouteSet',
+  link: 'shared',
   properties: {
     router: found('neutron.router', needed),
     routes: list(map(route), { ...inPlace, default: [] }),
@@ -56,13 +57,15 @@ export const extraRouteSet: ResourceType = {
     return done();
   },
   remove: async (thing) => {
-    await leave(thing, thing.properties.router, routesOf(thing.properties));
+    if (thing.physicalId !== undefined)
+      await leave(thing, thing.properties.router, routesOf(thing.properties));
     return done();
   },
 };
 
 export const extraRoute: ResourceType = {
   name: 'OS::Neutron::ExtraRoute',
+  link: 'shared',
   properties: { ...route, router_id: found('neutron.router', needed) },
   attributes: {},
   create: async (thing) => {
@@ -74,7 +77,7 @@ export const extraRoute: ResourceType = {
   },
   remove: async (thing) => {
     const { router_id: router, ...one } = thing.properties;
-    await leave(thing, router, [one]);
+    if (thing.physicalId !== undefined) await leave(thing, router, [one]);
     return done();
   },
 };

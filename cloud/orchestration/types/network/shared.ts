@@ -1,7 +1,18 @@
 /** Networks as operators make them, who else may use one, and several networks on one port. */
 import { at, isEqual, isList, isMap, type ValueMap } from '../../template/value.ts';
 import { entityType, tags } from '../entity.ts';
-import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
+import {
+  boolean,
+  fixed,
+  found,
+  inPlace,
+  integer,
+  list,
+  map,
+  needed,
+  oneOf,
+  text,
+} from '../schema.ts';
 import type { Thing } from '../type.ts';
 import { net } from './networks.ts';
 
@@ -16,12 +27,14 @@ export const providerNet = entityType({
   ...{ name: 'OS::Neutron::ProviderNet', entity: 'network', path: '/v2.0/networks' },
   properties: {
     admin_state_up: boolean({ ...inPlace, default: true }),
-    availability_zone_hints: list(),
+    availability_zone_hints: list(undefined, inPlace),
     dns_domain: text(inPlace),
     name: text(inPlace),
-    // The service changes the number of what carries a network, and nothing else of it.
-    network_type: oneOf(['local', 'vlan', 'vxlan', 'gre', 'geneve', 'flat'], needed),
-    physical_network: text(),
+    network_type: oneOf(['local', 'vlan', 'vxlan', 'gre', 'geneve', 'flat'], {
+      ...needed,
+      ...inPlace,
+    }),
+    physical_network: text(inPlace),
     port_security_enabled: boolean(inPlace),
     router_external: boolean({ ...inPlace, default: false }),
     segmentation_id: text(inPlace),
@@ -84,7 +97,7 @@ export const trunk = entityType({
     admin_state_up: boolean(inPlace),
     description: text(inPlace),
     name: text(inPlace),
-    port: found('neutron.port', needed),
+    port: found('neutron.port', { ...needed, ...fixed }),
     sub_ports: list(subPort, inPlace),
   },
   attributes: { port_id: 'ID or name of a port used as a parent port.' },

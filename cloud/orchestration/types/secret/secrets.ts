@@ -17,6 +17,7 @@ const secretOf = async (thing: Thing): Promise<ValueMap | undefined> =>
 
 export const secret: ResourceType = {
   name: 'OS::Barbican::Secret',
+  holds: { what: () => 'the payload of the secret' },
   properties: {
     algorithm: text(),
     bit_length: integer({ constraints: [{ range: { min: 0 } }] }),

@@ -10,6 +10,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { driftBetween, givenOf } from '../drift.ts';
+import { retirementQuery, unready } from '../entity.ts';
 import { boolean, found, inPlace, integer, map, needed, text } from '../schema.ts';
 import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
 import { backUpVolume, restoredVolume } from './volume-backup.ts';
@@ -31,7 +32,9 @@ async function until(thing: Thing, wanted: readonly string[], id?: string): Prom
   const status = textOf((volume && at(volume, 'status')) ?? 'gone');
   const more = id === undefined ? {} : { physicalId: id };
   if (wanted.includes(status)) return done(more);
-  if (status === 'gone' || status.startsWith('error'))
+  // These leave the contents as they were.
+  if (status === 'error_extending' || status === 'error_deleting') throw unready('volume', status);
+  if (status === 'gone' || status === 'deleted' || status.startsWith('error'))
     throw new Failure('invalid', 'resource-in-error', `The volume is ${status}`, { worded: true });
   return waiting(more);
 }
@@ -82,6 +85,20 @@ async function create(thing: Thing): Promise<Progress> {
   return waiting({ physicalId: textOf((isMap(made) ? at(made, 'id') : undefined) ?? '') });
 }
 
+const shrinking = (fromGib: number, toGib: number): string | undefined =>
+  toGib < fromGib
+    ? `Shrinking volume is not supported. It has ${fromGib} GiB: set size to at least ${fromGib}, not ${toGib}.`
+    : undefined;
+
+/** By the size that it really has. A rollback leaves a volume that has grown as large as it is. */
+async function mustGrow(thing: Thing): Promise<boolean> {
+  const sizeGib = Number((await volumeOf(thing))?.size);
+  const wantedGib = Number(thing.properties.size ?? sizeGib);
+  const why = thing.rollbackSinceMs === undefined ? shrinking(sizeGib, wantedGib) : undefined;
+  if (why === undefined) return wantedGib > sizeGib;
+  throw new Failure('invalid', 'not-supported', `NotSupported: ${why}`, { worded: true });
+}
+
 async function update(thing: Thing): Promise<Progress> {
   const { properties, before, physicalId: id } = thing;
   const changed = (name: string) =>
@@ -97,6 +114,7 @@ async function update(thing: Thing): Promise<Progress> {
     });
   const ready = await until(thing, settled);
   if (!ready.done) return ready;
+  const grows = changed('size') && (await mustGrow(thing));
   const steps: (readonly [boolean, () => Promise<unknown>])[] = [
     [
       changed('name') || changed('description'),
@@ -135,7 +153,7 @@ async function update(thing: Thing): Promise<Progress> {
           },
         }),
     ],
-    [changed('size'), () => act({ 'os-extend': { new_size: at(properties, 'size') ?? null } })],
+    [grows, () => act({ 'os-extend': { new_size: at(properties, 'size') ?? null } })],
   ];
   const from = Number(at(thing.progress, 'step') ?? 0);
   for (const [index, [applies, change]] of steps.entries()) {
@@ -165,6 +183,7 @@ const volumeProperties = {
 export const volume: ResourceType = {
   name: 'OS::Cinder::Volume',
   properties: volumeProperties,
+  holds: { what: () => 'the contents of the volume', isRestorable: true },
   attributes: {
     attachments: 'A string representation of the list of attachments of the volume.',
     attachments_list: 'The list of attachments of the volume.',
@@ -189,10 +208,9 @@ export const volume: ResourceType = {
         ? 'If neither "backup_id" nor "size" is provided, one of "image", "source_volid", "snapshot_id" must be specified.'
         : 'If "size" is not provided, one of "backup_id", "source_volid", "snapshot_id" must be specified.'
       : undefined,
-  // Only a volume that grows can stay.
-  replaces: (property, before, after) =>
-    (property === 'size' && Number(at(after, 'size') ?? 0) < Number(at(before, 'size') ?? 0)) ||
-    property === 'backup_id',
+  // The backup is restored into a new volume, so that the present contents stay restorable.
+  replaces: (property, _before, after) => property === 'backup_id' && after.backup_id !== undefined,
+  forbids: (before, after) => shrinking(Number(before.size), Number(after.size)),
   create: async (thing) => {
     const made = await create(thing);
     if (made.done && at(thing.properties, 'read_only') === true)
@@ -212,6 +230,8 @@ export const volume: ResourceType = {
     const shown = await volumeOf(thing);
     if (shown === undefined) return done();
     const status = textOf(at(shown, 'status') ?? '');
+    // Deleted and restorable, by this stack or by its owner.
+    if (status === 'deleted') return done();
     if (status === 'deleting') return waiting();
     if (status === 'in-use' || status.endsWith('ing')) {
       if (thing.nowMs - thing.begunMs > 120_000)
@@ -220,7 +240,8 @@ export const volume: ResourceType = {
         });
       return waiting();
     }
-    await thing.ask({ ...volumes, method: 'DELETE', path: `/volumes/${thing.physicalId}` });
+    const path = `/volumes/${thing.physicalId}${retirementQuery(thing)}`;
+    await thing.ask({ ...volumes, method: 'DELETE', path });
     return waiting();
   },
   check: (thing) => until(thing, settled),
@@ -297,6 +318,7 @@ async function detach(thing: Thing, from: ValueMap): Promise<boolean> {
 
 export const volumeAttachment: ResourceType = {
   name: 'OS::Cinder::VolumeAttachment',
+  link: 'exclusive',
   properties: {
     instance_uuid: text({ ...needed, ...inPlace }),
     mountpoint: text(inPlace),
@@ -305,8 +327,8 @@ export const volumeAttachment: ResourceType = {
   attributes: {},
   create: attach,
   update: async (thing) => {
-    if (at(thing.progress, 'asked') === undefined && !(await detach(thing, thing.before)))
-      return waiting({ progress: { left: true } });
+    const moves = !isEqual(thing.before, thing.properties) && thing.progress.asked === undefined;
+    if (moves && !(await detach(thing, thing.before))) return waiting({ progress: { left: true } });
     return await attach(thing);
   },
   remove: async (thing) =>

@@ -1,0 +1,85 @@
+/** The data that a plan would destroy, in a stack and in the stacks nested in it. */
+import { unwanted } from '../plan/order.ts';
+import type { ThingRecord } from '../things/state.ts';
+import { resourceTypes } from '../types/all.ts';
+import type { HeldData } from '../types/type.ts';
+import { findStack, type StackView, viewOf } from './view.ts';
+
+export interface DataLoss {
+  /** Its name, after those of the nested stacks that it is in: `web/0/disk`. */
+  readonly resource: string;
+  readonly physicalId: string | null;
+  /** Such as "the contents of the volume". */
+  readonly what: string;
+  /** False if it depends on values that are known only during the update. */
+  readonly isCertain: boolean;
+  /** For how long afterwards it can be restored; 0 for not at all. */
+  readonly restorableSeconds: number;
+}
+
+export const lossOf = (
+  { core }: StackView,
+  { name, row }: ThingRecord,
+  { isRestorable }: HeldData,
+  what: string | undefined,
+): DataLoss[] => {
+  if (what === undefined) return [];
+  const restorableSeconds = isRestorable === true ? core.restorableSeconds : 0;
+  const { physical_id: physicalId } = row;
+  return [{ resource: name, physicalId, what, isCertain: true, restorableSeconds }];
+};
+
+export const below = (name: string, losses: readonly DataLoss[]): DataLoss[] =>
+  losses.map((one) => ({ ...one, resource: `${name}/${one.resource}` }));
+
+export const uncertain = (losses: readonly DataLoss[]): DataLoss[] =>
+  losses.map((one) => ({ ...one, isCertain: false }));
+
+/** Undefined unless the resource is a nested stack that exists. */
+export async function nestedView(view: StackView, thing: ThingRecord) {
+  if (thing.row.physical_id !== thing.id) return undefined;
+  const nested = await findStack(view.core, thing.id);
+  return nested?.deleted_at_us === null ? await viewOf(view.core, nested) : undefined;
+}
+
+export async function lostWith(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+  const { row, state } = thing;
+  if (row.deletion_policy === 'Retain' || row.physical_id === null) return [];
+  const holds = resourceTypes.get(row.stands_for)?.holds;
+  if (holds === undefined) return await lostWithin(view, thing);
+  const isUnfinished = state.applied === null && row.action === 'CREATE';
+  return isUnfinished ? [] : lossOf(view, thing, holds, holds.what(state.applied ?? state.wanted));
+}
+
+/** If every resource of a nested stack is deleted. */
+export async function lostWithin(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+  const nested = await nestedView(view, thing);
+  if (nested === undefined) return [];
+  const losses: DataLoss[] = [];
+  for (const one of nested.things) losses.push(...(await lostWith(nested, one)));
+  return below(thing.name, losses);
+}
+
+/** If an unchanged nested stack deletes what a failed update had replaced in it. */
+export async function lostInCleanup(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+  const nested = await nestedView(view, thing);
+  if (nested?.stack.has_leftovers !== 1) return [];
+  const going = new Set(unwanted(nested.definition.resources, nested.things));
+  const losses: DataLoss[] = [];
+  for (const one of nested.things)
+    losses.push(...(await (going.has(one) ? lostWith : lostInCleanup)(nested, one)));
+  return below(thing.name, losses);
+}
+
+/** The fields of a planned change in the API and in `stack plan --json`. */
+export const harmView = (harm: {
+  readonly losses: readonly DataLoss[];
+  readonly refusal: string | undefined;
+}) => ({
+  refusal: harm.refusal ?? null,
+  loses_data: harm.losses.length > 0,
+  data_loss: harm.losses.map(({ resource, physicalId, what, isCertain, restorableSeconds }) => ({
+    ...{ resource, physical_resource_id: physicalId, what },
+    ...{ certain: isCertain, restorable_seconds: restorableSeconds },
+  })),
+});

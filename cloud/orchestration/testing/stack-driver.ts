@@ -1,0 +1,93 @@
+/** One stack as tests use it, over any way to call the orchestration API. */
+import { systemClock } from '#common';
+
+// biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
+export type Parsed = any;
+export type Json = Readonly<Record<string, unknown>>;
+
+/** `path` begins with `/stacks`. */
+export type CallStacks = (
+  method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
+  path: string,
+  body?: Json,
+) => Promise<Parsed>;
+
+export const get = (resource: string) => ({ get_resource: resource });
+export const of = (type: string, properties: Json = {}, more: Json = {}) => ({
+  ...{ type: `OS::${type}`, properties, ...more },
+});
+export const hot = (resources: Json) => ({ heat_template_version: '2021-04-16', resources });
+
+/** With a resource that fails after all others are complete. */
+export const failing = (resources: Json): Json => ({
+  ...resources,
+  bad: of('Heat::TestResource', { fail: true }, { depends_on: Object.keys(resources) }),
+});
+
+export class StackDriver {
+  private readonly call: CallStacks;
+  private readonly name: string;
+  private path = '';
+
+  constructor(call: CallStacks, name: string) {
+    this.call = call;
+    this.name = name;
+  }
+
+  async create(resources: Json, more: Json = {}): Promise<string> {
+    const body = { stack_name: this.name, template: hot(resources), ...more };
+    this.path = `/stacks/${this.name}/${(await this.call('POST', '/stacks', body)).stack.id}`;
+    return await this.status();
+  }
+
+  async update(resources: Json, more: Json = {}): Promise<string> {
+    await this.ask('PUT', '', { template: hot(resources), disable_rollback: true, ...more });
+    return await this.status();
+  }
+
+  /** An update that fails at its very end, and is rolled back. */
+  rollBack(resources: Json, more: Json = {}): Promise<string> {
+    return this.update(failing(resources), { disable_rollback: false, ...more });
+  }
+
+  async act(action: string): Promise<string> {
+    await this.ask('POST', '/actions', { [action]: null });
+    return await this.status();
+  }
+
+  async remove(): Promise<string> {
+    await this.ask('DELETE', '');
+    return await this.status();
+  }
+
+  ask(method: Parameters<CallStacks>[0], below: string, body?: Json): Promise<Parsed> {
+    return this.call(method, this.path + below, body);
+  }
+
+  /** The planned changes of all kinds, in one list. */
+  async plan(resources: Json, more: Json = {}): Promise<Parsed[]> {
+    const answer = await this.ask('PUT', '/preview', { template: hot(resources), ...more });
+    return Object.values(answer.resource_changes).flat();
+  }
+
+  /** Physical ids by name; those in nested stacks after the name of their parent resource. */
+  async ids(): Promise<Parsed> {
+    const { resources } = await this.ask('GET', '/resources?nested_depth=5');
+    const nameOf = ({ parent_resource: parent, resource_name: name }: Parsed) =>
+      parent === undefined ? name : `${parent}/${name}`;
+    return Object.fromEntries(
+      resources.map((one: Parsed) => [nameOf(one), one.physical_resource_id]),
+    );
+  }
+
+  /** When the change has ended; with its reason if it failed. */
+  async status(): Promise<string> {
+    for (;;) {
+      const { stack } = await this.ask('GET', '?resolve_outputs=false');
+      const { stack_status: status, stack_status_reason: reason } = stack;
+      if (status.endsWith('COMPLETE')) return status;
+      if (status.endsWith('FAILED')) return `${status}: ${reason}`;
+      await systemClock.sleep(100);
+    }
+  }
+}

@@ -1,0 +1,20 @@
+/** Deleted volumes that can still be restored keep their volume type in use. */
+import { at, isList, isMap, type Value } from '../../template/value.ts';
+import type { Thing } from '../type.ts';
+
+const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as const;
+
+/** Whether such volumes, and no others of the project, have this type. */
+export async function hasOnlyRestorable(thing: Thing, typeId: string): Promise<boolean> {
+  const isUsed = async (query: string): Promise<boolean> => {
+    for (let marker = ''; ; ) {
+      const answer = await thing.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });
+      const listed: Value | undefined = answer && at(answer, 'volumes');
+      const page = isList(listed) ? listed.filter(isMap) : [];
+      if (page.some((one) => one.volume_type_id === typeId)) return true;
+      if (answer?.volumes_links === undefined) return false;
+      marker = `&marker=${page.at(-1)?.id}`;
+    }
+  };
+  return (await isUsed('status=deleted')) && !(await isUsed('limit=1000'));
+}

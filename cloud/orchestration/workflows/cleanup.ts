@@ -1,0 +1,127 @@
+/**
+ * The second half of a change. When every resource is as the revision wants it:
+ *
+ *  1. The stack commits to the revision. From then on there is no rollback.
+ *  2. It deletes what it has replaced or no longer has, users before what they use, and has its nested stacks do the same.
+ *
+ * A nested stack stops before step 1 until the stack around it gets here. So nothing is deleted while any part of the update can still fail.
+ */
+import { removable, unused, unwanted } from '../plan/order.ts';
+import { numbered, type StackView } from '../stacks/view.ts';
+import type { StackRow } from '../tables.ts';
+import { isEqual } from '../template/value.ts';
+import { removalKey } from '../things/live-thing.ts';
+import { type ThingRecord, undoOf, withChange } from '../things/state.ts';
+import { resourceTypes } from '../types/all.ts';
+import type { Removal } from '../types/type.ts';
+import { type Decision, nothing } from './decision.ts';
+import { hookOf, stopped } from './hooks.ts';
+
+export async function cleanUp(view: StackView): Promise<Decision> {
+  const { stack, things, content } = view;
+  const { resources } = view.definition;
+  const leftovers = unwanted(resources, things);
+  const nested = await nestedWithLeftovers(view);
+  const holders = things.filter((one) => nested.has(one.id) && !leftovers.includes(one));
+  const all = [...leftovers, ...holders];
+  if (content.defers !== undefined) return deferred(view, all);
+  // A cleanup that makes room follows a failed change: what that change was about to replace stays.
+  const unfinished = new Set(
+    things
+      .filter((one) => one.isCurrent && one.status !== 'COMPLETE' && resources.has(one.name))
+      .map(({ name }) => name),
+  );
+  const going = all.filter(({ name }) => !unfinished.has(name));
+  const next = removable(going, stack.wanted);
+  const waiting = next.flatMap((one) => (holders.includes(one) ? (nested.get(one.id) ?? []) : []));
+  const refused = waiting.find((one) => hasFailedSince(one, stack));
+  if (refused !== undefined && !things.some(({ status }) => status === 'IN_PROGRESS'))
+    return { ...nothing, failure: failureOf(refused) };
+  return {
+    ...removals(
+      view,
+      next.filter((one) => !holders.includes(one)),
+    ),
+    cleanups: waiting.filter((one) => isAtRest(one) && !hasFailedSince(one, stack)),
+    ...{ commits: true, settled: going.length === 0, hasLeftovers: going.length < all.length },
+  };
+}
+
+/** Only exclusive links go at once: another nested stack may need their target in this very update, and a rollback can create them again. */
+function deferred(view: StackView, all: readonly ThingRecord[]): Decision {
+  const { stack, things } = view;
+  const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
+  if (links.length > 0) return removals(view, removable(links, stack.wanted));
+  const hasLeftovers = all.length > 0 || things.some((one) => undoOf(stack, one) !== undefined);
+  return { ...nothing, settled: true, commits: !hasLeftovers, hasLeftovers };
+}
+
+async function nestedWithLeftovers({ core, stack }: StackView): Promise<Map<string, StackRow>> {
+  const rows = await core.db
+    .selectFrom('stack')
+    .selectAll()
+    .where('parent_id', '=', stack.id)
+    .where('has_leftovers', '=', 1)
+    .where('deleted_at_us', 'is', null)
+    .execute();
+  return new Map(rows.map((row) => [row.id, numbered(row)]));
+}
+
+const isAtRest = ({ failure, wanted, settled }: StackRow) => failure !== null || wanted === settled;
+
+const hasFailedSince = (nested: StackRow, around: StackRow): boolean =>
+  nested.failure !== null && Number(nested.begun_at_us) >= Number(around.begun_at_us);
+
+const failureOf = ({ parent_resource: name, failure }: StackRow): string =>
+  `Resource DELETE failed: resources.${name}: ${failure?.replace(/^Resource [A-Z]+ failed: /, '')}`;
+
+const typeOf = (row: ThingRecord['row']) => resourceTypes.get(row.stands_for);
+
+function removals(view: StackView, next: readonly ThingRecord[]): Decision {
+  const going = next.filter(isKnown);
+  const { resources } = view.definition;
+  const staying = view.things.filter((one) => one.isCurrent && resources.has(one.name));
+  const dropped = going.filter(
+    (one) => one.row.deletion_policy === 'Retain' || staying.some((other) => isTwin(one, other)),
+  );
+  const removed = going.filter((one) => !dropped.includes(one));
+  return { ...nothing, dropped, things: removed.map((one) => stopped(view, removing(view, one))) };
+}
+
+/** Whoever was killed while making it has to look first what came of it. */
+const isKnown = (thing: ThingRecord): boolean =>
+  thing.status !== 'IN_PROGRESS' || thing.row.physical_id !== null || hookOf(thing) !== undefined;
+
+/** Two rows for one thing: a key pair that was created again under its name, a renamed attachment, a volume that is an `external_id` now. */
+function isTwin(one: ThingRecord, other: ThingRecord): boolean {
+  const [type, otherType] = [typeOf(one.row), typeOf(other.row)];
+  const isSameId = one.row.physical_id !== null && one.row.physical_id === other.row.physical_id;
+  if (isSameId && type?.holds !== undefined && otherType?.holds !== undefined) return true;
+  const mayBe = type === otherType && (isSameId || type?.link !== undefined);
+  const isExternal = other.state.data.external !== undefined;
+  return mayBe && (isExternal ? isSameId : isEqual(one.state.applied, other.state.applied));
+}
+
+function removalOf({ stack, content }: StackView, { row, state }: ThingRecord): Removal {
+  if (stack.action === 'DELETE' && content.isAutomatic !== true) return 'requested';
+  const isUndone = Number(row.created_at_us) >= (content.rollback?.sinceUs ?? Infinity);
+  // A nested stack whose creation failed may have resources that were complete, and in use.
+  const isNested = row.physical_id === row.id;
+  const isUnfinished = row.action === 'CREATE' && state.applied === null && !isNested;
+  return isUndone || isUnfinished ? 'discarded' : 'retired';
+}
+
+const removing = (view: StackView, thing: ThingRecord): ThingRecord =>
+  withChange(
+    thing,
+    {
+      ...{ action: 'DELETE', status: 'IN_PROGRESS', reason: 'state changed' },
+      ...{ revision: view.stack.wanted, begun_at_us: view.core.nowUs() },
+      delegation: view.stack.delegation,
+    },
+    {
+      progress: { [removalKey]: removalOf(view, thing) },
+      // What it has is what there is to take back.
+      wanted: thing.state.applied ?? thing.state.wanted,
+    },
+  );

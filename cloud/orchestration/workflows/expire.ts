@@ -1,0 +1,82 @@
+/** Deletes what was kept only so that data can be restored, such as the image of a rebuilt server's disk, when that time is over. */
+import Type from 'typebox';
+import { declareWorkflow, type Workflow } from '#cloud/operations';
+import { isFailure } from '#common';
+import type { StackCore, Tx } from '../core.ts';
+import { isPassing } from '../failures.ts';
+import { findStack } from '../stacks/view.ts';
+import type { StackRow } from '../tables.ts';
+import { tokenFor } from '../things/live-thing.ts';
+import { askService } from '../things/requests.ts';
+import type { Expiry, Service } from '../types/type.ts';
+
+const input = Type.Object({
+  stackId: Type.String(),
+  service: Type.String(),
+  path: Type.String(),
+  name: Type.Optional(Type.String()),
+  atMs: Type.Number(),
+});
+
+/** Retired volumes are deleted first, and free their volume type. */
+const marginMs = 600_000;
+
+export async function startExpiry(
+  core: StackCore,
+  tx: Tx,
+  stack: StackRow,
+  expiry: Expiry,
+): Promise<void> {
+  const atMs = core.nowUs() / 1000 + core.settings.restorableMs + marginMs;
+  await core.operations.start(
+    {
+      ...{ workflow: 'stack.expire', input: { ...expiry, stackId: stack.id, atMs } },
+      ...{ projectId: stack.project_id, userId: stack.user_id },
+    },
+    tx,
+  );
+}
+
+export const expireWorkflow = (core: StackCore): Workflow =>
+  declareWorkflow({
+    name: 'stack.expire',
+    input,
+    pointOfNoReturn: 'delete',
+    steps: [
+      {
+        ...{ name: 'wait', timeoutMs: 60_000, retriesMax: 10 },
+        run: async ({ input: { atMs } }) => {
+          const leftMs = Math.ceil(atMs - core.nowUs() / 1000);
+          return leftMs > 0 ? { againAfterMs: leftMs } : undefined;
+        },
+      },
+      {
+        ...{ name: 'delete', timeoutMs: 60_000, retriesMax: 10 },
+        run: async ({ input: { stackId, service, path, name }, operation }) => {
+          await expire(core, operation.id, stackId, { service: service as Service, path }, name);
+          return undefined;
+        },
+      },
+    ],
+  });
+
+async function expire(
+  core: StackCore,
+  key: string,
+  stackId: string,
+  place: Expiry,
+  name: string | undefined,
+): Promise<void> {
+  const stack = await findStack(core, stackId);
+  if (stack === undefined) return;
+  const asker = { key, token: () => tokenFor(core, stack.delegation, stack) };
+  try {
+    const shown =
+      name === undefined ? {} : await askService(core, asker, { ...place, method: 'GET' });
+    if (shown?.name === name) await askService(core, asker, { ...place, method: 'DELETE' });
+  } catch (error) {
+    if (isPassing(error) || !isFailure(error)) throw error;
+    // Protected, or in use by something that was restored: its owner wants it.
+    core.log.warn({ err: error, stack: stackId, path: place.path }, 'an expired resource is kept');
+  }
+}
