@@ -86,20 +86,29 @@ function shown(value: unknown): string {
 }
 
 function renderPlan(lines: readonly StackPlanLine[]): string {
-  const changed = lines.filter(({ effect }) => effect !== 'none');
+  const changed = lines.filter((line) => line.effect !== 'none' || line.loses_data);
   if (changed.length === 0) return 'Nothing would change.';
-  const text = changed.map(({ resource, type, effect, reason, changes }) => {
+  const text = changed.map(({ resource, type, effect, reason, changes, refusal, data_loss }) => {
     const why = reason === null ? '' : `: ${reason}`;
     const properties = effect === 'create' || effect === 'delete' ? [] : changes;
     return [
-      `${signs[effect]} ${effect} ${resource} (${type})${why}`,
+      `${signs[effect]} ${effect === 'none' ? 'clean up' : effect} ${resource} (${type})${why}`,
       ...properties.map(({ property, before, replaces, ...rest }) => {
         const after = 'after' in rest ? shown(rest.after) : 'known after the change';
         return `    ${property}: ${shown(before)} -> ${after}${replaces ? '  (needs a new one)' : ''}`;
       }),
+      ...(refusal === null ? [] : [`    ! the update would fail: ${refusal}`]),
+      ...data_loss.map((loss) => `    ! ${renderLoss(loss)}`),
     ].join('\n');
   });
   return text.join('\n');
+}
+
+function renderLoss(loss: StackPlanLine['data_loss'][number]): string {
+  const { resource, what, certain, restorable_seconds: seconds } = loss;
+  const time = seconds % 3_600 === 0 ? `${seconds / 3_600} h` : `${seconds} s`;
+  const after = seconds === 0 ? 'cannot be restored' : `restorable for ${time}`;
+  return `${certain ? 'loses' : 'may lose'} data: ${what} (${resource}); ${after}`;
 }
 
 function renderExplanation({ stack, status, reason, resources }: StackExplanation): string {

@@ -11,6 +11,14 @@ export const parametersOf = async (wanted: Wanted): Promise<Parameters> =>
 
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
 
+export interface DataLoss {
+  /** With the nested stacks that it is in. */
+  readonly resource: string;
+  readonly certain: boolean;
+  /** 0 if it cannot be restored. */
+  readonly restorable_seconds: number;
+}
+
 export interface PropertyChange {
   readonly property: string;
   readonly before: unknown;
@@ -25,6 +33,9 @@ export interface Change {
   readonly type: string;
   readonly reason: string | null;
   readonly properties: readonly PropertyChange[];
+  /** Why the update would fail here. */
+  readonly refusal: string | null;
+  readonly losses: readonly DataLoss[];
 }
 
 interface ToldChange {
@@ -32,13 +43,17 @@ interface ToldChange {
   readonly resource_type: string;
   readonly reason: string | null;
   readonly property_changes: readonly PropertyChange[];
+  readonly refusal: string | null;
+  readonly data_loss: readonly DataLoss[];
 }
 
-type Lists = 'added' | 'updated' | 'replaced' | 'deleted';
+type Lists = 'added' | 'updated' | 'replaced' | 'deleted' | 'unchanged';
 const effects: readonly (readonly [Lists, Effect])[] = [
   ['deleted', 'delete'],
   ['replaced', 'replace'],
   ['updated', 'update'],
+  // An unchanged nested stack may still delete what a failed update had replaced in it.
+  ['unchanged', 'update'],
   ['added', 'create'],
 ];
 
@@ -49,10 +64,13 @@ export async function changesOf(place: Place, wanted: Wanted): Promise<readonly 
     resource_changes: Readonly<Record<Lists, readonly ToldChange[]>>;
   }>(path, asked('PATCH', wanted));
   return effects.flatMap(([list, effect]) =>
-    lists[list].map((told) => ({
-      ...{ effect, resource: told.resource_name, type: told.resource_type },
-      ...{ reason: told.reason, properties: told.property_changes },
-    })),
+    lists[list]
+      .filter((told) => list !== 'unchanged' || told.data_loss.length > 0)
+      .map((told) => ({
+        ...{ effect, resource: told.resource_name, type: told.resource_type },
+        ...{ reason: told.reason, properties: told.property_changes },
+        ...{ refusal: told.refusal, losses: told.data_loss },
+      })),
   );
 }
 
@@ -69,7 +87,7 @@ export async function foreseen(name: string, wanted: Wanted): Promise<readonly C
   }>('/stacks/preview', asked('POST', body));
   return stack.resources.map((told) => ({
     ...{ effect: 'create', resource: told.resource_name, type: told.resource_type },
-    ...{ reason: null, properties: [] },
+    ...{ reason: null, properties: [], refusal: null, losses: [] },
   }));
 }
 

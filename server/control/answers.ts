@@ -69,6 +69,19 @@ export interface StackPlanLine {
     readonly after?: unknown;
     readonly replaces: boolean;
   }[];
+  /** Why the update would fail here. */
+  readonly refusal: string | null;
+  readonly loses_data: boolean;
+  readonly data_loss: readonly {
+    /** With the nested stacks that it is in: `web/0/disk`. */
+    readonly resource: string;
+    readonly physical_resource_id: string | null;
+    readonly what: string;
+    /** False if it depends on values that are known only during the update. */
+    readonly certain: boolean;
+    /** 0 if it cannot be restored. */
+    readonly restorable_seconds: number;
+  }[];
 }
 
 /** What `stack explain` prints. */

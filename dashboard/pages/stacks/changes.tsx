@@ -1,5 +1,5 @@
 /** What a template would do, resource by resource, with the reason of each change. */
-import type { Change, PropertyChange } from '../../api/templates.ts';
+import type { Change, DataLoss, PropertyChange } from '../../api/templates.ts';
 import { textOf } from '../../parts/notes.tsx';
 import { p } from '../../words/pages.ts';
 
@@ -19,11 +19,15 @@ export function Changes({ of, refusal }: ChangesProps) {
     <section class="card changes">
       <h3>{p.networks.plan}</h3>
       <ul class="plain">
-        {of.map(({ effect, resource, type, reason, properties }) => (
-          <li key={resource} class={effect}>
+        {of.map(({ effect, resource, type, reason, properties, refusal: why, losses }, place) => (
+          <li key={`${resource} ${place}`} class={effect}>
             <span aria-hidden="true">{signs[effect]}</span> {p.stacks.effects[effect]}{' '}
             <bdi>{resource}</bdi> <small>{type}</small>
             {reason !== null && <small class="why">{reason}</small>}
+            {why !== null && <strong class="loss">{why}</strong>}
+            {losses.map((one, at) => (
+              <Loss key={`${one.resource} ${at}`} of={one} />
+            ))}
             {(effect === 'update' || effect === 'replace') && (
               <ul class="plain">
                 {properties.map((one) => (
@@ -35,6 +39,16 @@ export function Changes({ of, refusal }: ChangesProps) {
         ))}
       </ul>
     </section>
+  );
+}
+
+function Loss({ of }: { readonly of: DataLoss }) {
+  const { losesData, mayLoseData, restorable, notRestorable } = p.stacks;
+  return (
+    <strong class="loss">
+      {of.certain ? losesData : mayLoseData}: <bdi>{of.resource}</bdi> (
+      {of.restorable_seconds > 0 ? restorable : notRestorable})
+    </strong>
   );
 }
 

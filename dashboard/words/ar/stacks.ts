@@ -43,6 +43,10 @@ export const stacks: PageWords['stacks'] = {
   },
   noChange: 'لن يتغيّر شيء.',
   knownLater: 'يُعرف بعد إنشائه',
+  losesData: 'فقدان بيانات',
+  mayLoseData: 'فقدان محتمل للبيانات',
+  restorable: 'يمكن استعادتها لمدة محدودة',
+  notRestorable: 'لا يمكن استعادتها',
   needsNew: 'يتطلّب موردًا جديدًا',
   states: {
     INIT_COMPLETE: 'ينتظر غيره',

@@ -47,6 +47,10 @@ export const stacks: PageWords['stacks'] = {
   },
   noChange: 'Nichts würde sich ändern.',
   knownLater: 'steht erst danach fest',
+  losesData: 'Datenverlust',
+  mayLoseData: 'Möglicher Datenverlust',
+  restorable: 'für begrenzte Zeit wiederherstellbar',
+  notRestorable: 'nicht wiederherstellbar',
   needsNew: 'geht nur mit einem neuen',
   states: {
     INIT_COMPLETE: 'wartet auf andere',

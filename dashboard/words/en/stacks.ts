@@ -45,6 +45,10 @@ export const stacks = {
   },
   noChange: 'Nothing would change.',
   knownLater: 'known when it is there',
+  losesData: 'Loses data',
+  mayLoseData: 'May lose data',
+  restorable: 'can be restored for a limited time',
+  notRestorable: 'cannot be restored',
   needsNew: 'only a new one can have it',
   states: {
     INIT_COMPLETE: 'waiting for others',

@@ -1,6 +1,6 @@
 /** The control calls behind `pileus stack …`. */
 import { Type } from 'typebox';
-import type { StackOperators } from '#cloud/orchestration';
+import { harmView, type StackOperators } from '#cloud/orchestration';
 import type { StackExplanation, StackPlanLine, StackReplay } from '../../control/answers.ts';
 import { parseArguments } from '../../control/arguments.ts';
 import type { ControlHandler } from '../../control/protocol.ts';
@@ -24,14 +24,16 @@ const Explain = Type.Object({ stack: Name });
 export const stackCalls = (stacks: StackOperators): Readonly<Record<string, ControlHandler>> => ({
   'stack-plan': async (args): Promise<readonly StackPlanLine[]> => {
     const { stack, ...wanted } = parseArguments(Plan, args);
-    return (await stacks.plan(stack, wanted)).map(({ name, type, effect, changes, reason }) => ({
-      ...{ resource: name, type, effect, reason: reason ?? null },
-      changes: changes.map(({ property, before, after, replaces }) => ({
-        ...{ property, before, replaces },
-        // What is not known yet has no value at all.
-        ...(after === undefined ? {} : { after }),
-      })),
-    }));
+    return (await stacks.plan(stack, wanted)).map(
+      ({ name, type, effect, changes, reason, ...harm }) => ({
+        ...{ resource: name, type, effect, reason: reason ?? null, ...harmView(harm) },
+        changes: changes.map(({ property, before, after, replaces }) => ({
+          ...{ property, before, replaces },
+          // What is not known yet has no value at all.
+          ...(after === undefined ? {} : { after }),
+        })),
+      }),
+    );
   },
   'stack-replay': async (args): Promise<StackReplay> => {
     const { stack, group, days, ...wanted } = parseArguments(Replay, args);
