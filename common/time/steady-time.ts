@@ -1,5 +1,5 @@
 /** Wall time for decisions to delete old data, which a clock that jumps forward must not hasten. */
-import type { Clock } from './clock.ts';
+import type { Clock } from '../clock.ts';
 
 /**
  * Returns a source of microseconds since 1970 that is never ahead of the wall clock and at most twice as fast as real time. It follows a
