@@ -37,6 +37,10 @@ export function checkConditions(
     Math.floor(present.modifiedUs / 1_000_000) > ifUnmodifiedSinceS
   )
     throw conditionFailed('if-unmodified-since');
+  if (present.modifiedUs > (conditions.ifUnmodifiedSinceUs ?? Infinity))
+    throw conditionFailed('if-unmodified-since');
+  if (conditions.ifDeleteAtS !== undefined && conditions.ifDeleteAtS !== present.deleteAtS)
+    throw conditionFailed('if-delete-at');
   checkFacts(conditions, present);
 }
 

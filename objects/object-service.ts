@@ -66,6 +66,10 @@ export interface WriteConditions {
   /** Exactly this size; exactly this second of modification. */
   readonly ifSize?: number;
   readonly ifModifiedAtS?: number;
+  /** As `ifUnmodifiedSinceS`, to the microsecond. */
+  readonly ifUnmodifiedSinceUs?: number;
+  /** The object expires at exactly this second. */
+  readonly ifDeleteAtS?: number;
 }
 
 /** What the body turned out to be. */

@@ -1,6 +1,6 @@
 /** Small documents that a dialect keeps for an account: users, roles and their like. Texts by kind, owner and name. */
 import { Buffer } from 'node:buffer';
-import type { RowRef } from '#cluster';
+import type { RowChange, RowRef, UpdateOptions } from '#cluster';
 import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
 import { encodeJsonRow, JsonRow } from './rows/json-row.ts';
@@ -19,6 +19,7 @@ export interface Records {
   update(
     place: RecordPlace,
     change: (present: string | undefined) => string | undefined,
+    options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<void>;
   list(
     of: { readonly kind: string; readonly owner: string },
@@ -40,15 +41,16 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
       const row = await tables.get(refOf(place));
       return row === undefined ? undefined : new JsonRow('r', row.meta).text('text');
     },
-    update: async (place, change) => {
-      await tables.update(refOf(place), (present) => {
+    update: async (place, change, options) => {
+      const decide: RowChange = (present) => {
         const before =
           present === undefined ? undefined : new JsonRow('r', present.meta).text('text');
         const text = change(before);
         if (text !== undefined)
           return { meta: encodeJsonRow('r', { text }), bytes: 0, body: Buffer.alloc(0) };
         return present === undefined ? 'keep' : 'delete';
-      });
+      };
+      await tables.update(refOf(place), decide, options);
     },
     list: async (of, { after, limit }) => {
       const page = await tables.list({

@@ -1,4 +1,5 @@
 /** Accounts: always there, empty until used. */
+import type { UpdateOptions } from '#cluster';
 import type { Fields, Page } from '../fields.ts';
 
 export interface Account {
@@ -53,8 +54,9 @@ export interface AccountService {
   update(
     account: string,
     change: (present: Account) => { readonly metadata?: Fields; readonly system?: Fields },
+    options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<Account>;
-  /** Forgets what was said of the account; its containers are none of it. */
-  remove(account: string): Promise<void>;
+  /** Deletes the account's metadata, if `mayGo` holds for it at that moment. Its containers are not touched. */
+  remove(account: string, mayGo: (present: Account) => boolean): Promise<void>;
   listContainers(account: string, request: ListContainers): Promise<Page<ContainerListEntry>>;
 }

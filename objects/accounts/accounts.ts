@@ -26,10 +26,10 @@ export function createAccounts(
   return {
     get,
     peek: (account) => recent.find(account) ?? recent.keep(account, get(account)),
-    update: async (account, change) => {
+    update: async (account, change, options) => {
       recent.forget(account);
       let next: Account | undefined;
-      await context.tables.update(accountRef(account), (present): RowValue => {
+      const decide = (present: StoredRow | undefined): RowValue => {
         const old = decodeAccount(account, present);
         next = { ...old, createdUs: old.createdUs ?? context.clock.nowUs(), ...change(old) };
         const { createdUs, metadata, system } = next;
@@ -38,12 +38,15 @@ export function createAccounts(
           bytes: 0,
           body: noBytes,
         };
-      });
+      };
+      await context.tables.update(accountRef(account), decide, options);
       recent.forget(account);
       return next ?? decodeAccount(account, undefined);
     },
-    remove: async (account) => {
-      await context.tables.delete(accountRef(account));
+    remove: async (account, mayGo) => {
+      await context.tables.update(accountRef(account), (present) =>
+        present !== undefined && mayGo(decodeAccount(account, present)) ? 'delete' : 'keep',
+      );
       recent.forget(account);
     },
     usage: (account) => accountUsage(context, containers, account),

@@ -116,6 +116,23 @@ describe('lists of names', () => {
     expect(await client.status('HEAD', path)).toBe(404);
   });
 
+  test('are read with a byte order mark and in UTF-16, and refused with bare carriage returns', async () => {
+    const path = await client.container();
+    const headers = { ...json, 'Content-Type': 'text/plain' };
+    const report = async (body: Buffer) => {
+      for (const name of ['é', 'b']) await client.put(`${path}/${name}`, 'x');
+      return JSON.parse((await client.ask('POST', '?bulk-delete', { headers, body })).text);
+    };
+    for (const encoding of ['utf8', 'utf16le'] as const) {
+      const list = Buffer.from(`\ufeff${path}/é\r\n${path}/b\r\n`, encoding);
+      expect(await report(list)).toMatchObject({ 'Number Deleted': 2, Errors: [] });
+    }
+    expect(await report(Buffer.from(`${path}/é\r${path}/b\r`))).toMatchObject({
+      'Response Body': expect.stringContaining('carriage return'),
+      'Number Deleted': 0,
+    });
+  });
+
   test('names may come as they are, whatever their last byte looks like', async () => {
     const path = await client.container();
     await client.put(`${path}/voil%C3%A0`, 'x');
@@ -222,6 +239,70 @@ describe('static large objects', () => {
     expect(await client.status('DELETE', all)).toBe(204);
     for (const name of ['big', 's1', 's2'])
       expect(await client.status('GET', `${path}/${name}`)).toBe(404);
+  });
+
+  test.each(['', '&async=yes'])('a segment that was replaced is not deleted%s', async (later) => {
+    const path = await large();
+    await client.put(`${path}/s2`, 'another upload');
+    await client.ask('DELETE', `${path}/big?multipart-manifest=delete${later}`);
+    for (const name of ['big', 's1'])
+      expect(await client.status('GET', `${path}/${name}`)).toBe(404);
+    expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
+  });
+
+  test('nor is it rolled back where a versions container keeps the old one', async () => {
+    const path = await large();
+    const headers = { 'X-Versions-Location': (await client.container()).slice(1) };
+    await client.ask('POST', path, { headers });
+    await client.put(`${path}/s2`, 'another upload');
+    await client.ask('DELETE', `${path}/big?multipart-manifest=delete`);
+    expect(await client.names(path)).toEqual(['s2']);
+    expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
+  });
+
+  test('a nested manifest that was replaced keeps its segments; a symlink goes without its target', async () => {
+    const path = await large();
+    const manifestOf = (...names: string[]) =>
+      JSON.stringify(names.map((name) => ({ path: `${path}/${name}` })));
+    await client.put(`${path}/link`, '', { 'X-Symlink-Target': `${path.slice(1)}/s1` });
+    await client.put(`${path}/top?multipart-manifest=put`, manifestOf('big', 'link'));
+    await client.put(`${path}/big?multipart-manifest=put`, manifestOf('s2'));
+    await client.ask('DELETE', `${path}/top?multipart-manifest=delete`);
+    expect(await client.names(path)).toEqual(['big', 's1', 's2']);
+  });
+
+  test("deleting an older version later leaves the current one's segments", async () => {
+    const segments = await large();
+    const path = await client.container({ 'X-Versions-Enabled': 'true' });
+    const put = (name: string) =>
+      client.put(
+        `${path}/o?multipart-manifest=put`,
+        JSON.stringify([{ path: `${segments}/${name}` }]),
+      );
+    const older = (await put('s1')).headers.get('x-object-version-id');
+    await put('s2');
+    const query = `multipart-manifest=delete&async=yes&version-id=${older}`;
+    expect(await client.status('DELETE', `${path}/o?${query}`)).toBe(204);
+    expect((await client.ask('GET', `${path}/o`)).text).toBe('bbbb');
+    expect(await client.status('GET', `${segments}/s1`)).toBe(404);
+  });
+
+  test('deleting a dynamic large object deletes no segment', async () => {
+    const path = await large();
+    await client.put(`${path}/dynamic`, '', { 'X-Object-Manifest': `${path.slice(1)}/s` });
+    await client.ask('DELETE', `${path}/dynamic?multipart-manifest=delete`);
+    await client.ask('DELETE', `${path}/dynamic`);
+    expect(await client.names(path)).toEqual(['big', 's1', 's2']);
+  });
+
+  test('a manifest is read in UTF-16, and refused in Latin-1 or with a key twice', async () => {
+    const path = await large();
+    const put = (body: string | Buffer) =>
+      client.ask('PUT', `${path}/m?multipart-manifest=put`, { body });
+    expect((await put(Buffer.from(`\ufeff[{"path":"${path}/s1"}]`, 'utf16le'))).status).toBe(201);
+    expect((await put(Buffer.from(`[{"path":"${path}/é"}]`, 'latin1'))).text).toContain('UTF-8');
+    const twice = await put(`[{"path":"${path}/s1","path":"${path}/s2"}]`);
+    expect([twice.status, twice.text]).toEqual([400, expect.stringContaining('"path" twice')]);
   });
 
   test('a copied manifest needs the right to its segments', async () => {

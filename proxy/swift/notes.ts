@@ -21,12 +21,25 @@ export async function readNote(
   return await records.find({ kind, owner: set, name: key });
 }
 
-export async function writeNote({ records }: Records, set: string, note: Note): Promise<void> {
-  await records.update({ kind, owner: set, name: note.key }, () => note.value);
+/** `frees`: the note leads to a deletion, so a full device accepts it. */
+export async function writeNote(
+  { records }: Records,
+  set: string,
+  note: Note,
+  options?: { readonly frees: boolean },
+): Promise<void> {
+  await records.update({ kind, owner: set, name: note.key }, () => note.value, options);
 }
 
 export async function removeNote({ records }: Records, set: string, key: string): Promise<void> {
   await records.update({ kind, owner: set, name: key }, () => undefined);
+}
+
+/** Removes a note that has been worked off, unless it was written again with another value since. */
+export async function finishNote({ records }: Records, set: string, note: Note): Promise<void> {
+  await records.update({ kind, owner: set, name: note.key }, (present) =>
+    present === note.value ? undefined : present,
+  );
 }
 
 export async function listNotes(

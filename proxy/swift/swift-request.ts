@@ -38,6 +38,8 @@ export interface InternalRights {
   readonly restoring?: boolean;
   /** Comes from another cluster's container sync, as it was there. */
   readonly synced?: boolean;
+  /** Of a DELETE: the ETags that the object may have. With another one the answer is 412. */
+  readonly ifMatch?: readonly string[];
 }
 
 export interface ContainerRequest extends SwiftRequest {

@@ -1,6 +1,10 @@
 /** What goes on beside requests: container sync between two clusters, accounts that are emptied; and encryption. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { systemClock } from '#common';
 import { SwiftClient } from '../testing/swift-client.ts';
+import { readNote, writeNote } from './notes.ts';
+import { noteExpiry } from './objects/expirer.ts';
 
 /** Until it is so: workers have intervals of their own. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
@@ -9,6 +13,21 @@ async function until(holds: () => Promise<boolean>): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
   throw new Error('it did not come to be');
+}
+
+const account = 'AUTH_id-demo';
+
+/** Lets something happen between a request's look at an object and its write. */
+function afterHead({ door }: SwiftClient, name: string, meanwhile: () => Promise<unknown>): void {
+  const { objects } = door.objects;
+  const head = objects.head.bind(objects);
+  const spy = vi.spyOn(objects, 'head').mockImplementation(async (...ref) => {
+    const found = await head(...ref);
+    if (ref[0].name !== name) return found;
+    spy.mockRestore();
+    await meanwhile();
+    return found;
+  });
 }
 
 describe('container sync', () => {
@@ -68,6 +87,26 @@ describe('container sync', () => {
     expect((await there.ask('GET', '/copy/o')).text).toBe('newer');
   });
 
+  test.each(['PUT', 'DELETE'])(
+    'a %s leaves what is written over there meanwhile',
+    async (method) => {
+      const name = `raced-${method}`;
+      await here.put(`/original/${name}`, 'first');
+      await until(async () => (await there.status('HEAD', `/copy/${name}`)) === 200);
+      const raced = Promise.withResolvers<void>();
+      afterHead(there, name, async () => {
+        await systemClock.sleep(2);
+        await there.put(`/copy/${name}`, 'newest');
+        raced.resolve();
+      });
+      await here.ask(method, `/original/${name}`, method === 'PUT' ? { body: 'second' } : {});
+      await raced.promise;
+      await here.put(`/original/${name}-next`, 'x');
+      await until(async () => (await there.status('HEAD', `/copy/${name}-next`)) === 200);
+      expect((await there.ask('GET', `/copy/${name}`)).text).toBe('newest');
+    },
+  );
+
   test('lets nobody in without both keys', async () => {
     for (const auth of ['', 'realm', 'realm nonce 00', 'other nonce 00', 'realm nonce 00 more']) {
       const headers = { 'X-Container-Sync-Auth': auth, 'X-Timestamp': '1' };
@@ -103,9 +142,82 @@ describe('objects with a time to go', () => {
     expect(client.door.cluster.stored.size).toBeLessThanOrEqual(2);
     await client.close();
   });
+
+  test('go although an earlier hour has one that cannot be deleted', async () => {
+    const client = await SwiftClient.open({ expireIntervalMs: 20 });
+    const { objects, cluster } = client.door;
+    const path = await client.container();
+    const container = await objects.containers.open(account, path.slice(1));
+    const nowS = Math.floor(systemClock.nowUs() / 1_000_000);
+    cluster.fault = (operation, what) => {
+      if (operation === 'update' && /^object\/.*stuck$/.test(what)) throw new Error('down');
+    };
+    for (const [object, deleteAtS] of [
+      ['stuck', nowS - 7_200],
+      ['due', nowS - 5],
+    ] as const) {
+      await objects.objects.put({ container, name: object, body: Buffer.from('x'), deleteAtS });
+      const noted = { account, container: container.name, object };
+      await noteExpiry({ objects }, noted, deleteAtS, { frees: false });
+    }
+    const cursor = { key: 'hour', value: String(Math.floor(nowS / 3_600) - 3) };
+    await writeNote(objects, 'expirer', cursor);
+    await until(async () => (await client.names(path)).join() === 'stuck');
+    cluster.fault = () => undefined;
+    await until(async () => (await client.names(path)).length === 0);
+    await client.close();
+  });
+
+  test('X-If-Delete-At holds when the object is deleted, not only when it is looked at', async () => {
+    const client = await SwiftClient.open();
+    const path = await client.container();
+    await client.put(`${path}/o`, 'old', { 'X-Delete-At': '4000000000' });
+    afterHead(client, 'o', () => client.put(`${path}/o`, 'new'));
+    const headers = { 'X-If-Delete-At': '4000000000' };
+    expect(await client.status('DELETE', `${path}/o`, { headers })).toBe(412);
+    expect((await client.ask('GET', `${path}/o`)).text).toBe('new');
+    await client.close();
+  });
 });
 
 describe('deleted accounts', () => {
+  const managed = { accountManagement: true, reapIntervalMs: 20 };
+  const isReaped = ({ door }: SwiftClient) =>
+    until(async () => (await readNote(door.objects, 'deleted-account', account)) === undefined);
+
+  test('a note that outlived the deletion does not empty the account that took its place', async () => {
+    const client = await SwiftClient.open(managed);
+    const path = await client.container();
+    await client.put(`${path}/o`, 'kept');
+    await writeNote(client.door.objects, 'deleted-account', { key: account, value: '' });
+    await isReaped(client);
+    expect((await client.ask('GET', `${path}/o`)).text).toBe('kept');
+    await client.close();
+  });
+
+  test.each([{}, { 'X-Versions-Enabled': 'true' }])(
+    'what was written after the deletion stays (%j)',
+    async (headers) => {
+      const client = await SwiftClient.open(managed);
+      const { objects } = client.door;
+      const path = await client.container(headers);
+      for (const name of ['old', 'old', 'replaced']) await client.put(`${path}/${name}`, 'before');
+      const system = { 'deleted-us': String(systemClock.nowUs()) };
+      await systemClock.sleep(5);
+      await client.put(`${path}/replaced`, 'after');
+      const later = await client.container();
+      await objects.accounts.update(account, () => ({ system }));
+      // The first request ended before it wrote the note; its repetition starts the reaper.
+      expect(await client.status('DELETE', '', { as: 'root' })).toBe(404);
+      await isReaped(client);
+      expect(await client.names('')).toEqual([path.slice(1), later.slice(1)]);
+      const versions = JSON.parse((await client.ask('GET', `${path}?versions`)).text);
+      expect(versions).toMatchObject([{ name: 'replaced' }]);
+      expect((await client.ask('GET', `${path}/replaced`)).text).toBe('after');
+      await client.close();
+    },
+  );
+
   test('are gone at once, emptied soon, and can be made again', async () => {
     const client = await SwiftClient.open({ accountManagement: true, reapIntervalMs: 20 });
     const path = await client.container({ 'X-Versions-Enabled': 'true' });

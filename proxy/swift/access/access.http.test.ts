@@ -44,7 +44,14 @@ describe('account ACLs', () => {
   });
 
   test('that mean nothing are refused with what is wrong', async () => {
-    for (const acl of ['nonsense', '[1]', '{"owner":[]}', '{"admin":"x"}', '{"admin":[1]}']) {
+    for (const acl of [
+      '{"admin":["a"],"admin":[]}',
+      'nonsense',
+      '[1]',
+      '{"owner":[]}',
+      '{"admin":"x"}',
+      '{"admin":[1]}',
+    ]) {
       const headers = { 'X-Account-Access-Control': acl };
       const answer = await client.ask('POST', '', { headers });
       expect([answer.status, answer.text.slice(0, 33)]).toEqual([

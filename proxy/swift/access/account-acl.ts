@@ -4,6 +4,7 @@ import type { Account } from '#objects';
 import type { AccountRight } from '../../access/caller.ts';
 import { type Caller, isOwnAccount, isOwner, projectOf, rulesOf } from '../../access/caller.ts';
 import { namesAreDefault } from '../../access/entries.ts';
+import { repeatedKey } from '../../repeated-key.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
 import { jsonText } from '../text.ts';
@@ -23,6 +24,8 @@ export function cleanAccountAcl(text: string): string {
     });
   const parsed = text === '' ? {} : parseObject(text);
   if (parsed === undefined) throw problem(`Syntax error in input (${jsonText(text)})`);
+  const repeated = repeatedKey(text);
+  if (repeated !== undefined) throw problem(`Key ${jsonText(repeated)} appears twice`);
   for (const name of Object.keys(parsed))
     if (!rights.some((right) => right === name))
       throw problem(`Key ${jsonText(name)} not recognized`);

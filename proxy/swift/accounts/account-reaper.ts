@@ -1,4 +1,9 @@
-/** Empties deleted accounts: every version of every object, then the containers, then the account's own row. Resumes where it was left. */
+/**
+ * Empties deleted accounts: every version of every object, then the containers, then the account's own row.
+ *
+ * A note says only where to look. The account's mark says whether it is deleted, and when: nothing written after that moment is
+ * deleted, whether it came through S3, or after another process had finished and the account was created again.
+ */
 
 import {
   type BackgroundWork,
@@ -8,15 +13,23 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type { Container, VersionListEntry } from '#objects';
+import type { Account, Container, ObjectSummary, VersionSummary } from '#objects';
 import { versioningOf } from '#objects';
-import { listNotes, removeNote } from '../notes.ts';
+import { finishNote, listNotes, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
-export const deletedSet = 'deleted-account';
+const deletedSet = 'deleted-account';
+
+/** The system field of a deleted account: the time of the deletion, in microseconds. */
+export const deletedField = 'deleted-us';
 
 const pageMax = 1_000;
 const inFlightMax = 8;
+
+export async function noteDeleted({ objects }: SwiftServices, account: Account): Promise<void> {
+  const note = { key: account.name, value: account.system[deletedField] ?? '' };
+  await writeNote(objects, deletedSet, note, { frees: true });
+}
 
 /** Undefined where accounts cannot be deleted. */
 export function startAccountReaper(services: SwiftServices): RunningWorker | undefined {
@@ -40,77 +53,82 @@ class Reaper implements BackgroundWork {
     const { objects, log } = this.services;
     this.lastError = undefined;
     const page = await listNotes(objects, deletedSet, { limit: pageMax });
-    for (const { key } of page.entries) {
+    for (const note of page.entries) {
       if (signal.aborted) break;
       try {
-        await this.reap(key, signal);
+        await this.reap(note.key, signal);
+        await finishNote(objects, deletedSet, note);
       } catch (error) {
-        log.warn({ account: key, reason: messageOf(error) }, 'account not emptied yet');
-        this.lastError = new Error(`account ${key}: ${messageOf(error)}`);
+        if (signal.aborted) break;
+        log.warn({ account: note.key, reason: messageOf(error) }, 'account not emptied yet');
+        this.lastError = new Error(`account ${note.key}: ${messageOf(error)}`);
       }
     }
     return 'idle';
   }
 
-  /** Fails when something could not be deleted; when it is interrupted, the next step goes on. */
+  /** Fails when it is interrupted or something could not be deleted; the next step goes on. */
   private async reap(account: string, signal: AbortSignal): Promise<void> {
     const { accounts, containers } = this.services.objects;
-    for (;;) {
-      const page = await accounts.listContainers(account, { limit: pageMax });
-      if (page.entries.length === 0) break;
+    const mark = (await accounts.get(account)).system[deletedField];
+    if (mark === undefined) return;
+    const deletedUs = Number(mark);
+    for (let marker: string | undefined = ''; marker !== undefined; ) {
+      const page = await accounts.listContainers(account, { limit: pageMax, marker });
       for (const { name } of page.entries) {
         if (name === undefined) continue;
-        if (signal.aborted) return;
-        await this.empty(await containers.open(account, name));
-        await containers.delete(account, name);
+        const container = await containers.open(account, name);
+        if (container.createdUs > deletedUs) continue;
+        if (await this.empty({ container, deletedUs, signal }))
+          await containers.delete(account, name);
       }
+      marker = page.more ? page.entries.at(-1)?.name : undefined;
     }
-    await accounts.remove(account);
-    await removeNote(this.services.objects, deletedSet, account);
+    await accounts.remove(account, ({ system }) => system[deletedField] === mark);
   }
 
-  private async empty(container: Container): Promise<void> {
-    const { containers } = this.services.objects;
-    for (;;) {
-      const names = (await containers.list(container, { limit: pageMax })).entries;
-      await this.deleteAll(
-        container,
-        names.map((entry) => entry.name),
-      );
-      if (names.length === 0) break;
-    }
-    if (versioningOf(container) === 'off') return;
-    for (;;) {
-      const { entries } = await containers.listVersions(container, { limit: pageMax });
-      await this.deleteVersions(container, entries);
-      if (entries.length === 0) return;
-    }
-  }
-
-  private async deleteAll(
-    container: Container,
-    names: readonly (string | undefined)[],
-  ): Promise<void> {
-    for (let at = 0; at < names.length; at += inFlightMax)
-      await Promise.all(
-        names.slice(at, at + inFlightMax).map(async (name = '') => {
-          await this.services.objects.objects.delete({ container, name });
-        }),
-      );
-  }
-
-  private async deleteVersions(
-    container: Container,
-    entries: readonly VersionListEntry[],
-  ): Promise<void> {
-    for (const entry of entries) {
-      if (entry.name === undefined) continue;
-      const { name, versionId } = entry;
+  /** False when the container holds something that was written after the deletion. */
+  private async empty({ container, deletedUs, signal }: Emptying): Promise<boolean> {
+    const { containers, objects } = this.services.objects;
+    const isVersioned = versioningOf(container) !== 'off';
+    let isEmpty = true;
+    const remove = async (entry: ObjectSummary | VersionSummary): Promise<void> => {
+      const { name, versionId, modifiedUs } = entry;
+      // A delete marker holds no data, whenever it was written.
+      const isMarker = 'isDeleteMarker' in entry && entry.isDeleteMarker;
+      const conditions = { ifUnmodifiedSinceUs: isMarker ? modifiedUs : deletedUs };
+      const version = isVersioned && versionId !== undefined ? { versionId } : {};
       try {
-        await this.services.objects.objects.delete({ container, name }, { versionId });
+        await objects.delete({ container, name }, { conditions, ...version });
       } catch (error) {
-        if (!isFailure(error, 'missing')) throw error;
+        if (isFailure(error) && error.code === 'condition-failed') isEmpty = false;
+        else if (!isFailure(error, 'missing')) throw error;
       }
+    };
+    // The versions of one name go one after the other.
+    const width = isVersioned ? 1 : inFlightMax;
+    for (let after: ObjectSummary | VersionSummary | undefined; ; ) {
+      const page = isVersioned
+        ? await containers.listVersions(container, { limit: pageMax, ...versionsAfter(after) })
+        : await containers.list(container, { limit: pageMax, marker: after?.name ?? '' });
+      const entries = page.entries.flatMap((entry) => (entry.name === undefined ? [] : [entry]));
+      for (let at = 0; at < entries.length; at += width) {
+        signal.throwIfAborted();
+        await Promise.all(entries.slice(at, at + width).map(remove));
+      }
+      if (!page.more) return isEmpty;
+      after = entries.at(-1) ?? after;
     }
   }
+}
+
+interface Emptying {
+  readonly container: Container;
+  readonly deletedUs: number;
+  readonly signal: AbortSignal;
+}
+
+function versionsAfter(last: ObjectSummary | VersionSummary | undefined) {
+  if (last === undefined || !('position' in last)) return {};
+  return { nameMarker: last.name, versionMarker: last.position };
 }

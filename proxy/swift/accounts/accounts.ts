@@ -8,7 +8,6 @@ import { accountAclField, cleanAccountAcl, domainOf } from '../access/account-ac
 import { dropOwners } from '../containers/containers.ts';
 import { listingReply, readFormat, readRange, renderContainers } from '../containers/listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
-import { writeNote } from '../notes.ts';
 import { htmlType, page, refusal } from '../refusal.ts';
 import { applyQuoting, writeQuoting } from '../stages/etag-quoter.ts';
 import { readOnlyField, readOnlyHeader } from '../stages/read-only.ts';
@@ -19,7 +18,7 @@ import {
   type SwiftServices,
 } from '../swift-request.ts';
 import { fromHeader, timestamp, titleCase, toHeader } from '../text.ts';
-import { deletedSet } from './account-reaper.ts';
+import { deletedField, noteDeleted } from './account-reaper.ts';
 import { applyQuotas, writeQuotas } from './quota-headers.ts';
 
 const nameBytesMax = 256;
@@ -121,9 +120,6 @@ function accountFields(
   return readOnly === undefined ? limited : { ...limited, [readOnlyField]: readOnly };
 }
 
-/** An account's status as the reaper reads it. */
-export const deletedField = 'deleted-us';
-
 function isDeleted(account: Account): boolean {
   return account.system[deletedField] !== undefined;
 }
@@ -170,10 +166,12 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
   const before = await accounts.get(name);
   if (before.createdUs === undefined && (await accounts.usage(name)).containers === 0)
     throw refusal('not-found');
+  const mark = { [deletedField]: String(services.clock.nowUs()) };
+  const marked = await accounts.update(name, ({ system }) => ({ system: { ...mark, ...system } }), {
+    frees: true,
+  });
+  // Also when the request is repeated: the first may have failed between the two writes.
+  await noteDeleted(services, marked);
   if (isDeleted(before)) throw refusal('not-found');
-  await accounts.update(name, (account) => ({
-    system: { ...account.system, [deletedField]: String(services.clock.nowUs()) },
-  }));
-  await writeNote(services.objects, deletedSet, { key: name, value: '' });
   return { status: 204, headers: { 'Content-Type': htmlType } };
 };

@@ -1,25 +1,20 @@
-/** Deleting many things in one request: a list of names, or a static large object with its segments. */
+/** Deleting many objects and containers in one request. */
 import { Buffer } from 'node:buffer';
-import { isFailure } from '#common';
-import { type ManifestSegment, readSegments } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { trimBlanks } from '../../header-text.ts';
-import { authorize } from '../access/access.ts';
-import { openContainer } from '../containers/open-container.ts';
-import { isSuccess, refusal, renderFailure, settled, statusLine, statusOf } from '../refusal.ts';
+import { isSuccess, refusal, renderFailure, settled, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';
-import type { ObjectRequest, SwiftHandler, SwiftRequest, SwiftServices } from '../swift-request.ts';
+import type { SwiftHandler, SwiftRequest } from '../swift-request.ts';
 import { decodePercent, encodePercent } from '../text.ts';
+import { textOfBody } from '../text-of-body.ts';
 import { type ReportErrors, renderReport, reportFormat } from './bulk-report.ts';
-import { noteExpiry } from './expirer.ts';
 
 export const deletesMax = 10_000;
 const failuresMax = 1_000;
-const inFlightMax = 16;
+export const inFlightMax = 16;
 const lineBytesMax = 1024 + 256 + 2;
 const listBytesMax = deletesMax * 3 * 300;
-const segmentsBufferedMax = 10_000;
 
 /** `POST /v1/account?bulk-delete`: names in the body, one a line, percent-encoded. Objects go before containers. */
 export async function bulkDelete(request: SwiftRequest, next: SwiftHandler): Promise<Reply> {
@@ -45,12 +40,17 @@ async function readNames({ exchange }: SwiftRequest): Promise<readonly Target[]>
   if (type !== undefined && !type.startsWith('text/plain')) throw refusal('not-acceptable');
   if (exchange.body.length === undefined && exchange.headers['transfer-encoding'] !== 'chunked')
     throw refusal('length-required');
-  const text = (await exchange.body.whole(listBytesMax)).toString('latin1');
+  const text = asUtf8(await exchange.body.whole(listBytesMax)).toString('latin1');
   const names: string[] = [];
   for (const line of text.split('\n')) {
     const encoded = trimBlanks(line);
     if (encoded === '') continue;
     if (encoded.length > lineBytesMax * 3) throw refusal('bad-request', 'Invalid File Name');
+    if (encoded.includes('\r'))
+      throw refusal(
+        'bad-request',
+        'A line has a carriage return inside: end lines with LF or CRLF',
+      );
     names.push(encoded);
     if (names.length > deletesMax)
       throw refusal('too-large', `Maximum Bulk Deletes: ${deletesMax} per request`);
@@ -59,6 +59,12 @@ async function readNames({ exchange }: SwiftRequest): Promise<readonly Target[]>
     const path = decodePercent(name);
     return { name: path === undefined ? reencode(name) : encodePercent(path), path };
   });
+}
+
+/** A list with a byte order mark or in UTF-16 is decoded. In any other, a name that is not UTF-8 is reported by itself. */
+function asUtf8(list: Buffer): Buffer {
+  const isMarked = /^(efbbbf|fffe|feff|00|..00)/.test(list.toString('hex', 0, 3));
+  return isMarked ? Buffer.from(textOfBody(list, 'The list')) : list;
 }
 
 /** How a name that is no UTF-8 is reported: its bytes, percent-encoded. */
@@ -77,15 +83,17 @@ function reencode(name: string): string {
     .join('');
 }
 
-interface Target {
+export interface Target {
   /** As the report names it. */
   readonly name: string;
   /** `container[/object]`; undefined when it cannot be decoded. */
   readonly path: string | undefined;
   readonly query?: Query;
+  /** The ETags that it may have. With another one it is a different object of the same name: it stays, and counts as not found. */
+  readonly ifMatch?: readonly string[];
 }
 
-class DeleteTally {
+export class DeleteTally {
   private deleted = 0;
   private notFound = 0;
   private readonly errors: (readonly [string, string])[] = [];
@@ -132,7 +140,7 @@ class DeleteTally {
   }
 }
 
-async function deleteAll(
+export async function deleteAll(
   request: SwiftRequest,
   next: SwiftHandler,
   targets: readonly Target[],
@@ -148,7 +156,7 @@ async function deleteAll(
 async function deleteOne(
   request: SwiftRequest,
   next: SwiftHandler,
-  { name, path, query }: Target,
+  { name, path, query, ifMatch }: Target,
   tally: DeleteTally,
 ): Promise<void> {
   if (path === undefined) return tally.fail(name, 412);
@@ -156,136 +164,19 @@ async function deleteOne(
     method: 'DELETE',
     path: splitPath(request.path.account, path),
     ...(query === undefined ? {} : { query }),
+    ...(ifMatch === undefined ? {} : { internal: { ifMatch } }),
   };
   const reply = await settled(() => next(subRequest(request, sub)));
   if (isSuccess(reply)) tally.count(true);
-  else if (reply.status === 404) tally.count(false);
+  else if (reply.status === 404 || (reply.status === 412 && ifMatch !== undefined))
+    tally.count(false);
   else tally.fail(name, reply.status);
 }
 
-function splitPath(account: string, path: string): SwiftPath {
+export function splitPath(account: string, path: string): SwiftPath {
   const plain = path.replace(/^\/+/, '');
   const cut = plain.indexOf('/');
   if (cut < 0 || cut === plain.length - 1)
     return { account, container: cut < 0 ? plain : plain.slice(0, cut) };
   return { account, container: plain.slice(0, cut), object: plain.slice(cut + 1) };
-}
-
-interface Deletion {
-  readonly request: ObjectRequest;
-  readonly services: SwiftServices;
-  readonly tally: DeleteTally;
-  /** Depth first, each manifest after what it refers to. */
-  readonly order: Target[];
-}
-
-/** `DELETE …?multipart-manifest=delete`: the segments, those of nested manifests too, and then the manifest. */
-export async function deleteLarge(
-  request: ObjectRequest,
-  next: SwiftHandler,
-  services: SwiftServices,
-): Promise<Reply> {
-  if (/^(?:true|1|yes|on|t|y)$/i.test(request.query.get('async') ?? ''))
-    return await deleteLater(request, next, services);
-  const tally = new DeleteTally();
-  const { container, object } = request.path;
-  const deletion: Deletion = { request, services, tally, order: [] };
-  try {
-    await collect(deletion, `${container}/${object}`, true);
-    await deleteAll(request, next, deletion.order, tally);
-    return tally.report(request);
-  } catch (error) {
-    return tally.stopped(request, error);
-  }
-}
-
-/** `async=yes`: from now on the segments count as expired, and their bytes are given back in the background. */
-async function deleteLater(
-  request: ObjectRequest,
-  next: SwiftHandler,
-  services: SwiftServices,
-): Promise<Reply> {
-  const { container, object, account } = request.path;
-  const segments = (await manifestOf(request, services, `${container}/${object}`)).filter(
-    ({ name }) => name !== undefined,
-  );
-  const paths = segments.map(({ name = '' }) => splitPath(account, name));
-  const names = [...new Set(paths.map((path) => path.container ?? ''))];
-  if (names.length > 1)
-    throw refusal(
-      'bad-request',
-      `All segments must be in one container. Found segments in ${names.map((name) => `"${encodePercent(name)}"`).join(', ')}`,
-    );
-  if (segments.some((segment) => segment.sub_slo === true))
-    throw refusal('bad-request', 'No segments may be large objects.');
-  const [name] = names;
-  if (name !== undefined) {
-    const holder = await openContainer(request, services, account, name);
-    for (const { object = '' } of paths)
-      authorize(request.caller, account, holder, 'write', { object, deletes: true });
-    const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
-    for (let at = 0; at < paths.length; at += inFlightMax)
-      await Promise.all(
-        paths.slice(at, at + inFlightMax).map(async (path) => {
-          const { object = '' } = path;
-          const ref = { container: holder, name: object };
-          await noteExpiry(services, { account, container: name, object }, nowS);
-          await services.objects.objects
-            .update(ref, (present) => ({ ...present, deleteAtS: nowS }))
-            .catch((error: unknown) => {
-              if (!isFailure(error, 'missing')) throw error;
-            });
-        }),
-      );
-  }
-  const { path } = request;
-  return await next(subRequest(request, { method: 'DELETE', path }));
-}
-
-async function collect(deletion: Deletion, path: string, isTop: boolean): Promise<void> {
-  const { request, services, order, tally } = deletion;
-  if (order.length > segmentsBufferedMax)
-    throw refusal('bad-request', 'Too many buffered slo segments to delete.');
-  const version = isTop ? request.query.get('version-id') : undefined;
-  let segments: readonly ManifestSegment[];
-  try {
-    segments = await manifestOf(request, services, path, version);
-  } catch (error) {
-    if (isFailure(error, 'missing')) tally.count(false);
-    else tally.fail(encodePercent(`/${path}`), statusOf(error), problemOf(error));
-    return;
-  }
-  for (const segment of segments) {
-    if (segment.name === undefined) continue;
-    const name = segment.name.replace(/^\/+/, '');
-    if (segment.sub_slo === true) await collect(deletion, name, false);
-    else order.push({ name: encodePercent(`/${name}`), path: name });
-  }
-  const query = version === undefined ? {} : { query: new Map([['version-id', version]]) };
-  order.push({ name: encodePercent(`/${path}`), path, ...query });
-}
-
-function problemOf(error: unknown): string {
-  const { status, body } = renderFailure(error);
-  return status === 400 && typeof body === 'string' ? body : statusLine(status);
-}
-
-async function manifestOf(
-  request: ObjectRequest,
-  services: SwiftServices,
-  path: string,
-  versionId?: string,
-): Promise<readonly ManifestSegment[]> {
-  const { account } = request.path;
-  const cut = path.indexOf('/');
-  const container = await openContainer(request, services, account, path.slice(0, cut));
-  const ref = { container, name: path.slice(cut + 1) };
-  authorize(request.caller, account, container, 'write', { object: ref.name, deletes: true });
-  const stored = await services.objects.objects.get(
-    ref,
-    versionId === undefined ? undefined : { versionId },
-  );
-  if (stored.info.kind === 'multipart') return [];
-  if (stored.info.kind !== 'slo') throw refusal('bad-request', 'Not an SLO manifest');
-  return await readSegments(stored);
 }

@@ -77,8 +77,15 @@ export const deleteObject: Operation<ObjectRequest> = async (request, services) 
     if (older !== undefined) return older;
   }
   const versionId = readVersionId(request, container, 'container');
+  const { ifMatch } = request.internal ?? {};
+  const conditions = {
+    ...(dueAt === undefined ? {} : { ifDeleteAtS: Number(dueAt) }),
+    ...(timeUs === undefined ? {} : { ifUnmodifiedSinceUs: timeUs }),
+    ...(ifMatch === undefined ? {} : { ifMatch }),
+  };
   const outcome = await services.objects.objects.delete(ref, {
     mode: 'available',
+    ...(Object.keys(conditions).length === 0 ? {} : { conditions }),
     // A marker is made where versions are kept, and not where that is suspended; none before it comes back.
     ...(versionId === undefined && versioningOf(container) === 'enabled'
       ? {}

@@ -3,7 +3,7 @@
  *
  * A write that sets a time notes the object first, in the set of the hour in which it is due (`stages/expirer.ts`). The worker goes
  * through the hours from where it was, deletes what really has expired (a compare-and-set on the object's row: one that was written
- * again since, without a time or with a later one, stays), and goes on to the next hour once one is empty.
+ * again since, without a time or with a later one, stays), and leaves an hour behind once it is empty.
  */
 import {
   type BackgroundWork,
@@ -13,7 +13,7 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import { listNotes, readNote, removeNote, writeNote } from '../notes.ts';
+import { finishNote, listNotes, type Note, readNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
 const hourS = 3_600;
@@ -31,16 +31,22 @@ function hourSet(hour: number): string {
   return `expiring/${hour}`;
 }
 
-/** To be done before the write that makes it so. */
+/** To be done before the write that makes it so. `frees`: that write brings no new data, so it must work on full devices. */
 export async function noteExpiry(
   { objects }: Pick<SwiftServices, 'objects'>,
   { account, container, object }: ExpiringObject,
   deleteAtS: number,
+  options: { readonly frees: boolean },
 ): Promise<void> {
   // The write itself may count the seconds from a moment later.
   const dueS = deleteAtS + 1;
   const key = `${account}/${container}/${object}`;
-  await writeNote(objects, hourSet(Math.floor(dueS / hourS)), { key, value: String(dueS) });
+  await writeNote(
+    objects,
+    hourSet(Math.floor(dueS / hourS)),
+    { key, value: String(dueS) },
+    options,
+  );
 }
 
 /** Undefined where objects do not expire. */
@@ -67,13 +73,14 @@ class Expirer implements BackgroundWork {
     const nowHour = Math.floor(clock.nowUs() / 1_000_000 / hourS);
     const known = await readNote(objects, cursor.set, cursor.key);
     // A moment before the first start nothing was noted yet.
-    let hour = known === undefined ? nowHour - 1 : Number(known);
-    for (; hour <= nowHour && !signal.aborted; hour++) {
+    let first = known === undefined ? nowHour - 1 : Number(known);
+    // An object that cannot be deleted keeps the cursor at its hour, and holds up no other.
+    for (let hour = first; hour <= nowHour && !signal.aborted; hour++) {
       const left = await this.passHour(hour, signal);
-      if (left || hour === nowHour) break;
+      if (!left && hour === first && hour < nowHour) first += 1;
     }
-    if (String(hour) !== known)
-      await writeNote(objects, cursor.set, { key: cursor.key, value: String(hour) });
+    const note = { key: cursor.key, value: String(first) };
+    if (note.value !== known) await writeNote(objects, cursor.set, note, { frees: true });
     return 'idle';
   }
 
@@ -91,7 +98,7 @@ class Expirer implements BackgroundWork {
       const due = page.entries.filter(({ value }) => Number(value) * 1_000_000 <= clock.nowUs());
       if (due.length < page.entries.length) left = true;
       for (let at = 0; at < due.length && !signal.aborted; at += inFlightMax) {
-        const batch = due.slice(at, at + inFlightMax).map(({ key }) => this.expire(hour, key));
+        const batch = due.slice(at, at + inFlightMax).map((note) => this.expire(hour, note));
         if ((await Promise.all(batch)).includes('failed')) left = true;
       }
       if (signal.aborted) return true;
@@ -99,25 +106,35 @@ class Expirer implements BackgroundWork {
     }
   }
 
-  private async expire(hour: number, key: string): Promise<'done' | 'failed'> {
+  private async expire(hour: number, note: Note): Promise<'done' | 'failed'> {
     const { objects, log } = this.services;
-    const [account = '', name = '', ...rest] = key.split('/');
+    const [account = '', container = '', ...rest] = note.key.split('/');
     try {
-      const container = await objects.containers.open(account, name);
-      // For those whose time has come there is no object: any other one stays.
-      const conditions = { ifNoneMatch: ['*'] };
-      await objects.objects.delete(
-        { container, name: rest.join('/') },
-        { conditions, leaves: 'nothing' },
-      );
+      await this.deleteIfDue({ account, container, object: rest.join('/') });
     } catch (error) {
-      if (!isFailure(error, 'missing') && !isFailure(error, 'conflict')) {
-        log.info({ object: key, reason: messageOf(error) }, 'not expired yet');
+      if (!isFailure(error, 'missing')) {
+        log.info({ object: note.key, reason: messageOf(error) }, 'not expired yet');
         this.lastError = error;
         return 'failed';
       }
     }
-    await removeNote(objects, hourSet(hour), key);
+    await finishNote(objects, hourSet(hour), note);
     return 'done';
+  }
+
+  private async deleteIfDue(noted: ExpiringObject): Promise<void> {
+    const { containers, objects } = this.services.objects;
+    const container = await containers.open(noted.account, noted.container);
+    const ref = { container, name: noted.object };
+    try {
+      // For those whose time has come there is no object: any other one stays.
+      await objects.delete(ref, { conditions: { ifNoneMatch: ['*'] }, leaves: 'nothing' });
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'condition-failed') throw error;
+      // A write that failed may have replaced the note of the object's own time.
+      const { deleteAtS } = await objects.head(ref);
+      if (deleteAtS !== undefined)
+        await noteExpiry(this.services, noted, deleteAtS, { frees: true });
+    }
   }
 }

@@ -2,9 +2,10 @@
 
 import type { Fields, ObjectFields, ObjectInfo, ObjectKind, PutObject } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
+import { writtenUs } from '../containers/synced-writes.ts';
 import { isTrue, readMetadata, toFields } from '../metadata.ts';
 import { htmlType, refusal } from '../refusal.ts';
-import { headerOf } from '../swift-request.ts';
+import { headerOf, type SwiftRequest } from '../swift-request.ts';
 import { decodePercent, fromHeader, httpDate } from '../text.ts';
 import { guessContentType } from './content-types.ts';
 
@@ -58,10 +59,12 @@ export function requireLength(exchange: Exchange, bytesMax: number): void {
     throw refusal('too-large', 'Your request is too large.');
 }
 
-/** `If-None-Match: *` is all that Swift knows for writes. */
-export function readPutConditions(exchange: Exchange): PutObject['conditions'] {
-  const noneMatch = headerOf(exchange, 'if-none-match');
-  if (noneMatch === undefined) return undefined;
+/** `If-None-Match: *` is all that Swift knows for writes. A write of container sync replaces nothing newer than itself. */
+export function readPutConditions(request: SwiftRequest): PutObject['conditions'] {
+  const timeUs = writtenUs(request);
+  const noneMatch = headerOf(request.exchange, 'if-none-match');
+  if (noneMatch === undefined)
+    return timeUs === undefined ? undefined : { ifUnmodifiedSinceUs: timeUs };
   if (noneMatch.trim() !== '*') throw refusal('bad-request', 'If-None-Match only supports *');
   return { ifNoneMatch: ['*'] };
 }

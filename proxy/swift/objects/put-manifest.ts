@@ -73,7 +73,7 @@ async function storeManifest(
   const given = headerOf(exchange, 'etag');
   if (given && stripQuotes(given).toLowerCase() !== etag) throw refusal('unprocessable');
   const fields = readFields(exchange, path.object, services.clock.nowUs());
-  const conditions = readPutConditions(exchange);
+  const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
   const { info } = await services.objects.objects.put({
     container,

@@ -33,7 +33,7 @@ const reservedHeader =
 
 export const putObject: Operation<ObjectRequest> = async (request, services) => {
   const { exchange, path, query, caller } = request;
-  const conditions = readPutConditions(exchange);
+  const conditions = readPutConditions(request);
   const container = await openContainer(request, services, path.account, path.container);
   authorize(caller, path.account, container, 'write', path);
   if (headerOf(exchange, 'x-static-large-object') !== undefined)

@@ -41,7 +41,7 @@ export async function putSymlink(
     throw refusal('bad-request', 'Symlink cannot target itself');
   const found = etag === undefined ? undefined : await findTarget(request, services, at, etag);
   const fields = readFields(exchange, path.object, services.clock.nowUs());
-  const conditions = readPutConditions(exchange);
+  const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
   const { info } = await services.objects.objects.put({
     container,

@@ -1,7 +1,10 @@
 /** The JSON that a client puts as the manifest of a static large object: checked, and turned back for `format=raw`. Pure. */
+
 import { Buffer } from 'node:buffer';
 import type { ManifestSegment } from '#objects';
+import { repeatedKey } from '../../repeated-key.ts';
 import { htmlType, refusal } from '../refusal.ts';
+import { textOfBody } from '../text-of-body.ts';
 
 export const segmentsMax = 1_000;
 
@@ -27,13 +30,17 @@ export const segmentRangeForm = /^(?:(\d+)-(\d+)?|-(\d+))$/;
 
 /** Throws one refusal that names every problem. `own` is the manifest's own `container/object`. */
 export function parseManifest(body: Buffer, own: string): readonly WantedSegment[] {
+  const text = textOfBody(body, 'The manifest');
   let parsed: unknown;
   try {
-    parsed = JSON.parse(body.toString('utf8'));
+    parsed = JSON.parse(text);
   } catch {
     throw refusal('bad-request', 'Manifest must be valid JSON.\n', html);
   }
   if (!Array.isArray(parsed)) throw refusal('bad-request', 'Manifest must be a list.\n', html);
+  const repeated = repeatedKey(text);
+  if (repeated !== undefined)
+    throw refusal('bad-request', `A segment has the key ${JSON.stringify(repeated)} twice.\n`);
   const problems: string[] = [];
   const segments: WantedSegment[] = [];
   for (const [index, entry] of parsed.entries()) {

@@ -1,5 +1,5 @@
 /** Deleted accounts: until the reaper is through with one, nothing in it is to be found any more. */
-import { deletedField } from '../accounts/accounts.ts';
+import { deletedField } from '../accounts/account-reaper.ts';
 import { page } from '../refusal.ts';
 import type { SwiftServices, SwiftStage } from '../swift-request.ts';
 

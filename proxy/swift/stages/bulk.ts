@@ -1,8 +1,9 @@
 /** Many things in one request: an archive put as its files, or a list of names to delete. */
 import type { Reply } from '../../exchange.ts';
 import { replyOrBlanks } from '../heartbeat.ts';
-import { bulkDelete, deleteLarge } from '../objects/bulk-delete.ts';
+import { bulkDelete } from '../objects/bulk-delete.ts';
 import { reportFormat } from '../objects/bulk-report.ts';
+import { deleteLarge } from '../objects/delete-large.ts';
 import {
   isObjectRequest,
   type SwiftHandler,

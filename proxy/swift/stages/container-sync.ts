@@ -3,6 +3,7 @@
  * container. And which containers are synced from here, and what is deleted in them, is noted for the worker (`sync-worker.ts`).
  */
 
+import { isFailure } from '#common';
 import type { Container } from '#objects';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
@@ -10,7 +11,7 @@ import { syncKeyField, syncToField } from '../containers/container-fields.ts';
 import { isSameText, parseRealms, syncSignature } from '../containers/sync-realms.ts';
 import { deletionSet, syncedSet, writtenUs } from '../containers/synced-writes.ts';
 import { removeNote, writeNote } from '../notes.ts';
-import { isSuccess, refusal } from '../refusal.ts';
+import { isSuccess, page, refusal } from '../refusal.ts';
 import { granted } from '../sub-request.ts';
 import {
   headerOf,
@@ -32,9 +33,16 @@ export function createContainerSync(services: SwiftServices): SwiftStage | undef
     const { method } = known.exchange;
     if (isContainerRequest(known) && (method === 'PUT' || method === 'POST' || method === 'DELETE'))
       return await noteContainer(known, next, services);
-    if (isObjectRequest(known) && method === 'DELETE')
-      return await noteDeletion(known, next, services);
-    return await next(known);
+    try {
+      if (isObjectRequest(known) && method === 'DELETE')
+        return await noteDeletion(known, next, services);
+      return await next(known);
+    } catch (error) {
+      // Something newer was written here while the request was under way: as if it had been there before.
+      const isOvertaken = isFailure(error) && error.code === 'condition-failed';
+      if (isOvertaken && known.internal?.synced === true) return page(202);
+      throw error;
+    }
   };
 }
 
@@ -106,7 +114,12 @@ async function noteDeletion(
   const reply = await next(request);
   const timeUs = writtenUs(request) ?? clock.nowUs();
   if (isSuccess(reply))
-    await writeNote(objects, deletionSet(container), { key: path.object, value: `${timeUs}` });
+    await writeNote(
+      objects,
+      deletionSet(container),
+      { key: path.object, value: `${timeUs}` },
+      { frees: true },
+    );
   return reply;
 }
 

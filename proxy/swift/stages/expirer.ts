@@ -19,8 +19,12 @@ export function createExpirer(services: SwiftServices): SwiftStage {
     // Whoever may not write leaves no note either.
     const container = await openContainer(request, services, path.account, path.container);
     authorize(caller, path.account, container, 'write', path);
-    await noteExpiry(services, path, deleteAtS);
-    return await next(request);
+    await noteExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });
+    const reply = await next(request);
+    // The upload outlasted its own time: the worker may have found nothing, and dropped the note.
+    const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
+    if (nowS > deleteAtS) await noteExpiry(services, path, nowS, { frees: true });
+    return reply;
   };
   return (request, next) => {
     const { method, headers } = request.exchange;

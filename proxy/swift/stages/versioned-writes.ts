@@ -2,6 +2,7 @@
  * Legacy versioning: a container names another one, into which what is overwritten or deleted goes first. As a stack
  * (`X-Versions-Location`) a DELETE brings the last one back; as a history (`X-History-Location`) it leaves a marker of the deletion.
  */
+
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import type { Container, ObjectSummary } from '#objects';
@@ -9,6 +10,7 @@ import type { Reply } from '../../exchange.ts';
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { versionsLocation } from '../containers/versions-location.ts';
+import { stripQuotes } from '../objects/conditional.ts';
 import { deleteMarkerType } from '../objects/version-id.ts';
 import { isSuccess, refusal, settled } from '../refusal.ts';
 import { granted, subRequest } from '../sub-request.ts';
@@ -42,6 +44,7 @@ export function createVersionedWrites(services: SwiftServices): SwiftStage {
       await keeper.laterThan(await keeper.archive());
       return await next(request);
     }
+    await keeper.checkMatch();
     if (location.mode === 'stack') return await keeper.pop();
     await keeper.laterThan(await keeper.archive());
     await keeper.mark();
@@ -69,6 +72,18 @@ class VersionKeeper {
     this.options = options;
     const { object } = options.request.path;
     this.prefix = `${Buffer.byteLength(object).toString(16).padStart(3, '0')}${object}/`;
+  }
+
+  /** Before anything is archived or restored for a deletion that is not to happen. */
+  async checkMatch(): Promise<void> {
+    const { path, internal } = this.options.request;
+    if (internal?.ifMatch === undefined) return;
+    const query = new Map([['symlink', 'get']]);
+    const current = await this.ask({ method: 'HEAD', path, query });
+    if (current.status === 404 || current.headers['X-Object-Manifest'] !== undefined) return;
+    check(current);
+    if (!internal.ifMatch.includes(stripQuotes(String(current.headers.Etag))))
+      throw refusal('precondition-failed');
   }
 
   /** Copies what is there, if anything, into the other container; tells when it was written, in microseconds. */

@@ -1,0 +1,159 @@
+/**
+ * Deleting a static large object with its segments. The manifest names each segment with its ETag: an object that has
+ * replaced a segment since is no part of this one, and stays.
+ */
+import { isFailure } from '#common';
+import { checkConditions, type ManifestSegment, publicEtag, readSegments } from '#objects';
+import type { Reply } from '../../exchange.ts';
+import { authorize } from '../access/access.ts';
+import { openContainer } from '../containers/open-container.ts';
+import { refusal, renderFailure, statusLine, statusOf } from '../refusal.ts';
+import { subRequest } from '../sub-request.ts';
+import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
+import { encodePercent } from '../text.ts';
+import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
+import { noteExpiry } from './expirer.ts';
+
+const segmentsBufferedMax = 10_000;
+/** A symlink's own ETag. The manifest has that of its target. */
+const etagOfNothing = 'd41d8cd98f00b204e9800998ecf8427e';
+
+const etagsOf = ({ hash = '' }: ManifestSegment): readonly string[] => [hash, etagOfNothing];
+
+interface Manifest {
+  readonly etag: string;
+  readonly segments: readonly ManifestSegment[];
+}
+
+interface Deletion {
+  readonly request: ObjectRequest;
+  readonly services: SwiftServices;
+  readonly tally: DeleteTally;
+  /** Depth first, each manifest after what it refers to. */
+  readonly order: Target[];
+}
+
+/** `DELETE …?multipart-manifest=delete`: the segments, those of nested manifests too, and then the manifest. */
+export async function deleteLarge(
+  request: ObjectRequest,
+  next: SwiftHandler,
+  services: SwiftServices,
+): Promise<Reply> {
+  if (/^(?:true|1|yes|on|t|y)$/i.test(request.query.get('async') ?? ''))
+    return await deleteLater(request, next, services);
+  const tally = new DeleteTally();
+  const { container, object } = request.path;
+  const deletion: Deletion = { request, services, tally, order: [] };
+  try {
+    await collect(deletion, `${container}/${object}`);
+    await deleteAll(request, next, deletion.order, tally);
+    return tally.report(request);
+  } catch (error) {
+    return tally.stopped(request, error);
+  }
+}
+
+/** `async=yes`: from now on the segments count as expired, and their bytes are given back in the background. */
+async function deleteLater(
+  request: ObjectRequest,
+  next: SwiftHandler,
+  services: SwiftServices,
+): Promise<Reply> {
+  const { container, object, account } = request.path;
+  const version = request.query.get('version-id');
+  const manifest = await manifestOf(request, services, `${container}/${object}`, version);
+  const segments = manifest.segments.filter(({ name }) => name !== undefined);
+  const paths = segments.map((segment) => ({
+    ...splitPath(account, segment.name ?? ''),
+    ifMatch: etagsOf(segment),
+  }));
+  const names = [...new Set(paths.map((path) => path.container ?? ''))];
+  if (names.length > 1)
+    throw refusal(
+      'bad-request',
+      `All segments must be in one container. Found segments in ${names.map((name) => `"${encodePercent(name)}"`).join(', ')}`,
+    );
+  if (segments.some((segment) => segment.sub_slo === true))
+    throw refusal('bad-request', 'No segments may be large objects.');
+  const [name] = names;
+  if (name !== undefined) {
+    const holder = await openContainer(request, services, account, name);
+    for (const { object = '' } of paths)
+      authorize(request.caller, account, holder, 'write', { object, deletes: true });
+    const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
+    for (let at = 0; at < paths.length; at += inFlightMax)
+      await Promise.all(
+        paths.slice(at, at + inFlightMax).map(async (path) => {
+          const { object = '', ifMatch } = path;
+          const ref = { container: holder, name: object };
+          await noteExpiry(services, { account, container: name, object }, nowS, { frees: true });
+          await services.objects.objects
+            .update(ref, (present) => {
+              checkConditions({ ifMatch }, present);
+              return { ...present, deleteAtS: nowS };
+            })
+            .catch((error: unknown) => {
+              const isReplaced = isFailure(error) && error.code === 'condition-failed';
+              if (!isReplaced && !isFailure(error, 'missing')) throw error;
+            });
+        }),
+      );
+  }
+  const sub = { path: request.path, ...ofVersion(version), internal: { ifMatch: [manifest.etag] } };
+  return await next(subRequest(request, { method: 'DELETE', ...sub }));
+}
+
+function ofVersion(version: string | undefined): Pick<Target, 'query'> {
+  return version === undefined ? {} : { query: new Map([['version-id', version]]) };
+}
+
+/** `nested`: the entry by which another manifest refers to this one. */
+async function collect(deletion: Deletion, path: string, nested?: ManifestSegment): Promise<void> {
+  const { request, services, order, tally } = deletion;
+  if (order.length > segmentsBufferedMax)
+    throw refusal('bad-request', 'Too many buffered slo segments to delete.');
+  const version = nested === undefined ? request.query.get('version-id') : undefined;
+  let manifest: Manifest;
+  try {
+    manifest = await manifestOf(request, services, path, version);
+  } catch (error) {
+    if (isFailure(error, 'missing')) tally.count(false);
+    else tally.fail(encodePercent(`/${path}`), statusOf(error), problemOf(error));
+    return;
+  }
+  if (nested !== undefined && nested.hash !== manifest.etag) return tally.count(false);
+  for (const segment of manifest.segments) {
+    if (segment.name === undefined) continue;
+    const name = segment.name.replace(/^\/+/, '');
+    if (segment.sub_slo === true) await collect(deletion, name, segment);
+    else order.push({ name: encodePercent(`/${name}`), path: name, ifMatch: etagsOf(segment) });
+  }
+  const ifMatch = [manifest.etag];
+  order.push({ name: encodePercent(`/${path}`), path, ifMatch, ...ofVersion(version) });
+}
+
+function problemOf(error: unknown): string {
+  const { status, body } = renderFailure(error);
+  return status === 400 && typeof body === 'string' ? body : statusLine(status);
+}
+
+async function manifestOf(
+  request: ObjectRequest,
+  services: SwiftServices,
+  path: string,
+  versionId?: string,
+): Promise<Manifest> {
+  const { account } = request.path;
+  const cut = path.indexOf('/');
+  const container = await openContainer(request, services, account, path.slice(0, cut));
+  const ref = { container, name: path.slice(cut + 1) };
+  authorize(request.caller, account, container, 'write', { object: ref.name, deletes: true });
+  const stored = await services.objects.objects.get(
+    ref,
+    versionId === undefined ? undefined : { versionId },
+  );
+  const etag = publicEtag(stored.info);
+  if (stored.info.kind === 'multipart') return { etag, segments: [] };
+  if (stored.info.kind !== 'slo') throw refusal('bad-request', 'Not an SLO manifest');
+  return { etag, segments: await readSegments(stored) };
+}
