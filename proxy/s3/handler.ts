@@ -29,7 +29,7 @@ import {
   type S3Address,
   virtualBucket,
 } from './request/address.ts';
-import { findRoute, methodsOf, unknownSubject } from './request/find-route.ts';
+import { findRoute, methodsOf, refuseMisspelt, unknownSubject } from './request/find-route.ts';
 import { isMethodRefusal, methodNotAllowed, refuseMisplaced } from './request/misplaced.ts';
 import { decodePercent, parseQuery } from './request/query.ts';
 import type { RequestTrace, S3Reply, S3Request } from './request/request.ts';
@@ -276,6 +276,7 @@ function operationOf(head: RequestHead, address: S3Address, query: ReadonlyMap<s
   if (route.run === undefined)
     throw new S3Failure('NotImplemented', { details: { Operation: route.operation } });
   const isRead = head.method === 'GET' || head.method === 'HEAD';
+  if (!isRead) refuseMisspelt(query);
   const unknown = isRead || route.query !== undefined ? undefined : unknownSubject(query);
   if (unknown !== undefined)
     throw new S3Failure('NotImplemented', { details: { Parameter: unknown } });

@@ -1,5 +1,6 @@
 /** Finds a request's route: by method and level first, which leaves a handful, then by query and headers. */
 
+import { invalidArgument } from '../reply/s3-failure.ts';
 import { type Level, type Route, routes } from '../routes.ts';
 import type { RequestHead } from './request-head.ts';
 
@@ -82,3 +83,15 @@ const plain: ReadonlySet<string> = new Set([
   ...['encoding-type', 'continuation-token', 'start-after', 'fetch-owner', 'max-keys', 'versionId'],
   ...['partNumber', 'x-id'],
 ]);
+
+const lettersOf = (name: string): string => name.toLowerCase().replace(/[-_]/g, '');
+const spellings = new Map(['versionId', ...subjects].map((name) => [lettersOf(name), name]));
+
+/** Without its `?versionid=…` or `?Lifecycle`, a DELETE would be that of the current version, or of the bucket. */
+export function refuseMisspelt(query: ReadonlyMap<string, string>): void {
+  for (const [name, value] of query) {
+    const meant = spellings.get(lettersOf(name));
+    if (meant !== undefined && !query.has(meant) && (value === '' || meant.endsWith('Id')))
+      throw invalidArgument(name, value, `Unknown parameter ${name}; its name is ${meant}.`);
+  }
+}

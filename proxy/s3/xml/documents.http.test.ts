@@ -243,3 +243,11 @@ test('a mistyped VersionId deletes nothing', async () => {
   expect(answer.code).toBe('MalformedXML');
   expect((await send(world, { path: '/docs/key' })).text).toBe('x');
 });
+
+test.each(['/docs/key?versionid=null', '/docs/key?upload-id=1', '/docs?Lifecycle'])(
+  'DELETE %s is not taken for a request without the parameter',
+  async (path) => {
+    expect((await send(world, { method: 'DELETE', path })).code).toBe('InvalidArgument');
+    expect((await send(world, { path: '/docs/key' })).text).toBe('x');
+  },
+);
