@@ -15,6 +15,7 @@ export * from './memory-disk.ts';
 export * from './memory-kept.ts';
 export * from './metrics.ts';
 export * from './net.ts';
+export * from './pipelining.ts';
 export * from './printable.ts';
 export * from './random.ts';
 export * from './server-tls.ts';

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
@@ -118,6 +119,30 @@ test('the URL arrives as it was sent', async () => {
   for (const line of ['GET /a//../b%2Fc?x=%zz', 'COPY /%', 'GET http://other/v1/a'])
     await exchangeRaw(server.port, [`${line} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`]);
   expect(seen).toEqual(['GET /a//../b%2Fc?x=%zz', 'COPY /%', 'GET http://other/v1/a']);
+  await server.close();
+});
+
+test.each([
+  ['a length', 'Content-Length: 3\r\n\r\nnew'],
+  ['chunks', 'Transfer-Encoding: chunked\r\n\r\n3\r\nnew\r\n0\r\n\r\n'],
+  ['Expect', 'Expect: 100-continue\r\nContent-Length: 3\r\n\r\nnew'],
+])('pipelined requests see what those before them wrote: PUT with %s', async (_, rest) => {
+  let stored = 'old';
+  const seen: string[] = [];
+  const server = await listen(async ({ method, body }) => {
+    seen.push(stored);
+    if (method === 'PUT') {
+      const sent = String(await body.whole(10));
+      await systemClock.sleep(10);
+      stored += ` ${sent}`;
+    }
+    return { status: 204, headers: {} };
+  });
+  const put = `PUT / HTTP/1.1\r\nHost: x\r\n${rest}`;
+  const socket = connect(server.port, '127.0.0.1').resume();
+  socket.write(`${put}${put}GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
+  await once(socket, 'close');
+  expect(seen).toEqual(['old', 'old new', 'old new new']);
   await server.close();
 });
 

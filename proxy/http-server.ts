@@ -8,6 +8,7 @@ import fastify, { type FastifyServerFactory } from 'fastify';
 import {
   type Address,
   type Clock,
+  inConnectionOrder,
   listenFailure,
   messageOf,
   type Random,
@@ -63,7 +64,12 @@ export async function listenHttp(
   const serve = createServe(options, answer);
   const plain = new Set<PlainConnection>();
   let server: http.Server | undefined;
-  const serverFactory: FastifyServerFactory = (handler) => {
+  const serverFactory: FastifyServerFactory = (route) => {
+    const inOrder = inConnectionOrder(route);
+    const handler: http.RequestListener = (request, response) => {
+      answering.set(request.socket, response);
+      inOrder(request, response);
+    };
     const parameters = {
       maxHeaderSize: settings.headerBytesMax,
       headersTimeout: settings.headersTimeoutMs,
@@ -198,7 +204,6 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
   ): Promise<void> => {
     const expectsContinue = expecting.has(request);
     const { method = '', headers, rawHeaders, socket } = request;
-    answering.set(socket, response);
     const { bodyIdleMs, sendIdleMs: idleMs, keepAliveMs } = settings;
     const body = new RequestBody({
       ...{ request, response, clock, idleMs: bodyIdleMs, expectsContinue },
@@ -275,7 +280,7 @@ function transactionId(
     : id;
 }
 
-/** The request being answered on each connection. */
+/** The response to the last request that each connection has brought. */
 const answering = new WeakMap<Socket, http.ServerResponse>();
 
 function isAnswering(socket: Socket): boolean {

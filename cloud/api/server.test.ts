@@ -1,4 +1,7 @@
 import 'reflect-metadata';
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { connect } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import Type from 'typebox';
 import { Agent, request } from 'undici';
@@ -289,4 +292,21 @@ describe('an API server', () => {
       });
     expect(broken).toThrow('policy rule that is not there');
   });
+});
+
+it('runs a pipelined request only after the one before it has been answered', async () => {
+  const seen: string[] = [];
+  const door = ({ url }: IncomingMessage, response: ServerResponse) => {
+    seen.push(`begin ${url}`);
+    setImmediate(() => {
+      seen.push(`end ${url}`);
+      response.end();
+    });
+  };
+  const { port } = await start({ doors: { '/door': door } });
+  const socket = connect(port, '127.0.0.1').resume();
+  const head = (path: string) => `GET /door/${path} HTTP/1.1\r\nHost: x\r\n`;
+  socket.write(`${head('a')}\r\n${head('b')}Connection: close\r\n\r\n`);
+  await once(socket, 'close');
+  expect(seen).toEqual(['begin /door/a', 'end /door/a', 'begin /door/b', 'end /door/b']);
 });

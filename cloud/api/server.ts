@@ -21,6 +21,7 @@ import {
   Failure,
   Gate,
   Histogram,
+  inConnectionOrder,
   type Logger,
   listenFailure,
   type Metrics,
@@ -319,12 +320,12 @@ function factoryOf(
   const doors = Object.entries(options.doors ?? {});
   const { tls } = options;
   return (handler) => {
-    const listener = (request: IncomingMessage, response: ServerResponse) => {
+    const listener = inConnectionOrder((request, response) => {
       const url = request.url ?? '';
       const door = doors.find(([prefix]) => isBelow(url, prefix));
       if (door === undefined) handler(request, response);
       else door[1](request, response, door[0]);
-    };
+    });
     // Bodies have deadlines of their own.
     const parameters = {
       ...http,

@@ -18,6 +18,7 @@ import {
   type Address,
   decodeText,
   Failure,
+  inConnectionOrder,
   isFailure,
   type Logger,
   listenFailure,
@@ -83,7 +84,7 @@ export interface DashboardDoor {
 
 export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
   const door = new Door(parts);
-  const listener = (request: Request, response: Response) => void door.answer(request, response);
+  const listener = inConnectionOrder((request, response) => void door.answer(request, response));
   const options = { maxHeaderSize: 32_768, headersTimeout: 30_000, requestTimeout: 0 };
   const server =
     parts.tls === undefined
