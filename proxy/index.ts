@@ -3,7 +3,7 @@ export * from './authenticator.ts';
 export { Fronts } from './fronts/fronts.ts';
 export { frontsMax } from './fronts/load.ts';
 export type { ListeningServer } from './http-server.ts';
-export { type S3Settings, s3Settings } from './s3/index.ts';
+export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
 export * from './server.ts';
 export * from './settings.ts';
 export {

@@ -21,7 +21,7 @@ import { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring-change';
 import { createObjectService, parseCodingPolicies } from '#objects';
-import { createS3Server, createSwiftServer, Fronts, frontsMax } from '#proxy';
+import { createS3Server, createSwiftServer, doubtfulS3Documents, Fronts, frontsMax } from '#proxy';
 import type { DeviceService } from '#wire';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudStatus } from '../cloud-types.ts';
@@ -272,6 +272,8 @@ export async function openFront(
   await access.write();
   const doubtful: Readonly<Record<string, DoubtfulSource>> = {
     'price books': billing.doubtfulPriceBooks,
+    'S3 policies and lifecycle rules': (signal) =>
+      doubtfulS3Documents(objects, () => controller.identity.projectIds(), signal),
     alarms: alarms.doubtfulAlarms,
   };
   const calls: Readonly<Record<string, ControlHandler>> = {

@@ -44,6 +44,8 @@ export interface BucketDocument<T> {
   /** Background work that must know of the bucket while it has such a document. */
   readonly duty?: string;
   readonly header?: DocumentHeader;
+  /** A field that is stored with the document. Earlier versions, which skipped unknown elements, stored none. */
+  readonly checkedField?: string;
 }
 
 const kept = new WeakMap<Container, Map<string, unknown>>();
@@ -89,6 +91,7 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
     const { system } = await changeSystem(container, services, {
       [document.field]: document.render(value),
       ...word,
+      ...(document.checkedField === undefined ? {} : { [document.checkedField]: 'true' }),
     });
     // Only now: the work drops what it finds without rules.
     if (document.duty !== undefined)
@@ -101,8 +104,8 @@ export function deleteDocument<T>(document: BucketDocument<T>): Operation {
   return async (request, services) => {
     const { put, delete: own = put } = document.actions;
     const container = await openBucket(request, services, own);
-    const { field, header } = document;
-    const fields = header === undefined ? [field] : [field, header.field];
+    const { field, header, checkedField } = document;
+    const fields = [field, header?.field, checkedField].filter((name) => name !== undefined);
     const gone = Object.fromEntries(fields.map((name) => [name, undefined]));
     await changeSystem(container, services, gone);
     return emptyReply(204);

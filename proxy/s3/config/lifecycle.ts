@@ -63,8 +63,11 @@ export const transitionMinimum = {
   before: 'varies_by_storage_class',
 } as const satisfies DocumentHeader;
 
+export const lifecycleCheckedField = 's3-lifecycle-checked';
+
 export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   field: 's3-lifecycle',
+  checkedField: lifecycleCheckedField,
   duty: 'lifecycle',
   header: transitionMinimum,
   schema: xmlSchemas.lifecycle,
