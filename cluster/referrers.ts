@@ -20,6 +20,19 @@ export type RowReferences = (
 /** By table; `nothing` where rows never refer to blobs. */
 export type Referrers = Readonly<Record<string, RowReferences | 'nothing'>>;
 
+/** Finds rows that have outlived their owner, in the passes in which reclaim reads every row, and deletes them. */
+export interface RowSweep {
+  /** A pass may fail, and may overlap another. */
+  begin(): SweepPass;
+}
+
+export interface SweepPass {
+  /** Where replicas differ, a row is seen in each of its versions. */
+  see(row: ReferringRow): void;
+  /** The pass has seen every row that existed throughout it. `rest` paces the work. */
+  sweep(rest: () => Promise<void>): Promise<void>;
+}
+
 export function joinReferrers(...parts: readonly Referrers[]): Referrers {
   const joined: Record<string, RowReferences | 'nothing'> = {};
   for (const part of parts)

@@ -18,6 +18,7 @@ export { storageClassField } from './rows/storage-class.ts';
 export * from './settings.ts';
 export type { ContainerShards, ShardState } from './shards/container-shards.ts';
 export * from './symlinks.ts';
+export { OrphanUploads } from './uploads/orphan-uploads.ts';
 export * from './uploads/upload-service.ts';
 export * from './versions/version-lock.ts';
 export * from './versions/versioning.ts';

@@ -514,6 +514,29 @@ describe('reclaim', () => {
     return count;
   };
 
+  test('lets orphaned rows be swept only after a pass that read every row', async () => {
+    const world = new World();
+    const { cluster } = await filled(world);
+    const swept: number[] = [];
+    const begin = () => {
+      const seen = new Set<string>();
+      return {
+        see: ({ sort }: { readonly sort: string }) => void seen.add(sort),
+        sweep: async () => void swept.push(seen.size),
+      };
+    };
+    const pass = (reclaim: 'on' | 'report') =>
+      world
+        .replicator({ ...quick, reclaim }, referrers, undefined, undefined, { begin })
+        .reclaimOnce();
+    await pass('on');
+    await pass('report');
+    const value = { meta: Buffer.from('cannot be read'), bytes: 1, body: nothing };
+    await cluster.tables.put({ table: 't', partition: 'p0', sort: 'bad' }, value);
+    await pass('on');
+    expect(swept).toEqual([20]);
+  });
+
   test('frees every blob without a row after three whole passes, and no other', async () => {
     const world = new World();
     const { kept, orphans } = await filled(world);

@@ -1,5 +1,5 @@
 /** Joins the duties, each a worker of its own, and tells how far they are. */
-import type { Code, Referrers } from '#cluster';
+import type { Code, Referrers, RowSweep } from '#cluster';
 import {
   type BackgroundWork,
   type Clock,
@@ -45,6 +45,8 @@ export interface ReplicatorParts {
   readonly renew?: RenewRow;
   /** Asked about a blob before it is freed: whether something refers to it that reading all rows may have missed. */
   readonly stillNeeded?: (blobId: string) => Promise<boolean>;
+  /** Takes part in the passes of reclaim. */
+  readonly orphanRows?: RowSweep;
 }
 
 export interface ReplicatorStatus extends RepairProgress {
@@ -119,7 +121,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     healFragment: (peer, fragment) => rebuild.heal(peer, fragment),
   });
   const reclaim = new Reclaim({
-    ...{ ...common, log, referrers: parts.referrers },
+    ...{ ...common, log, referrers: parts.referrers, orphanRows: parts.orphanRows },
     stillNeeded: parts.stillNeeded ?? (async () => false),
   });
   const closing = new AbortController();

@@ -3,16 +3,19 @@
  *
  * 1. the row is marked; no process remembers a marked container, and a writer that finds the mark takes it back (`present-container.ts`);
  * 2. once nobody goes by the row from before the mark, the rows are counted: each write that was acknowledged by it is among them;
- * 3. the row is deleted if it is still the one that was marked; else begin again.
+ * 3. the row is deleted if it is still the one that was marked; else begin again;
+ * 4. its unfinished uploads are aborted: only now, since a deletion that is refused must leave them.
  *
  * A process that does everything keeps its own writers out instead, and waits for nobody.
  */
+
 import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
+import { abortUploadsOf } from '../uploads/abort-uploads.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import type { NameRegistry } from './bucket-names.ts';
 import { containerMissing } from './change-container.ts';
@@ -37,13 +40,14 @@ export async function deleteContainer(
   const remove = async () => {
     if (context.soleCoordinator === true) await removeAlone(context, container);
     else await removeBesideOthers(context, container);
-    if (container.shards !== 1) await tables.delete(shardMapRef(container.id));
     cache.bury(container);
     cache.forget(account, name);
     await names.release(name, account);
   };
   cache.forget(account, name);
   await (context.soleCoordinator === true ? cache.deleting(container, remove) : remove());
+  await abortUploadsOf(context, container);
+  if (container.shards !== 1) await tables.delete(shardMapRef(container.id));
 }
 
 async function removeAlone(context: ObjectContext, container: Container): Promise<void> {

@@ -7,9 +7,11 @@
  * Invariant: blobs of a part are deleted only when no object row can refer to them: the upload was aborted while `open`, or
  * its object was written from other parts. A crash in between leaves rows that reclaim reads the same way.
  */
-import { afterPrefix, randomHex } from '#common';
+
+import { afterPrefix, isFailure, randomHex } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
 import type { Container } from '../containers/container-service.ts';
+import { byPresentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
 import { isRefusal, objectFailure } from '../failures.ts';
@@ -17,7 +19,14 @@ import { noFields } from '../fields.ts';
 import { checkName, defaultContentType } from '../live-rows.ts';
 import type { ObjectFields, ObjectRef } from '../object-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
-import { objectRef, partRef, partTable, uploadRef, uploadTable } from '../rows/tables.ts';
+import {
+  containerRef,
+  objectRef,
+  partRef,
+  partTable,
+  uploadRef,
+  uploadTable,
+} from '../rows/tables.ts';
 import { abortUpload, completeUpload } from './complete-upload.ts';
 import {
   completing,
@@ -87,9 +96,18 @@ async function createUpload(
     },
   };
   const value = encodeUpload({ upload, state: 'open' });
-  await context.cache.writing(ref.container, () =>
-    context.tables.put(uploadRef(ref.container, ref.name, uploadId), value),
-  );
+  const at = uploadRef(ref.container, ref.name, uploadId);
+  let isWritten = false;
+  try {
+    await byPresentContainer(context, ref, async ({ container }) => {
+      await context.cache.writing(container, () => context.tables.put(at, value));
+      isWritten = true;
+    });
+  } catch (error) {
+    // The container was deleted meanwhile, by a process that may have missed this row.
+    if (isWritten && isFailure(error, 'missing')) await context.tables.delete(at);
+    throw error;
+  }
   return upload;
 }
 
@@ -137,8 +155,11 @@ async function writePart(context: ObjectContext, ref: PutPart, row: PartRow): Pr
   });
   const upload = await context.tables.get(uploadRef(ref.container, ref.name, ref.uploadId));
   if (upload === undefined) {
-    // Who ended the upload may have missed this row. Reclaim finds out whether an object has the blobs.
+    // Who ended the upload may have missed this row. Reclaim finds out whether an object has the blobs; without a container none has.
     await context.tables.delete(at);
+    const { account, name } = ref.container;
+    if ((await context.tables.get(containerRef(account, name))) === undefined)
+      context.garbage.add(undefined, row.blobs);
     throw uploadMissing(ref);
   }
   // The upload may be completing with the part that this one replaces; then that one's blobs belong to the object.

@@ -15,6 +15,7 @@ export interface RootsRequest {
   readonly layout: Layout;
   readonly referrers: Referrers;
   readonly found: (blobId: string) => void;
+  readonly onRow: (row: ReferringRow) => void;
   /** A tombstone that all owners have, of a partition key of which no other device holds anything. */
   readonly onTombstone: (key: RowKey, version: Version) => void;
   /** Called between pages: waits for its turn. */
@@ -80,12 +81,16 @@ async function readPartition(
   }
 }
 
-async function readRow({ referrers, found }: RootsRequest, row: ReferringRow): Promise<void> {
+async function readRow(
+  { referrers, found, onRow }: RootsRequest,
+  row: ReferringRow,
+): Promise<void> {
   const references = Object.hasOwn(referrers, row.table) ? referrers[row.table] : undefined;
   if (references === undefined)
     throw new Failure('bug', 'table-unregistered', 'Nobody says which blobs a table refers to', {
       facts: { table: row.table },
     });
+  onRow(row);
   // Whatever else looks like a blob's id counts as well: better to keep too much.
   const text = row.meta.toString('latin1');
   for (const [id] of text.matchAll(textIds)) found(id);

@@ -7,6 +7,7 @@ import {
   type FragmentDevice,
   KeyHasher,
   type Referrers,
+  type RowSweep,
 } from '#cluster';
 import {
   type Clock,
@@ -133,6 +134,7 @@ export class World {
     referrers?: Referrers,
     stillNeeded: (blobId: string) => Promise<boolean> = async () => false,
     renew?: Cluster['renew'],
+    orphanRows?: RowSweep,
   ): Replicator {
     const quick = { enabled: false, settleMs: 0, passEveryMs: 10, restRatio: 0, scrubRestRatio: 0 };
     return createReplicator({
@@ -145,6 +147,7 @@ export class World {
       log: pino({ level: 'warn' }, { write: (line) => this.warnings.push(JSON.parse(line).msg) }),
       metrics: createMetrics(),
       stillNeeded,
+      ...(orphanRows === undefined ? {} : { orphanRows }),
       ...(renew === undefined ? {} : { renew }),
       ...(referrers === undefined ? {} : { referrers }),
     });

@@ -12,7 +12,14 @@
  * twice after it. What is lent from object to object, as fast as anybody likes, is looked at once more, by name, before it goes (`stillNeeded`).
  * Why the grace: a body's blobs are there before its row.
  */
-import { codeOfId, fragmentId, fragmentOf, isFragmentId, type Referrers } from '#cluster';
+import {
+  codeOfId,
+  fragmentId,
+  fragmentOf,
+  isFragmentId,
+  type Referrers,
+  type RowSweep,
+} from '#cluster';
 import { type Clock, Failure, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
 import type { BlobKey } from '#wire';
 import { blobPages, compareBlobs } from '../compare/blob-differences.ts';
@@ -35,6 +42,7 @@ export interface ReclaimParts {
   /** Undefined where the rows of nobody are known: then nothing is ever reclaimed. */
   readonly referrers: Referrers | undefined;
   readonly stillNeeded: (blobId: string) => Promise<boolean>;
+  readonly orphanRows: RowSweep | undefined;
 }
 
 export interface ReclaimProgress {
@@ -115,7 +123,7 @@ export class Reclaim {
   }
 
   private async run(referrers: Referrers, signal: AbortSignal): Promise<void> {
-    const { settings, cursors } = this.parts;
+    const { settings, cursors, orphanRows } = this.parts;
     const rest = this.resting(signal);
     await this.suspects.load();
     const { generation } = this.parts.layout;
@@ -123,9 +131,11 @@ export class Reclaim {
     const { candidates, next, within } = await this.listCandidates(rest);
     const lookedAt = candidates.size;
     this.tombstones.begin();
+    const orphans = orphanRows?.begin();
     await readRoots({
       ...{ layout: this.parts.layout, referrers, rest },
       found: (id) => candidates.delete(id),
+      onRow: (row) => orphans?.see(row),
       onTombstone: (key, version) => this.tombstones.note(key, version),
     });
     // A device that left or was replaced meanwhile may have taken a root with it.
@@ -139,6 +149,7 @@ export class Reclaim {
       this.checkShare(over.length, lookedAt);
       await this.freeAll(over, rest);
       this.parts.tally.forgottenRows += await this.tombstones.forget(rest);
+      await orphans?.sweep(rest);
     }
     await this.suspects.save();
     await cursors.save(cursorName, next);

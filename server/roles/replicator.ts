@@ -6,7 +6,7 @@ import { type Cluster, joinReferrers } from '#cluster';
 import { replaceWhole, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
-import { lentBlobs, objectReferrers } from '#objects';
+import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
 import { type CursorStore, createReplicator, type Replicator } from '#replicator';
 import type { RoleContext } from './context.ts';
 
@@ -35,6 +35,7 @@ export async function openReplicator(
     referrers: joinReferrers(objectReferrers, volumeReferrers(cluster), measureReferrers),
     renew: (key, held) => cluster.renew(key, held),
     stillNeeded: lentBlobs(cluster.tables, systemClock),
+    orphanRows: new OrphanUploads(cluster.tables),
   });
   opened.add(() => replicator.close());
   return replicator;

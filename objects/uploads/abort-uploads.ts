@@ -1,0 +1,36 @@
+/** The uploads of a container that has just been deleted: no request can name them any more. */
+import { isFailure, messageOf } from '#common';
+import type { Container } from '../containers/container-service.ts';
+import type { ObjectContext } from '../context.ts';
+import { uploadTable } from '../rows/tables.ts';
+import { abortUpload } from './complete-upload.ts';
+import { decodeUpload } from './upload-rows.ts';
+
+/** Bounds the time that the deletion takes. */
+const uploadsMax = 10_000;
+
+/** Never fails, since the container is gone. `orphan-uploads.ts` finds what is left. */
+export async function abortUploadsOf(context: ObjectContext, container: Container): Promise<void> {
+  const { tables, locks, log, settings } = context;
+  const report = (error: unknown) => {
+    if (isFailure(error, 'missing')) return;
+    log.info({ container: container.name, reason: messageOf(error) }, 'uploads left to reclaim');
+  };
+  try {
+    const page = await tables.list({
+      table: uploadTable,
+      partition: container.id,
+      limit: uploadsMax,
+    });
+    const uploads = page.entries.flatMap(({ row }) => (row ? [decodeUpload(row).upload] : []));
+    const abortRest = async () => {
+      for (let next = uploads.pop(); next !== undefined; next = uploads.pop()) {
+        const ref = { container, name: next.name, uploadId: next.uploadId };
+        await locks.run(`upload ${ref.uploadId}`, () => abortUpload(context, ref)).catch(report);
+      }
+    };
+    await Promise.all(Array.from({ length: settings.usageInFlightMax }, abortRest));
+  } catch (error) {
+    report(error);
+  }
+}
