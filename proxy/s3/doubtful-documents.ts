@@ -95,7 +95,7 @@ async function* ofIam(store: IamStore, account: string): AsyncGenerator<Doubtful
   ] as const)
     for await (const holder of shelf.all(account)) {
       const owner = `IAM ${kind} ${holder.name}`;
-      for (const [name, text] of Object.entries(holder.policies))
+      for (const [name, text] of Object.entries<string>(holder.policies))
         yield* ofPolicy(text, {}, `policy ${name} of ${owner}`, `iam put-${kind}-policy`);
       if ('trust' in holder)
         yield* ofPolicy(

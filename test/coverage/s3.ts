@@ -32,12 +32,15 @@ const notes: Readonly<Record<string, string>> = {
   PutBucketInventoryConfiguration:
     'CSV only; into buckets of the same project; written at once and then daily or weekly',
   PutBucketLifecycleConfiguration:
-    'transitions move the bytes where `proxy.classPolicies` keeps the class',
+    "transitions move the bytes where `proxy.classPolicies` keeps the class; MinIO's extra actions are refused",
+  PutBucketEncryption: 'blocking SSE-C (`BlockedEncryptionTypes`) is refused',
+  PutObjectLockConfiguration: 'event holds are refused',
+  PutObjectRetention: 'event holds are refused',
   PutBucketLogging: '`TargetGrants` are refused',
   PutBucketNotification:
     'targets are those of the setting `s3.notificationTargets`; EventBridge is refused',
   PutBucketRequestPayment: '`Requester` is refused: nobody is billed',
-  PutBucketVersioning: 'MFA delete is refused',
+  PutBucketVersioning: "MFA delete and MinIO's excluded prefixes are refused",
   PutBucketWebsite: 'served under the setting `s3.websiteDomains`',
   PutObject:
     'storage classes are those of the setting `s3.storageClasses`; `x-amz-write-offset-bytes` is refused',
@@ -85,5 +88,6 @@ export function s3Rows(): readonly S3Row[] {
 
 export const s3Sections: readonly string[] = [
   `At the service's root (\`POST /\`), STS and IAM for the users of a project: ${[...queryActions].sort().join(' · ')}. Every other action is answered InvalidAction.`,
+  'Answered NotImplemented: the parameters `PermissionsBoundary` and `PolicyArns`, and in policies the condition keys `aws:PrincipalTag`, `aws:RequestedRegion`, `aws:RequestTag`, `aws:ResourceTag`, `aws:TagKeys`, `aws:TokenIssueTime`, `s3:BucketTag`, `s3:InventoryAccessibleOptionalFields`, `s3:ObjectCreationOperation` and `s3:TlsVersion` (except `NumericLessThan` 1.2).',
   'The last column names the modules of `proxy/s3/testing/boto3/` that call an operation; web sites, preflight requests, background work and hostile requests have `*.http.test.ts` of their own.',
 ];
