@@ -95,9 +95,9 @@ async function* ofIam(store: IamStore, account: string): AsyncGenerator<Doubtful
   ] as const)
     for await (const holder of shelf.all(account)) {
       const owner = `IAM ${kind} ${holder.name}`;
-      for (const [name, text] of Object.entries<string>(holder.policies))
+      for (const [name, text] of Object.entries(holder.policies))
         yield* ofPolicy(text, {}, `policy ${name} of ${owner}`, `iam put-${kind}-policy`);
-      if ('trust' in holder)
+      if ('trust' in holder && typeof holder.trust === 'string')
         yield* ofPolicy(
           holder.trust,
           { trust: true },
