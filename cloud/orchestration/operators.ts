@@ -7,7 +7,8 @@ import { type Explanation, explainStack } from './stacks/explain.ts';
 import { maskedChanges } from './stacks/masked.ts';
 import { type PlannedChange, planChanges } from './stacks/plan.ts';
 import { replay } from './stacks/replay.ts';
-import { patched, type StackRequest } from './stacks/request.ts';
+import type { StackRequest } from './stacks/request.ts';
+import { patched } from './stacks/request-content.ts';
 import { numbered, type StackView, viewOf } from './stacks/view.ts';
 import { tokenFor } from './things/live-thing.ts';
 

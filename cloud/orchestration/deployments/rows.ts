@@ -1,6 +1,8 @@
 /** Deployments: which configuration a server is to be set up with, by whom it was asked, and what came of it. */
+
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
+import { parseJson } from '../template/json.ts';
 import type { ValueMap } from '../template/value.ts';
 
 export interface DeploymentContent {
@@ -12,7 +14,7 @@ export interface DeploymentContent {
 export const openDeployment = (
   { sealer }: Pick<StackCore, 'sealer'>,
   { id, content }: Pick<DeploymentRow, 'id' | 'content'>,
-): DeploymentContent => JSON.parse(sealer.open(id, content)) as DeploymentContent;
+): DeploymentContent => parseJson<DeploymentContent>(sealer.open(id, content));
 
 export const sealDeployment = (
   { sealer }: Pick<StackCore, 'sealer'>,

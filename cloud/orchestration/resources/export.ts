@@ -33,11 +33,12 @@ export function exportRoutes(core: StackCore): Route<StackCaller>[] {
 
 async function exported(view: StackView): Promise<Readonly<Record<string, unknown>>> {
   const { stack, content, definition } = view;
+  const { edition: _, ...environment } = content.environment;
   return {
     ...{ name: stack.name, id: stack.id, action: stack.action, status: statusOf(stack) },
     ...{
       template: definition.template.data,
-      environment: content.environment,
+      environment,
       files: content.files,
     },
     resources: await resourcesOf(view),

@@ -6,13 +6,8 @@ import type { StackCore } from '../core.ts';
 import { type Content, definitionOf } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
-import {
-  contentFrom,
-  nameFrom,
-  StackBody,
-  type StackRequest,
-  termsFrom,
-} from '../stacks/request.ts';
+import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { contentFrom } from '../stacks/request-content.ts';
 import { validateStack } from '../stacks/validate.ts';
 import type { StackRow } from '../tables.ts';
 import type { ResourceDefinition, ResourceScope, StackDefinition } from '../template/definition.ts';

@@ -7,7 +7,8 @@ import { definitionOf } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { viewFor } from '../stacks/find.ts';
 import { type Replay, replay } from '../stacks/replay.ts';
-import { patched, StackBody } from '../stacks/request.ts';
+import { StackBody } from '../stacks/request.ts';
+import { patched } from '../stacks/request-content.ts';
 
 /** As long as the measures of a minute are kept. */
 export const replayDaysUsual = 7;

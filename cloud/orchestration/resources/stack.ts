@@ -1,8 +1,8 @@
 /** One stack: shown, changed, deleted, and what it is made of. */
 import type { Route } from '#cloud/api';
-import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
+import { callerOf, isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
-import { notFound } from '../failures.ts';
+import { badRequest, notFound } from '../failures.ts';
 import { revise } from '../stacks/change.ts';
 import { type Content, contentOf, definitionOf, emptied } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
@@ -10,13 +10,8 @@ import { liveStackOf, stackOf, viewFor, wantedFor } from '../stacks/find.ts';
 import { harmView } from '../stacks/losses.ts';
 import { maskedChanges } from '../stacks/masked.ts';
 import { type PlannedChange, planChanges } from '../stacks/plan.ts';
-import {
-  contentFrom,
-  patched,
-  StackBody,
-  type StackRequest,
-  termsFrom,
-} from '../stacks/request.ts';
+import { StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { contentFrom, patched } from '../stacks/request-content.ts';
 import { refuseImmutable, validateStack } from '../stacks/validate.ts';
 import { numbered, viewOf, type WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
@@ -71,7 +66,7 @@ async function show(core: StackCore, request: Request) {
   const detail = stackDetail(request, wanted);
   if (
     wanted.stack.deleted_at_us !== null ||
-    request.query.get('resolve_outputs')?.toLowerCase() === 'false'
+    (request.query.has('resolve_outputs') && !isAsked(request, 'resolve_outputs'))
   )
     return { body: { stack: detail } };
   const view = await viewOf(core, wanted.stack);
@@ -87,8 +82,9 @@ async function wantedBy(core: StackCore, request: Request<StackRequest>, isPatch
   const stack = await liveStackOf(core, request);
   const view = await viewOf(core, stack);
   const body = await fetched(core, request);
+  if (body.adopt_stack_data) throw badRequest('adopt_stack_data is only supported in stack create');
   const content: Content = {
-    ...(isPatch ? patched(body, view.content) : contentFrom(body)),
+    ...(isPatch ? patched(body, view.content) : contentFrom(body, view.content)),
     ...(body.converge === true ? { converge: true } : {}),
   };
   const definition = definitionOf(core, stack, content);

@@ -16,13 +16,8 @@ import { createStack } from '../stacks/change.ts';
 import { definitionOf } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { lookUp, projectOf } from '../stacks/find.ts';
-import {
-  contentFrom,
-  nameFrom,
-  StackBody,
-  type StackRequest,
-  termsFrom,
-} from '../stacks/request.ts';
+import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { contentFrom } from '../stacks/request-content.ts';
 import { statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
 import { numbered, viewOf } from '../stacks/view.ts';

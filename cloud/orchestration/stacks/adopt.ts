@@ -8,11 +8,13 @@ import { parseYaml } from '../template/yaml.ts';
 import { typeOf } from '../things/types.ts';
 import type { ResourceType } from '../types/type.ts';
 import type { Content } from './content.ts';
-import { contentFrom, type StackRequest } from './request.ts';
+import type { StackRequest } from './request.ts';
+import { contentFrom } from './request-content.ts';
 
 /** What the request sends beside the data rules over it. */
 export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest): Content {
-  const data = typeof given === 'string' ? parseYaml(given).value : (given as Value);
+  const data =
+    typeof given === 'string' ? parseYaml(given, { what: 'adopt data' }).value : (given as Value);
   if (!isMap(data)) throw badRequest('Invalid adopt data: it is no map');
   const map = (name: string): ValueMap => {
     const section = at(data, name) ?? {};
@@ -22,16 +24,17 @@ export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest):
   const template = at(data, 'template');
   if (template === undefined) throw badRequest('Invalid adopt data: it has no template');
   const files = { ...map('files'), ...body.files } as Readonly<Record<string, string>>;
+  const environment = mergeEnvironments(
+    readEnvironment(at(data, 'environment')),
+    readEnvironment(body.environment as Value | undefined),
+  );
   const asked = contentFrom({
     ...body,
     template: (body.template || template) as NonNullable<StackRequest['template']>,
+    environment: { ...environment },
     files,
   });
-  const environment = mergeEnvironments(
-    readEnvironment(at(data, 'environment')),
-    asked.environment,
-  );
-  return { ...asked, environment, adopt: map('resources') };
+  return { ...asked, adopt: map('resources') };
 }
 
 /** Fails when the data do not say what a resource is, or it is of a kind that can only be made. */

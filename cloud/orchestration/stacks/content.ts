@@ -1,10 +1,13 @@
 /** What a revision of a stack is made of, as people gave it. */
+
 import { createHash } from 'node:crypto';
 import type { Db, Sealing, StackCore, Tx } from '../core.ts';
 import { withImplicit } from '../plan/implicit.ts';
 import type { StackRow } from '../tables.ts';
 import { defineStack, type StackDefinition } from '../template/definition.ts';
+import { editionOf } from '../template/edition.ts';
 import type { Environment } from '../template/environment.ts';
+import { parseJson } from '../template/json.ts';
 import { readTemplate } from '../template/template.ts';
 import { jsonOf, type Value, type ValueMap } from '../template/value.ts';
 
@@ -13,6 +16,8 @@ export interface Content {
   readonly template: Value;
   readonly environment: Environment;
   readonly files: Readonly<Record<string, string>>;
+  /** Of a nested stack whose template uses `resource_facade`. */
+  readonly facade?: ValueMap;
   /** Of a way back to a snapshot: what was kept of resources, by name. */
   readonly restore?: ValueMap;
   /** Of a stack that is made of what is there: what its resources are, by name. */
@@ -34,8 +39,8 @@ export interface Content {
 }
 
 /** Without what one revision alone was for. */
-export function lasting({ template, environment, files }: Content): Content {
-  return { template, environment, files };
+export function lasting({ template, environment, files, facade }: Content): Content {
+  return { template, environment, files, ...(facade && { facade }) };
 }
 
 /** What stacks within get beside their own template and parameters. */
@@ -60,7 +65,7 @@ export const openContent = (
   stackId: string,
   number: number,
   sealed: string,
-): Content => JSON.parse(sealer.open(purposeOf(stackId, number), sealed)) as Content;
+): Content => parseJson<Content>(sealer.open(purposeOf(stackId, number), sealed));
 
 export async function contentOf(
   core: StackCore,
@@ -87,10 +92,11 @@ export const emptied = (content: Content): Content => ({
 export function definitionOf(
   core: Pick<StackCore, 'region'>,
   stack: Pick<StackRow, 'id' | 'name' | 'project_id'>,
-  { template, environment, files }: Content,
+  { template, environment, files, facade }: Content,
 ): StackDefinition {
   const definition = defineStack({
-    ...{ template: readTemplate(template), environment, files },
+    ...{ template: readTemplate(template, editionOf(environment)), environment, files },
+    ...(facade && { facade }),
     place: { id: stack.id, name: stack.name, projectId: stack.project_id, region: core.region },
   });
   return { ...definition, resources: withImplicit(definition.resources) };

@@ -1,11 +1,15 @@
 /** Templates and files that a request names instead of sending them. */
+
+import { sourceOfBody } from '#cloud/api';
 import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
+import { parseJson } from '../template/json.ts';
 import { templateCharactersMax } from '../template/template.ts';
+import { isMap } from '../template/value.ts';
 import { projectOf } from './find.ts';
-import type { StackRequest } from './request.ts';
+import { refuseMistypedFields, type StackRequest } from './request.ts';
 
 /** As much as a request may send itself. */
 const filesBytesMax = 2 * 2 ** 20;
@@ -31,7 +35,8 @@ export async function fetched(
   { templates }: Pick<StackCore, 'templates'>,
   request: Request<StackRequest>,
 ): Promise<StackRequest> {
-  const { template_url: url, files_container: container, ...body } = request.body;
+  refuseMistypedFields(request.body);
+  const { template_url: url, files_container: container, ...body } = exactly(request.body);
   const reader = { token: callerOf(request).token, projectId: projectOf(request) };
   const template = url && !body.template ? await templateAt(templates, url, reader) : body.template;
   const sent = { ...body, ...(template === undefined ? {} : { template }) };
@@ -40,6 +45,15 @@ export async function fetched(
     textsOf(await templates.readAll(container, reader, filesBytesMax), sent),
   );
   return { ...sent, files: { ...files, ...body.files } };
+}
+
+/** Templates, environments and parameters that are sent as JSON keep their floats. */
+function exactly(body: StackRequest): StackRequest {
+  const source = sourceOfBody(body);
+  if (source === undefined) return body;
+  const { template, environment, parameters, adopt_stack_data } = parseJson<StackRequest>(source);
+  const exact = Object.entries({ template, environment, parameters, adopt_stack_data });
+  return { ...body, ...Object.fromEntries(exact.filter(([, value]) => isMap(value))) };
 }
 
 async function templateAt(

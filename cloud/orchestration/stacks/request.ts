@@ -1,15 +1,9 @@
 /** What people send to have a stack created or changed. */
+
 import Type, { type Static, type TSchema } from 'typebox';
+import { suggest } from '#common';
 import { badRequest } from '../failures.ts';
-import {
-  type Environment,
-  mergeEnvironments,
-  noEnvironment,
-  readEnvironment,
-} from '../template/environment.ts';
-import { readTemplate } from '../template/template.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
-import type { Content } from './content.ts';
 
 const maybe = <const T extends TSchema>(type: T) => Type.Optional(Type.Union([type, Type.Null()]));
 const map = Type.Record(Type.String(), Type.Unknown());
@@ -36,55 +30,26 @@ export const StackBody = Type.Object(
 );
 export type StackRequest = Static<typeof StackBody>;
 
-/** A whole new stack, or all of what one shall be. */
-export function contentFrom(body: StackRequest): Content {
-  const template = templateFrom(body);
-  if (template === undefined) throw badRequest('No template specified');
-  const files = body.files ?? {};
-  return { template, files, environment: environmentFrom(body, files) };
-}
+/** Sections of an environment, which mean nothing beside it. */
+const misplaced = ['parameter_defaults', 'resource_registry'];
 
-/** What is not said stays as it is. */
-export function patched(body: StackRequest, former: Content): Content {
-  const template = templateFrom(body) ?? former.template;
-  const files = { ...former.files, ...body.files };
-  const cleared = new Set(body.clear_parameters ?? []);
-  const kept = Object.fromEntries(
-    Object.entries(former.environment.parameters).filter(([name]) => !cleared.has(name)),
-  );
-  const merged = mergeEnvironments(
-    { ...former.environment, parameters: kept },
-    environmentFrom(body, files),
-  );
-  const declared = readTemplate(template).parameters;
-  const parameters = Object.fromEntries(
-    Object.entries(merged.parameters).filter(([name]) => declared.has(name)),
-  );
-  return { template, files, environment: { ...merged, parameters } };
-}
-
-function templateFrom({ template }: StackRequest): Value | undefined {
-  if (template === undefined || template === null || template === '') return undefined;
-  return template as Value;
-}
-
-/** Clients send their files one by one and merged as well; the files say more about what comes first. */
-function environmentFrom(body: StackRequest, files: Readonly<Record<string, string>>): Environment {
-  const names = body.environment_files ?? [];
-  const environment =
-    names.length === 0
-      ? readEnvironment((body.environment ?? undefined) as Value | undefined)
-      : names
-          .map((name) => readEnvironment(fileOf(files, name)))
-          .reduce(mergeEnvironments, noEnvironment);
-  const parameters = (body.parameters ?? {}) as ValueMap;
-  return { ...environment, parameters: { ...environment.parameters, ...parameters } };
-}
-
-function fileOf(files: Readonly<Record<string, string>>, name: string): string {
-  const text = Object.hasOwn(files, name) ? files[name] : undefined;
-  if (text !== undefined) return text;
-  throw badRequest(`The environment file "${name}" is not among the files`);
+/**
+ * Clients send fields of their own, so an unknown one is refused only where it is a misspelling or misplacement of one that counts:
+ * without its `parameters`, a stack would be built from defaults.
+ */
+export function refuseMistypedFields(body: StackRequest): void {
+  const known = Object.keys(StackBody.properties);
+  for (const [name, value] of Object.entries(body)) {
+    if (known.includes(name) || value === null) continue;
+    if (misplaced.includes(name))
+      throw badRequest(`Unknown field "${name}": it belongs within "environment"`);
+    // Every short word is two letters away from `tags`.
+    const near = known.filter(
+      (one) => one.length > 5 || one.startsWith(name.slice(0, 3).toLowerCase()),
+    );
+    const hint = suggest(name, near);
+    if (hint !== '') throw badRequest(`Unknown field "${name}"${hint}`);
+  }
 }
 
 export interface Terms {

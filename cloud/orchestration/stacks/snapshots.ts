@@ -2,9 +2,11 @@
  * A stack as it was: its content, and for resources that hold data an image or a backup. A snapshot is taken by a revision and has its id from it, so
  * that whatever is made for it is written down at once and goes with it.
  */
+
 import { createHash } from 'node:crypto';
 import type { StackCore, Tx } from '../core.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
+import { parseJson } from '../template/json.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { askService } from '../things/requests.ts';
 import type { ThingRecord } from '../things/state.ts';
@@ -39,7 +41,7 @@ export function snapshotIdOf(stackId: string, revision: number): string {
 }
 
 export const openSnapshot = (core: StackCore, { id, content }: SnapshotRow): SnapshotContent =>
-  JSON.parse(core.sealer.open(id, content)) as SnapshotContent;
+  parseJson<SnapshotContent>(core.sealer.open(id, content));
 
 const sealed = (core: StackCore, id: string, content: SnapshotContent): string =>
   core.sealer.seal(id, JSON.stringify(content));

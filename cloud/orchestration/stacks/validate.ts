@@ -1,22 +1,22 @@
 /** Looks over a stack before anything is made: types, properties as far as they are known, and things that are called by name. */
-import { isFailure, messageOf } from '#common';
+
 import type { StackCore } from '../core.ts';
 import {
   nothingYet,
   type ResourceDefinition,
   type StackDefinition,
 } from '../template/definition.ts';
-import { hookNames, wordsFor } from '../template/environment.ts';
 import { Unknown } from '../template/language.ts';
-import { lined, placed, problem } from '../template/problem.ts';
-import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { isLookup, Lookups, withIds } from '../things/lookups.ts';
+import { hinted, lined, placed, problem } from '../template/problem.ts';
+import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { Lookups, withIds } from '../things/lookups.ts';
 import { foresee, propertiesPath } from '../things/properties.ts';
 import { askService } from '../things/requests.ts';
 import { typeOf } from '../things/types.ts';
 import { readProperties } from '../types/schema.ts';
-import type { ResourceType } from '../types/type.ts';
+import type { ResourceType, ServiceRequest } from '../types/type.ts';
 import type { Content } from './content.ts';
+import { checkNamedResources } from './named-resources.ts';
 
 /** Fails with the place of the first thing that is wrong. */
 export async function validateStack(
@@ -26,17 +26,12 @@ export async function validateStack(
   content: Content,
 ): Promise<void> {
   const asker = { key: '', token: async () => token };
-  const lookups = new Lookups((request) => askService(core, asker, request));
-  await checkParameters(definition, lookups);
+  const ask = (request: ServiceRequest) => askService(core, asker, request);
+  const lookups = new Lookups(ask);
+  await checkNamedResources(definition, lookups, ask);
   const known = [...definition.resources.values()].map((resource) => {
     try {
       const type = typeOf(resource, content.files);
-      const hooks = wordsFor(content.environment.resource_registry, resource.name, 'hooks');
-      const odd = hooks.find((hook) => !hookNames.includes(hook));
-      if (odd !== undefined)
-        throw problem(
-          `Invalid hook type "${odd}" for resource breakpoint, acceptable hook types are: ${hookNames.join(', ')}`,
-        );
       if (resource.deletionPolicy === 'Snapshot' && type.snapshot === undefined)
         throw problem('"Snapshot" deletion policy not supported');
       checkPolicy(definition, type, resource);
@@ -46,7 +41,8 @@ export async function validateStack(
       type.examine?.(foreseen.properties, core.region);
       return { resource, type, ...foreseen };
     } catch (error) {
-      throw lined(placed(error, ['resources', resource.name]), definition.template.lineOf);
+      const { lineOf, source } = definition.template;
+      throw hinted(lined(placed(error, ['resources', resource.name]), lineOf), source);
     }
   });
   refuseUnanswered(definition, new Map(known.map((one) => [one.resource.name, one])));
@@ -100,28 +96,6 @@ function refuseUnanswered(
         ['resources', name],
       );
   }
-}
-
-/** Parameters that shall name a thing: whether there is one. */
-async function checkParameters(
-  { template, parameters }: StackDefinition,
-  lookups: Lookups,
-): Promise<void> {
-  for (const { name, constraints } of template.parameters.values())
-    for (const { custom_constraint: named } of constraints) {
-      const value = parameters.get(name) ?? '';
-      if (named === undefined || !isLookup(named) || value === '') continue;
-      try {
-        for (const one of isList(value) ? value : [value]) await lookups.find(named, textOf(one));
-      } catch (error) {
-        if (!isFailure(error, 'invalid')) throw error;
-        throw problem(
-          `Parameter '${name}' is invalid: Error validating value '${textOf(value)}': ${messageOf(error)}`,
-          undefined,
-          [],
-        );
-      }
-    }
 }
 
 /** Fails when a parameter that may not change has changed. */

@@ -1,4 +1,5 @@
 /** Templates in the format of CloudFormation, written in the language of the others: what they call by other names is the same. */
+import { jsonMapIn } from './json.ts';
 import type { TemplateFunction } from './language.ts';
 import type { Path } from './problem.ts';
 import { problem } from './problem.ts';
@@ -62,7 +63,7 @@ export const cfnPath = (path: Path): Path =>
     return Object.entries(names).find(([, own]) => own === step)?.[0] ?? step;
   });
 
-const types: Readonly<Record<string, string>> = {
+export const cfnParameterTypes: Readonly<Record<string, string>> = {
   ...{ String: 'string', Number: 'number', Json: 'json', Boolean: 'boolean' },
   CommaDelimitedList: 'comma_delimited_list',
 };
@@ -84,7 +85,8 @@ function parameterFrom(given: Value): Value {
   return {
     // Names of things of other services, such as AWS::EC2::KeyPair::KeyName, are text.
     type:
-      types[textOf(type)] ?? (textOf(type).startsWith('List<') ? 'comma_delimited_list' : 'string'),
+      cfnParameterTypes[textOf(type)] ??
+      (textOf(type).startsWith('List<') ? 'comma_delimited_list' : 'string'),
     ...(at(given, 'Default') === undefined ? {} : { default: given.Default ?? null }),
     ...(at(given, 'Description') === undefined ? {} : { description: given.Description ?? '' }),
     ...(at(given, 'Label') === undefined ? {} : { label: given.Label ?? '' }),
@@ -234,13 +236,17 @@ export const memberListToMap: TemplateFunction = ({ name, given, resolve }) => {
   );
 };
 
-/** An index, or a key; text is a list with commas. */
-export const selectOne: TemplateFunction = ({ name, given, resolve }) => {
+/** An index, or a key; a string is JSON, or else a list with commas. */
+export const selectOne: TemplateFunction = ({ name, given, resolve, scope }) => {
   const [index = null, from = null] = isList(given) ? given : [];
   const [key, all] = [resolve(index, 0), resolve(from, 1)];
-  const within = typeof all === 'string' ? all.split(',') : all;
+  const isFirst = scope.edition === 1;
+  const json = typeof all === 'string' && !isFirst ? jsonMapIn(`{"": ${all}}`)?.[''] : undefined;
+  const within =
+    isList(json) || isMap(json) ? json : typeof all === 'string' ? all.split(',') : all;
   if (isMap(within)) return at(within, textOf(key)) ?? '';
   if (within === null) return '';
-  if (isList(within) && /^-?\d+$/.test(textOf(key))) return within[Number(key)] ?? '';
+  if (isList(within) && /^-?\d+$/.test(textOf(key)))
+    return (isFirst ? within[Number(key)] : within.at(Number(key))) ?? '';
   throw problem(`Arguments to "${name}" must be of the form [index, collection]`);
 };

@@ -1,7 +1,8 @@
 /** What values may be, for parameters of templates and properties of resources alike. */
+import type { Edition } from './edition.ts';
 import { matches } from './patterns.ts';
 import { problem } from './problem.ts';
-import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
+import { at, isEqual, isList, isMap, isScalar, jsonOf, textOf, type Value } from './value.ts';
 
 export interface Constraint {
   readonly length?: Bounds;
@@ -64,7 +65,7 @@ const isAllowed = (value: Value, allowed: readonly Value[]): boolean =>
   isList(value)
     ? value.every((one) => isAllowed(one, allowed))
     : allowed.some(
-        (one) => isEqual(one, value) || (typeof one !== 'object' && textOf(one) === textOf(value)),
+        (one) => isEqual(one, value) || (isScalar(one) && textOf(one) === textOf(value)),
       );
 
 const kinds = [
@@ -76,8 +77,12 @@ const kinds = [
   'custom_constraint',
 ];
 
-/** A parameter's constraints as a template writes them. */
-export function readConstraints(given: Value | undefined, name: string): Constraint[] {
+/** A parameter's constraints as a template writes them: for each entry, the kinds that it has; in edition 1, the first. */
+export function readConstraints(
+  given: Value | undefined,
+  name: string,
+  edition: Edition,
+): Constraint[][] {
   if (given === undefined || given === null) return [];
   if (!isList(given))
     throw problem(`Invalid parameter constraints for parameter ${name}, expected a list`);
@@ -86,14 +91,16 @@ export function readConstraints(given: Value | undefined, name: string): Constra
     const odd = Object.keys(one).find((key) => key !== 'description' && !kinds.includes(key));
     if (odd !== undefined) throw problem(`Invalid key '${odd}' for parameter constraints`);
     const description = at(one, 'description');
-    return { ...constraintOf(one), ...(typeof description === 'string' ? { description } : {}) };
+    const said = typeof description === 'string' ? { description } : {};
+    const found = kinds.filter((kind) => at(one, kind) !== undefined);
+    if (found.length === 0) throw problem('No constraint expressed');
+    return found
+      .slice(0, edition === 1 ? 1 : undefined)
+      .map((kind) => ({ ...constraintOf(kind, one[kind] ?? null), ...said }));
   });
 }
 
-function constraintOf(given: ValueMap): Constraint {
-  const kind = kinds.find((one) => at(given, one) !== undefined);
-  const value = kind === undefined ? undefined : at(given, kind);
-  if (kind === undefined || value === undefined) throw problem('No constraint expressed');
+function constraintOf(kind: string, value: Value): Constraint {
   if (kind === 'length' || kind === 'range') return { [kind]: boundsOf(value, kind) };
   if (kind === 'modulo') return { modulo: moduloOf(value) };
   if (kind === 'allowed_values') {

@@ -5,7 +5,7 @@
 import { type Environment, typeFor } from './environment.ts';
 import { evaluate, functionIn, holds, type Language, type Scope, Unknown } from './language.ts';
 import { resolveParameters } from './parameters.ts';
-import { lined, type Path, placed, problem } from './problem.ts';
+import { hinted, lined, type Path, placed, problem } from './problem.ts';
 import type { Template } from './template.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
 
@@ -64,6 +64,12 @@ export interface DefinitionParts {
 
 export const resourcesMax = 1_000;
 
+export const resourceKeys = (date: string): readonly string[] => [
+  ...['type', 'properties', 'metadata', 'description'],
+  ...['depends_on', 'deletion_policy', 'update_policy'],
+  ...(date < '2016-10-14' ? [] : ['external_id', 'condition']),
+];
+
 /** Nothing of a resource is known: for conditions, and for what needs to be known before there are any. */
 export const nothingYet: ResourceScope = {
   reference: (name) => {
@@ -79,7 +85,7 @@ export function defineStack(parts: DefinitionParts): StackDefinition {
   try {
     return new Definer(parts).whole();
   } catch (error) {
-    throw lined(error, template.lineOf);
+    throw hinted(lined(error, template.lineOf), template.source);
   }
 }
 
@@ -99,7 +105,11 @@ class Definer {
       ['OS::project_id', projectId],
       ['OS::stack_name', name],
       ['OS::region', region],
-      ...resolveParameters(parts.template.parameters, { parameters, defaults }),
+      ...resolveParameters(
+        parts.template.parameters,
+        { parameters, defaults },
+        parts.template.edition,
+      ),
     ]);
   }
 
@@ -124,6 +134,7 @@ class Definer {
   private scope(resources: ResourceScope): Scope {
     return {
       ...resources,
+      edition: this.parts.template.edition,
       parameter: (name) => {
         const value = this.parameters.get(name);
         if (value !== undefined) return value;
@@ -199,17 +210,8 @@ class Definer {
   }
 
   private resource(name: string, given: ValueMap): ResourceDefinition {
-    const { date } = this.parts.template.version;
-    const keys = [
-      'type',
-      'properties',
-      'metadata',
-      'depends_on',
-      'deletion_policy',
-      'update_policy',
-      'description',
-    ];
-    const known = date < '2016-10-14' ? keys : [...keys, 'external_id', 'condition'];
+    const { version, edition } = this.parts.template;
+    const known = resourceKeys(version.date);
     const odd = Object.keys(given).find((key) => !known.includes(key));
     if (odd !== undefined) throw problem(`Invalid keyword(s) inside a resource definition: ${odd}`);
     const type = at(given, 'type');
@@ -223,6 +225,8 @@ class Definer {
         'properties',
       ]);
     const chosen = this.chosen(properties);
+    if (edition > 1 && chosen !== null && chosen !== '' && !isMap(chosen))
+      throw problem(`Resource ${name} properties type must be map`);
     const metadata = at(given, 'metadata') ?? {};
     const requires = new Set<string>([
       ...this.dependsOn(at(given, 'depends_on')),
@@ -230,7 +234,7 @@ class Definer {
     ]);
     return {
       ...{ name, type, properties: isMap(chosen) ? chosen : {}, metadata, requires },
-      standsFor: typeFor(this.parts.environment.resource_registry, type, name),
+      standsFor: typeFor(this.parts.environment.resource_registry, type, name, edition),
       deletionPolicy: this.deletionPolicy(at(given, 'deletion_policy')),
       updatePolicy: at(given, 'update_policy') ?? {},
       description: textOf(at(given, 'description') ?? ''),

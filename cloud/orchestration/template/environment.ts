@@ -1,6 +1,9 @@
 /** Environments: parameters, defaults, and which type stands for which. */
-import { problem } from './problem.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { suggest, withLineFeeds } from '#common';
+import { type Edition, newestEdition } from './edition.ts';
+import { fitsGlob } from './glob.ts';
+import { hinted, problem } from './problem.ts';
+import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
 import { parseYaml } from './yaml.ts';
 
 export interface Environment {
@@ -9,6 +12,8 @@ export interface Environment {
   readonly resource_registry: ValueMap;
   readonly encrypted_param_names: readonly Value[];
   readonly event_sinks: readonly Value[];
+  /** Not a section: it is kept here because nested stacks, rollbacks and snapshots all carry the environment along. */
+  readonly edition?: Edition;
 }
 
 const maps = [
@@ -24,31 +29,59 @@ export const noEnvironment: Environment = {
   ...{ encrypted_param_names: [], event_sinks: [] },
 };
 
+const strategyNames = ['overwrite', 'merge', 'deep_merge'];
+
 /** From text or from what was text: sections that are not there are empty. */
-export function readEnvironment(given: Value | undefined): Environment {
-  const value = typeof given === 'string' ? parseYaml(given).value : given;
-  if (value === undefined || value === null || value === '') return noEnvironment;
-  if (!isMap(value))
-    throw problem('The environment is not a valid YAML mapping data type.', 'template-format', []);
-  const odd = Object.keys(value).find((key) => !maps.includes(key) && !lists.includes(key));
+export const readEnvironment = (given: Value | undefined): Environment =>
+  readEnvironmentFile(given, newestEdition).environment;
+
+export function readEnvironmentFile(
+  given: Value | undefined,
+  edition: Edition,
+): { readonly environment: Environment; readonly strategies: ValueMap } {
+  const what = 'environment';
+  const parsed =
+    typeof given === 'string' ? parseYaml(withLineFeeds(given), { what, edition }) : undefined;
+  try {
+    parsed?.check(1);
+    return sectionsOf((parsed === undefined ? given : parsed.value) ?? {});
+  } catch (error) {
+    throw hinted(error, given);
+  }
+}
+
+function sectionsOf(value: Value): ReturnType<typeof readEnvironmentFile> {
+  const wrong = (why: string) => problem(why, 'template-format', []);
+  if (!isMap(value)) throw wrong('The environment is not a valid YAML mapping data type.');
+  const known = [...maps, ...lists];
+  const odd = Object.keys(value).find((key) => !known.includes(key));
   if (odd !== undefined)
-    throw problem(`environment has wrong section "${odd}"`, 'template-format', []);
+    throw wrong(`environment has wrong section "${odd}"${suggest(odd, known)}`);
   const map = (name: string): ValueMap => {
     const section = at(value, name) ?? {};
     if (isMap(section)) return section;
-    throw problem(`The section "${name}" of the environment must be a map`, 'template-format', []);
+    throw wrong(`The section "${name}" of the environment must be a map`);
   };
   const list = (name: string): readonly Value[] => {
     const section = at(value, name) ?? [];
-    return isList(section) ? section : [];
+    if (isList(section)) return section;
+    if (isEqual(section, {})) return [];
+    throw wrong(`The section "${name}" of the environment must be a list`);
   };
-  return {
+  const strategies = map('parameter_merge_strategies');
+  for (const [name, strategy] of Object.entries(strategies))
+    if (!strategyNames.includes(textOf(strategy)))
+      throw wrong(
+        `Invalid merge strategy '${textOf(strategy)}' for parameter '${name}'. It must be one of: ${strategyNames.join(', ')}`,
+      );
+  const environment = {
     parameters: map('parameters'),
     parameter_defaults: map('parameter_defaults'),
     resource_registry: map('resource_registry'),
     encrypted_param_names: list('encrypted_param_names'),
     event_sinks: list('event_sinks'),
   };
+  return { environment, strategies };
 }
 
 /** The later one rules, name by name; registries join within their `resources`, too. */
@@ -57,10 +90,14 @@ export function mergeEnvironments(one: Environment, other: Environment): Environ
     parameters: { ...one.parameters, ...other.parameters },
     parameter_defaults: { ...one.parameter_defaults, ...other.parameter_defaults },
     resource_registry: joined(one.resource_registry, other.resource_registry),
-    encrypted_param_names: [...one.encrypted_param_names, ...other.encrypted_param_names],
-    event_sinks: [...one.event_sinks, ...other.event_sinks],
+    encrypted_param_names: union(one.encrypted_param_names, other.encrypted_param_names),
+    event_sinks: union(one.event_sinks, other.event_sinks),
   };
 }
+
+const union = (one: readonly Value[], other: readonly Value[]): Value[] => [
+  ...new Map([...one, ...other].map((item) => [jsonOf(item), item])).values(),
+];
 
 function joined(one: ValueMap, other: ValueMap): ValueMap {
   const both: Record<string, Value> = { ...one };
@@ -72,38 +109,40 @@ function joined(one: ValueMap, other: ValueMap): ValueMap {
 }
 
 /** What stands for a type here: another type, or a file with a template. The longest name with a `*` that fits counts. */
-export function typeFor(registry: ValueMap, type: string, resource: string): string {
-  const own = at(registry, 'resources');
-  const special = isMap(own) ? resourceEntry(own, resource) : undefined;
+export function typeFor(
+  registry: ValueMap,
+  type: string,
+  resource: string,
+  edition: Edition = newestEdition,
+): string {
+  // In edition 1 only the first entry that fits counts; now the resource's own name comes first, then patterns.
+  const entries = entriesFor(registry, resource, edition);
+  const own = entries.filter(([name]) => name === resource);
+  const special = edition === 1 ? entries.slice(0, 1) : [...own, ...entries];
   let found = type;
   // A name may lead to another one, and never for ever.
   for (let step = 0; step < 8; step++) {
-    const next = (special && mapped(special, found)) ?? mapped(registry, found);
+    const next = [...special.map(([, entry]) => entry), registry]
+      .map((one) => mapped(one, found))
+      .find((one) => one !== undefined);
     if (next === undefined || next === found) return found;
     found = next;
   }
   throw problem(`The type ${type} leads to itself in the environment`);
 }
 
-const resourceEntry = (own: ValueMap, resource: string): ValueMap | undefined => {
-  const name = Object.keys(own).find((one) => one === resource || fits(one, resource));
-  const entry = name === undefined ? undefined : at(own, name);
-  return isMap(entry) ? entry : undefined;
-};
-
-function fits(pattern: string, name: string): boolean {
-  if (!pattern.includes('*')) return false;
-  const [first = '', ...others] = pattern.split('*');
-  if (!name.startsWith(first)) return false;
-  let from = first.length;
-  for (const [index, part] of others.entries()) {
-    if (index === others.length - 1)
-      return part === '' || (name.endsWith(part) && name.length - part.length >= from);
-    const at = name.indexOf(part, from);
-    if (at < 0) return false;
-    from = at + part.length;
-  }
-  return true;
+/** The entries of `resources` whose name or pattern fits. */
+function entriesFor(
+  registry: ValueMap,
+  resource: string,
+  edition: Edition = newestEdition,
+): (readonly [name: string, entry: ValueMap])[] {
+  const own = at(registry, 'resources');
+  const fits = (name: string) =>
+    name === resource || ((edition > 1 || !/[?[]/.test(name)) && fitsGlob(name, resource));
+  return Object.entries(isMap(own) ? own : {}).flatMap(([name, entry]) =>
+    fits(name) && isMap(entry) ? [[name, entry] as const] : [],
+  );
 }
 
 function mapped(registry: ValueMap, type: string): string | undefined {
@@ -123,24 +162,23 @@ export const hookNames: readonly string[] = ['create', 'update', 'delete'].flatM
 ]);
 
 /** What `resources` says of those within a resource is below its own name there. */
-export function registryWithin(registry: ValueMap, resource: string): ValueMap {
-  const own = at(registry, 'resources');
-  if (!isMap(own)) return registry;
-  const within = Object.entries(own).flatMap(([name, entry]) =>
-    (name === resource || fits(name, resource)) && isMap(entry) ? Object.entries(entry) : [],
-  );
-  return { ...registry, resources: Object.fromEntries(within) };
+export function registryWithin(
+  registry: ValueMap,
+  resource: string,
+  edition: Edition = newestEdition,
+): ValueMap {
+  if (!isMap(at(registry, 'resources'))) return registry;
+  const entries = entriesFor(registry, resource, edition).map(([, entry]) => entry);
+  const resources = edition === 1 ? Object.assign({}, ...entries) : entries.reduce(joined, {});
+  return { ...registry, resources };
 }
 
-/** `restricted_actions` and `hooks` of a resource, each a word or a list of words. */
+/** `restricted_actions` or `hooks` of a resource, from every entry that fits; each is a word or a list of words. */
 export function wordsFor(
   registry: ValueMap,
   resource: string,
   what: 'restricted_actions' | 'hooks',
 ): string[] {
-  const own = at(registry, 'resources');
-  const entry = isMap(own) ? resourceEntry(own, resource) : undefined;
-  const found = entry === undefined ? undefined : at(entry, what);
-  if (found === undefined || found === null) return [];
-  return isList(found) ? found.map(textOf) : [textOf(found)];
+  const words = entriesFor(registry, resource).flatMap(([, entry]) => at(entry, what) ?? []);
+  return [...new Set(words.map(textOf))];
 }

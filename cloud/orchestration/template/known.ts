@@ -17,6 +17,7 @@ export function knownOf(
   };
   const scope: Scope = {
     ...nothingYet,
+    edition: template.edition,
     parameter: (name) =>
       at(parameters, name) ??
       at(defaults, name) ??

@@ -1,9 +1,11 @@
 /** How functions within templates are called; `versions.ts` says which there are. */
+import type { Edition } from './edition.ts';
 import { type Path, placed, problem } from './problem.ts';
 import { isList, isMap, type Value, type ValueMap } from './value.ts';
 
 /** What functions ask of the stack around them. A thing that is not known yet is refused with `Unknown`. */
 export interface Scope {
+  readonly edition: Edition;
   parameter(name: string): Value;
   /** What `get_resource` stands for. */
   reference(resource: string): Value;

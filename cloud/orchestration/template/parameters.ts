@@ -1,7 +1,21 @@
 /** Parameters: how a template declares them, and what people give. */
 import { type Constraint, constrain, readConstraints } from './constraints.ts';
+import { checkFormat } from './custom-constraints.ts';
+import type { Edition } from './edition.ts';
+import { parseJson, withPlainNumbers } from './json.ts';
 import { placed, problem } from './problem.ts';
-import { at, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  isNumber,
+  isScalar,
+  jsonOf,
+  numberFrom,
+  textOf,
+  type Value,
+  type ValueMap,
+} from './value.ts';
 
 const types = ['string', 'number', 'comma_delimited_list', 'json', 'boolean'] as const;
 export type ParameterType = (typeof types)[number];
@@ -30,14 +44,17 @@ const keys = [
   'tags',
 ];
 
-export function readParameters(section: Value | undefined): Map<string, Parameter> {
+export function readParameters(
+  section: Value | undefined,
+  edition: Edition,
+): Map<string, Parameter> {
   if (section === undefined || section === null) return new Map();
   if (!isMap(section))
     throw problem('"parameters" must contain a map of parameters', undefined, ['parameters']);
   return new Map(
     Object.entries(section).map(([name, given]) => {
       try {
-        return [name, readParameter(name, given)];
+        return [name, readParameter(name, given, edition)];
       } catch (error) {
         throw placed(error, ['parameters', name]);
       }
@@ -45,7 +62,7 @@ export function readParameters(section: Value | undefined): Map<string, Paramete
   );
 }
 
-function readParameter(name: string, given: Value): Parameter {
+function readParameter(name: string, given: Value, edition: Edition): Parameter {
   if (!isMap(given)) throw problem(`Invalid parameter (${name}), expected a mapping`);
   const odd = Object.keys(given).find((key) => !keys.includes(key));
   if (odd !== undefined) throw problem(`Invalid key '${odd}' for parameter (${name})`);
@@ -55,6 +72,7 @@ function readParameter(name: string, given: Value): Parameter {
   if (type === undefined) throw problem(`Invalid type (${textOf(wanted)})`);
   const tags = at(given, 'tags') ?? [];
   if (!isList(tags)) throw problem(`Tags property should be a list for parameter: ${name}`);
+  const written = readConstraints(at(given, 'constraints'), name, edition);
   const parameter: Parameter = {
     ...{ name, type, tags },
     label: textOf(at(given, 'label') ?? name),
@@ -62,11 +80,11 @@ function readParameter(name: string, given: Value): Parameter {
     default: at(given, 'default') ?? undefined,
     hidden: isTrue(at(given, 'hidden')),
     immutable: isTrue(at(given, 'immutable')),
-    constraints: readConstraints(at(given, 'constraints'), name),
+    constraints: written.flatMap((kinds) => kinds.slice(0, 1)),
   };
   if (parameter.default !== undefined) {
     try {
-      typed(parameter, parameter.default);
+      constrain(converted(type, parameter.default), parameter.constraints);
     } catch (error) {
       const why = error instanceof Error ? error.message : '';
       throw problem(
@@ -74,11 +92,12 @@ function readParameter(name: string, given: Value): Parameter {
       );
     }
   }
-  return parameter;
+  // The default is held to the others when it is used: a stored template must be readable without its edition.
+  return { ...parameter, constraints: written.flat() };
 }
 
-const isTrue = (value: Value | undefined): boolean =>
-  value === true || value === 'true' || value === 'True';
+export const isTrue = (value: Value | undefined): boolean =>
+  /^(?:true|yes|on|1|y|t)$/i.test(textOf(value ?? false));
 
 /** What people give: by name, and what holds where they give nothing. */
 export interface Given {
@@ -90,6 +109,7 @@ export interface Given {
 export function resolveParameters(
   declared: ReadonlyMap<string, Parameter>,
   given: Given,
+  edition: Edition,
 ): ReadonlyMap<string, Value> {
   const unknown = Object.keys(given.parameters).find((name) => !declared.has(name));
   if (unknown !== undefined)
@@ -105,7 +125,7 @@ export function resolveParameters(
       if (value === undefined || value === null)
         throw problem(`The Parameter (${name}) was not provided.`, 'parameter-missing', []);
       try {
-        return [name, typed(parameter, value)];
+        return [name, typed(parameter, value, edition)];
       } catch (error) {
         const why = error instanceof Error ? error.message : '';
         // A secret is not repeated in what logs and screens show.
@@ -116,44 +136,50 @@ export function resolveParameters(
   );
 }
 
-function typed(parameter: Parameter, value: Value): Value {
-  const found = converted(parameter.type, value);
-  constrain(found, parameter.constraints);
+function typed({ type, constraints }: Parameter, value: Value, edition: Edition): Value {
+  const found = converted(type, value);
+  constrain(found, constraints);
+  if (edition === 1) return withPlainNumbers(found);
+  for (const { custom_constraint: format, description } of constraints)
+    if (format !== undefined) checkFormat(format, found, description);
   return found;
 }
 
 function converted(type: ParameterType, value: Value): Value {
   switch (type) {
     case 'string':
-      return typeof value === 'object' && value !== null ? jsonOf(value) : textOf(value);
+      return textOf(value);
     case 'number':
-      return asNumber(value);
+      return numberIn(value);
     case 'boolean':
       return asBoolean(value);
     case 'comma_delimited_list':
       if (isList(value)) return value.map(textOf);
-      if (typeof value === 'object') throw problem('Value must be a comma-delimited list string');
+      if (!isScalar(value)) throw problem('Value must be a comma-delimited list string');
       return textOf(value) === '' ? [] : textOf(value).split(',');
     case 'json':
       if (typeof value !== 'string') return value;
       try {
-        return value === '' ? '' : (JSON.parse(value) as Value);
+        return value === '' ? '' : parseJson(value);
       } catch (error) {
         throw problem(`Value must be valid JSON: ${error instanceof Error ? error.message : ''}`);
       }
   }
 }
 
+function numberIn(value: Value): Value {
+  const number = asNumber(value);
+  return typeof value === 'string' ? numberFrom(value.trim()) : isNumber(value) ? value : number;
+}
+
 export function asNumber(value: Value): number {
   const number =
-    typeof value === 'number'
-      ? value
-      : typeof value === 'boolean'
+    isNumber(value) || typeof value === 'boolean'
+      ? Number(value)
+      : typeof value === 'string' &&
+          /^\s*[-+]?(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$/.test(value)
         ? Number(value)
-        : typeof value === 'string' &&
-            /^\s*[-+]?(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$/.test(value)
-          ? Number(value)
-          : Number.NaN;
+        : Number.NaN;
   if (Number.isNaN(number)) throw problem(`could not convert string to float: '${textOf(value)}'`);
   return number;
 }

@@ -18,6 +18,17 @@ export function matches(pattern: string, text: string): boolean {
   }
 }
 
+/** A test of whether a text begins with a match; nothing matches what is not a pattern. */
+export function startMatcher(pattern: string): (text: string) => boolean {
+  try {
+    const compiled = RE2JS.compile(pattern.slice(0, 255));
+    return (text) => compiled.matcher(text).lookingAt();
+  } catch (error) {
+    if (error instanceof RE2JSSyntaxException) return () => false;
+    throw error;
+  }
+}
+
 function matchesSlowly(pattern: string, text: string): boolean {
   const translated = pattern
     .replaceAll('(?P<', '(?<')

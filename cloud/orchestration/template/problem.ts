@@ -1,5 +1,6 @@
 /** What is wrong with a template, and where. */
-import { Failure, messageOf } from '#common';
+import { Failure, isFailure, messageOf, typingHint } from '#common';
+import type { Value } from './value.ts';
 
 export type Path = readonly (string | number)[];
 
@@ -50,6 +51,20 @@ export function lined(error: unknown, lineOf: (path: Path) => number | undefined
   const facts = { ...error.facts, why: text, line: found };
   return new Failure('invalid', error.code, text, { facts, worded: true, cause: error });
 }
+
+/** Begins the message with the name of the file that the problem is in. */
+export const inFile = (error: Failure, file: string): Failure =>
+  reworded(error, `${file}: ${error.facts.why ?? error.message}`);
+
+/** Adds what copying from elsewhere has left in the text, if anything: it is the likely cause. */
+export function hinted(error: unknown, text: Value | undefined): unknown {
+  const hint = typeof text === 'string' ? typingHint(text) : '';
+  if (hint === '' || !isFailure(error, 'invalid') || error.message.endsWith(hint)) return error;
+  return reworded(error, `${error.facts.why ?? error.message}${hint}`);
+}
+
+const reworded = ({ code, facts }: Failure, why: string): Failure =>
+  new Failure('invalid', code, why, { facts: { path: '', ...facts, why }, worded: true });
 
 /** What was wrong at first, without the places that were added on the way. */
 export function bareOf(error: unknown): string {

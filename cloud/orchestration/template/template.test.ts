@@ -6,7 +6,7 @@ import { defineStack, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';
 import { shownParameter } from './parameters.ts';
 import { readTemplate } from './template.ts';
-import type { Value } from './value.ts';
+import { Numeral, type Value } from './value.ts';
 import { parseYaml } from './yaml.ts';
 
 const define = (text: string, environment: Value = {}, files = {}) =>
@@ -42,7 +42,16 @@ describe('YAML', () => {
     expect(parseYaml(text).value).toEqual({
       n: 'n',
       true: [true, false, true, 'y', true],
-      numbers: [420, 31, 1000, 630, '08', '12e34', 1.5, '1.0', '12345678901234567890'],
+      numbers: [
+        420,
+        31,
+        1000,
+        630,
+        '08',
+        '12e34',
+        1.5,
+        ...['1.0', '12345678901234567890'].map((text) => new Numeral(text)),
+      ],
       date: '2012-10-17',
       nothing: [null, null, ''],
       base: { k: 1 },
@@ -86,11 +95,18 @@ describe('YAML', () => {
     );
   });
 
+  test('is one document, with any line ends', () => {
+    for (const end of ['\r', '\r\n', '\r\r\n', '\u0085', '\u2028'])
+      expect(parseYaml(['# c', 'a: |', '  b', '---', ''].join(end)).value).toEqual({ a: 'b\n' });
+    expect(why(() => parseYaml('a: 1\n---\nb: 2'))).toContain('several documents');
+    expect(parseYaml('a: 2.0\n---\nb: 2', { edition: 1 }).value).toEqual({ a: '2.0' });
+  });
+
   test('gives back any JSON', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
         const text = JSON.stringify(value);
-        // Numbers that Python writes otherwise are text here; see yaml.ts.
+        // Numbers that Python writes otherwise are `Numeral`s; see value.ts.
         fc.pre(!/\d[.e]|\d{15}/.test(text) && !text.includes('"<<"'));
         expect(parseYaml(text).value).toEqual(JSON.parse(text));
       }),

@@ -1,7 +1,8 @@
 /** A template's text as its sections: what can be said of it before anybody gives parameters. */
 import { cfnPath, fromCloudFormation, isCloudFormation } from './cloud-formation.ts';
+import { type Edition, newestEdition } from './edition.ts';
 import { type Parameter, readParameters } from './parameters.ts';
-import { lined, type Path, problem } from './problem.ts';
+import { hinted, lined, type Path, problem } from './problem.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from './value.ts';
 import { cfnVersion, findVersion, type LanguageVersion, versions } from './versions.ts';
 import { parseYaml } from './yaml.ts';
@@ -15,7 +16,12 @@ export interface Template {
   readonly conditions: ValueMap;
   readonly resources: ValueMap;
   readonly outputs: ValueMap;
+  readonly edition: Edition;
+  /** What it was read from. */
+  readonly source: Value;
   lineOf(path: Path): number | undefined;
+  /** See `ParsedText.check`. */
+  checkText(): void;
 }
 
 export const templateCharactersMax = 524_288;
@@ -30,28 +36,51 @@ const sections = [
 ];
 
 /** From text, or from what a client has parsed already. */
-export function readTemplate(given: Value): Template {
+export function readTemplate(given: Value, edition: Edition = newestEdition): Template {
   if (typeof given === 'string' && given.length > templateCharactersMax)
     throw problem(
       `Request limit exceeded: Template size (${given.length} bytes) exceeds maximum allowed size (${templateCharactersMax} bytes).`,
       'request-limit',
       [],
     );
-  const { value: data, lineOf } =
-    typeof given === 'string' ? parseYaml(given) : { value: given, lineOf: () => undefined };
-  if (!isMap(data))
-    throw problem('The template is not a JSON object or YAML mapping.', 'template-format', []);
+  const parsed = typeof given === 'string' ? parseYaml(given, { edition }) : undefined;
+  const data = parsed === undefined ? given : parsed.value;
+  const lineOf = (path: Path) => parsed?.lineOf(path);
   try {
-    return sectionsOf(data, lineOf);
+    if (data === null) throw problem('The template is empty.', 'template-format', []);
+    if (!isMap(data))
+      throw problem('The template is not a JSON object or YAML mapping.', 'template-format', []);
+    return {
+      ...sectionsOf(data, lineOf, edition),
+      source: given,
+      checkText: () => parsed?.check(2),
+    };
   } catch (error) {
-    throw lined(error, lineOf);
+    throw hinted(lined(error, lineOf), given);
   }
 }
 
-function sectionsOf(data: ValueMap, lineOf: Template['lineOf']): Template {
+/** For the names and types of parameters and outputs, which are the same in every edition that can read the template. */
+export function readInterface(given: Value): Template {
+  const failures: unknown[] = [];
+  for (const edition of [newestEdition, 1] as const) {
+    try {
+      return readTemplate(given, edition);
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  throw failures[0];
+}
+
+function sectionsOf(
+  data: ValueMap,
+  lineOf: Template['lineOf'],
+  edition: Edition,
+): Omit<Template, 'source' | 'checkText'> {
   if (isCloudFormation(data)) {
     const translated = { heat_template_version: cfnVersion.date, ...fromCloudFormation(data) };
-    const own = sectionsOf(translated, (path) => lineOf(cfnPath(path)));
+    const own = sectionsOf(translated, (path) => lineOf(cfnPath(path)), edition);
     return { ...own, data, version: cfnVersion };
   }
   const version = versionOf(data);
@@ -63,9 +92,9 @@ function sectionsOf(data: ValueMap, lineOf: Template['lineOf']): Template {
     if (isMap(section)) return section;
     throw problem(`"${name}" must contain a map`, undefined, [name]);
   };
-  const parameters = readParameters(at(data, 'parameters'));
+  const parameters = readParameters(at(data, 'parameters'), edition);
   return {
-    ...{ data, version, parameters, lineOf },
+    ...{ data, version, parameters, lineOf, edition },
     description: textOf(at(data, 'description') || 'No description'),
     groups: groupsOf(at(data, 'parameter_groups'), parameters),
     conditions: map('conditions'),

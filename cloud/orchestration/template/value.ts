@@ -1,14 +1,65 @@
 /** What templates are made of, and how Python writes it as text: people's templates count on both. */
 
-export type Value = null | boolean | number | string | readonly Value[] | ValueMap;
+export type Value = null | boolean | number | Numeral | string | readonly Value[] | ValueMap;
 
 export interface ValueMap {
   readonly [name: string]: Value;
 }
 
-export function isMap(value: unknown): value is ValueMap {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+const { rawJSON } = JSON as typeof JSON & { rawJSON(text: string): unknown };
+
+/** A number that a JavaScript number would misrepresent: a float without a fraction (`2.0`), or an integer beyond 2^53. */
+export class Numeral {
+  /** As Python writes it. */
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  get isFloat(): boolean {
+    return this.text.includes('.');
+  }
+
+  valueOf(): number {
+    return Number(this.text);
+  }
+
+  toString(): string {
+    return this.text;
+  }
+
+  toJSON(): unknown {
+    return rawJSON(this.text);
+  }
 }
+
+export const isNumber = (value: unknown): value is number | Numeral =>
+  typeof value === 'number' || value instanceof Numeral;
+
+export const floatOf = (number: number): number | Numeral =>
+  Number.isInteger(number) && Math.abs(number) < 1e16 ? new Numeral(number.toFixed(1)) : number;
+
+export function integerOf(whole: bigint): number | Numeral {
+  return Number.isSafeInteger(Number(whole)) ? Number(whole) : new Numeral(String(whole));
+}
+
+/** Of a decimal literal. */
+export function numberFrom(text: string): number | Numeral {
+  const number = Number(text);
+  if (/[.eE]/.test(text)) return floatOf(number);
+  return Number.isSafeInteger(number) || !Number.isFinite(number)
+    ? number
+    : integerOf(BigInt(text));
+}
+
+export function isMap(value: unknown): value is ValueMap {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isNumber(value);
+}
+
+/** A string, a number or a boolean. */
+export const isScalar = (value: Value | undefined): boolean =>
+  value !== undefined && (typeof value !== 'object' || value instanceof Numeral);
 
 export const isList = (value: Value | undefined): value is readonly Value[] => Array.isArray(value);
 
@@ -58,5 +109,6 @@ export function isEqual(one: Value, other: Value): boolean {
       )
     );
   }
-  return one === other;
+  if (one instanceof Numeral && other instanceof Numeral) return one.text === other.text;
+  return isNumber(one) && isNumber(other) ? Number(one) === Number(other) : one === other;
 }

@@ -1,16 +1,37 @@
 /**
  * YAML as PyYAML's safe loader reads it, since that is what templates were written for: version 1.1 without `y` and `n`, numbers by its
- * own patterns, dates as text, the last of two equal keys. Floats that Python would write otherwise, and integers that no number here holds, stay text.
+ * own patterns, dates as text, the last of two equal keys. JSON is tried first, as Heat does. Infinity and NaN stay text.
  */
-import { isCollection, isPair, isScalar, LineCounter, parseDocument, type ScalarTag } from 'yaml';
+import {
+  isCollection,
+  isMap,
+  isPair,
+  isScalar,
+  LineCounter,
+  parseDocument,
+  type ScalarTag,
+  visit,
+  type YAMLError,
+} from 'yaml';
+import { withLineFeeds } from '#common';
+import { type Edition, newestEdition } from './edition.ts';
+import { jsonMapIn } from './json.ts';
 import { tightened } from './loose-yaml.ts';
-import { type Path, problem } from './problem.ts';
-import type { Value } from './value.ts';
+import { hinted, type Path, problem } from './problem.ts';
+import { floatOf, integerOf, Numeral, type Value } from './value.ts';
 
 export interface ParsedText {
   readonly value: Value;
   /** Counted from 1; of the nearest thing around it that is there. */
   lineOf(path: Path): number | undefined;
+  /** Fails for what parses, but not as it was meant; repeated keys count down to `depth` levels. */
+  check(depth: number): void;
+}
+
+export interface Reading {
+  /** For messages. */
+  readonly what?: string;
+  readonly edition?: Edition;
 }
 
 const scalar = (tag: string, test: RegExp, resolve: (text: string) => unknown): ScalarTag => ({
@@ -26,21 +47,19 @@ const sixty = (text: string): number => {
   return sign * digits.reduce((sum, digit) => sum * 60 + digit, 0);
 };
 
-function integer(text: string): number | string {
+function integer(text: string): Value {
   const plain = text.replaceAll('_', '');
   if (plain.includes(':')) return sixty(plain);
   const sign = plain.startsWith('-') ? '-' : '';
   const digits = plain.replace(/^[-+]/, '');
   const whole = BigInt(/^0[0-7]+$/.test(digits) ? `0o${digits.slice(1)}` : digits);
-  const number = Number(whole);
-  return Number.isSafeInteger(number) ? Number(sign + String(number)) || 0 : sign + String(whole);
+  return integerOf(sign === '' ? whole : -whole);
 }
 
-function float(text: string): number | string {
+function float(text: string): Value {
   const plain = text.replaceAll('_', '').toLowerCase();
   if (/inf|nan/.test(plain)) return plain.replace('.', '').replace('+', '');
-  const number = plain.includes(':') ? sixty(plain) : Number(plain);
-  return Number.isInteger(number) && Math.abs(number) < 1e16 ? number.toFixed(1) : number;
+  return floatOf(plain.includes(':') ? sixty(plain) : Number(plain));
 }
 
 const tags: ScalarTag[] = [
@@ -59,24 +78,80 @@ const tags: ScalarTag[] = [
   ),
 ];
 
+/** For writing YAML: `2.0` stays `2.0`. */
+export const numeralTag: ScalarTag = {
+  tag: '!numeral',
+  default: true,
+  identify: (value) => value instanceof Numeral,
+  resolve: (text) => new Numeral(text),
+  stringify: ({ value }) => String(value),
+};
+
 /** Aliases may make a small text large: it grows at most by so much. */
 const aliasCountMax = 1_000;
 
-export function parseYaml(text: string): ParsedText {
+export function parseYaml(given: string, reading: Reading = {}): ParsedText {
+  const { what = 'template', edition = newestEdition } = reading;
+  const json = edition === 1 ? undefined : jsonMapIn(given.replace(/^\ufeff/, ''));
+  let known: Read | undefined;
+  // JSON is read as YAML too only when a line is asked for.
+  const yaml = (): Read => {
+    known ??= readLoosely(edition === 1 ? given : withLineFeeds(given));
+    return known;
+  };
+  try {
+    return {
+      value: json ?? plain(yaml(), what, edition),
+      lineOf: (path) => lineOf(yaml(), path),
+      check: (depth) => checkKeys(yaml(), what, depth),
+    };
+  } catch (error) {
+    throw hinted(error, given);
+  }
+}
+
+/** The text with some strings replaced, and everything else as it is written; `replace` gets the keys that lead to each. */
+export function withStringsReplaced(
+  given: string,
+  replace: (keys: readonly string[], value: string) => string,
+): string {
+  const { document, text, wrong } = readLoosely(withLineFeeds(given));
+  if (wrong !== undefined) return given;
+  const parts: string[] = [];
+  let from = 0;
+  visit(document, {
+    Scalar: (role, { value, range, type }, around) => {
+      if (role === 'key' || typeof value !== 'string' || !range) return;
+      const keys = around.filter((one) => isPair(one)).map(({ key }) => keyText(key));
+      const found = replace(keys, value);
+      if (found === value) return;
+      const end = type?.startsWith('BLOCK') ? '\n' : '';
+      parts.push(text.slice(from, range[0]), JSON.stringify(found), end);
+      from = range[1];
+    },
+  });
+  return from === 0 ? given : parts.join('') + text.slice(from);
+}
+
+type Read = ReturnType<typeof read>;
+
+function readLoosely(text: string): Read {
   const strict = read(text);
-  if (strict.wrong === undefined) return parsed(strict);
+  if (strict.wrong === undefined) return strict;
   const loose = read(tightened(text));
-  return parsed(loose.wrong === undefined ? loose : strict);
+  return loose.wrong === undefined ? loose : strict;
 }
 
 function read(text: string) {
   const lines = new LineCounter();
   const document = parseDocument(text, {
     ...{ schema: 'failsafe', customTags: (basic) => [...basic, ...tags, 'merge'], merge: true },
-    ...{ uniqueKeys: false, lineCounter: lines, prettyErrors: false, logLevel: 'silent' },
+    ...{ uniqueKeys: false, lineCounter: lines, prettyErrors: false, logLevel: 'error' },
   });
   endAsText(document, text);
-  return { document, lines, wrong: document.errors[0] ?? document.warnings[0] };
+  const isAnother = ({ code }: YAMLError) => code === 'MULTIPLE_DOCS';
+  const wrong = document.errors.find((one) => !isAnother(one)) ?? document.warnings[0];
+  return { document, text, lines, wrong, another: document.errors.find(isAnother) };
 }
 
 /** The text of a `|` that ends the file has a line break at its end only if the file has it. */
@@ -90,38 +165,70 @@ function endAsText(document: ReturnType<typeof parseDocument>, text: string): vo
   if (isEnd && text.endsWith(word)) last.value = own;
 }
 
-function parsed({ document, lines, wrong }: ReturnType<typeof read>): ParsedText {
-  if (wrong !== undefined) {
-    const { line, col } = lines.linePos(wrong.pos[0]);
-    throw problem(
-      `Error parsing template: ${wrong.message} (line ${line}, column ${col})`,
-      'template-format',
-      [],
-    );
+function lineOf({ document, lines }: Read, path: Path): number | undefined {
+  for (let length = path.length; length > 0; length--) {
+    const node = document.getIn(path.slice(0, length), true);
+    if (hasRange(node)) return lines.linePos(node.range[0]).line;
   }
-  return {
-    value: plain(document),
-    lineOf: (path) => {
-      for (let length = path.length; length > 0; length--) {
-        const node = document.getIn(path.slice(0, length), true);
-        const range = isScalar(node) || hasRange(node) ? node.range : undefined;
-        if (range) return lines.linePos(range[0]).line;
-      }
-      return undefined;
-    },
-  };
+  return undefined;
 }
 
 function hasRange(node: unknown): node is { range: [number, number, number] } {
   return typeof node === 'object' && node !== null && 'range' in node && Array.isArray(node.range);
 }
 
-function plain(document: ReturnType<typeof parseDocument>): Value {
+const unreadable = (what: string, why: string) =>
+  problem(`Error parsing ${what}: ${why}`, 'template-format', []);
+
+const keyText = (key: unknown): string => String(isScalar(key) ? key.value : key);
+
+function plain(
+  { document, text, lines, wrong, another }: Read,
+  what: string,
+  edition: Edition,
+): Value {
+  const refused = ({ pos }: YAMLError, why: string) => {
+    const { line, col } = lines.linePos(pos[0]);
+    return unreadable(what, `${why} (line ${line}, column ${col})`);
+  };
+  if (wrong !== undefined) throw refused(wrong, wrong.message);
+  // A `---` at the end, with nothing but comments after it, loses nothing.
+  if (another && edition > 1 && /^(?!---[ \t]*$)[ \t]*[^#\s]/m.test(text.slice(another.pos[0])))
+    throw refused(another, 'It holds several documents: leave one');
+  visit(document, {
+    Scalar: (role, node) => {
+      if (node.value instanceof Numeral && (role === 'key' || edition === 1))
+        node.value = node.value.text;
+    },
+  });
   try {
     return (document.toJS({ maxAliasCount: aliasCountMax }) ?? null) as Value;
   } catch (error) {
     // Unresolved or too many aliases.
-    const why = error instanceof Error ? error.message : 'not readable';
-    throw problem(`Error parsing template: ${why}`, 'template-format', []);
+    throw unreadable(what, error instanceof Error ? error.message : 'not readable');
   }
+}
+
+/** A second section or resource of one name would erase the first; a key indented with no-break spaces would land in the wrong map. */
+function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: number): void {
+  if (wrong !== undefined) return;
+  const refused = (key: unknown, why: string) =>
+    unreadable(what, `${why} (line ${hasRange(key) ? lines.linePos(key.range[0]).line : 1})`);
+  const written = (node: unknown) =>
+    hasRange(node) ? text.slice(node.range[0], node.range[1]).trim() : '';
+  visit(document, (_, node, around) => {
+    if (!isMap(node)) return;
+    const isShallow = around.filter((one) => isCollection(one)).length < depth;
+    const seen = new Map<string, string>();
+    for (const { key, value } of node.items) {
+      const name = keyText(key);
+      if (/^[\u00a0\u2007\u202f]/.test(name) && isScalar(key) && key.type === 'PLAIN')
+        throw refused(key, 'A key is indented with a no-break space (U+00A0): use ordinary spaces');
+      if (!isShallow || (isScalar(key) && typeof key.value === 'symbol') || name === '<<') continue;
+      const former = seen.get(name) ?? '';
+      if (former !== '' && former !== written(value))
+        throw refused(key, `"${name}" is given twice, and the second would replace the first`);
+      seen.set(name, written(value));
+    }
+  });
 }

@@ -1,6 +1,7 @@
 /** Texts that servers are set up with, sealed: scripts hold passwords. */
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
+import { parseJson } from '../template/json.ts';
 import type { Config, Configs } from '../types/type.ts';
 import { timeOf } from '../views.ts';
 
@@ -44,7 +45,7 @@ export const findConfig = (
     .executeTakeFirst();
 
 export const openConfig = (core: Pick<StackCore, 'sealer'>, { id, content }: ConfigRow): Config =>
-  JSON.parse(core.sealer.open(id, content)) as Config;
+  parseJson<Config>(core.sealer.open(id, content));
 
 export const configRow = (
   core: StackCore,

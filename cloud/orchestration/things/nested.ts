@@ -3,8 +3,10 @@ import { Failure } from '#common';
 import { isPassing } from '../failures.ts';
 import { createStack, type Revision, revise } from '../stacks/change.ts';
 import { type Content, contentOf, emptied, lasting } from '../stacks/content.ts';
+import { withFacade } from '../stacks/facade.ts';
 import { snapshotIdOf } from '../stacks/snapshots.ts';
 import { findStack, numbered, viewOf } from '../stacks/view.ts';
+import { editionOf } from '../template/edition.ts';
 import { registryWithin } from '../template/environment.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
@@ -40,7 +42,8 @@ export function nestedStacks(
   return {
     ensure: async (wanted) => {
       const { action } = stack;
-      const within = contentWithin(around.content, wanted, record.name, action);
+      const given = contentWithin(around.content, wanted, record.name, action);
+      const within = await withFacade(around, record, given);
       // Going back to the same snapshot twice is done twice, and so is looking at what is there.
       const isAgain = within.restore !== undefined || within.converge === true;
       const content = isAgain ? { ...within, visit: record.revision } : within;
@@ -150,7 +153,7 @@ export function contentWithin(
   resource: string,
   action?: string,
 ): Content {
-  const registry = registryWithin(environment.resource_registry, resource);
+  const registry = registryWithin(environment.resource_registry, resource, editionOf(environment));
   const known = at(around.adopt ?? {}, resource);
   const adopt = action === 'ADOPT' && isMap(known) ? at(known, 'resources') : undefined;
   const restore = action === 'RESTORE' ? at(around.restore ?? {}, resource) : undefined;

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Sealing } from '../core.ts';
 import type { Standing } from '../plan/order.ts';
 import type { ResourceRow, StackRow } from '../tables.ts';
+import { parseJson } from '../template/json.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 
 export interface ThingState {
@@ -34,7 +35,7 @@ export const noState: ThingState = {
 };
 
 export function openThing(sealer: Sealing, row: ResourceRow): ThingRecord {
-  return recordOf(row, JSON.parse(sealer.open(row.id, row.state)) as ThingState);
+  return recordOf(row, parseJson<ThingState>(sealer.open(row.id, row.state)));
 }
 
 export const recordOf = (

@@ -2,7 +2,16 @@
 import { type Constraint, constrain } from '../template/constraints.ts';
 import { asBoolean, asNumber } from '../template/parameters.ts';
 import { type Path, placed, problem } from '../template/problem.ts';
-import { at, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from '../template/value.ts';
+import {
+  at,
+  isList,
+  isMap,
+  isScalar,
+  jsonOf,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../template/value.ts';
 
 export type Lookup =
   | 'nova.flavor'
@@ -112,7 +121,7 @@ function readValue(property: Property, value: Value, path: Path): Value {
 function converted(property: Property, value: Value, path: Path): Value {
   switch (property.type) {
     case 'string':
-      if (typeof value === 'object') throw problem('Value must be a string');
+      if (!isScalar(value)) throw problem('Value must be a string');
       return textOf(value);
     case 'integer': {
       const whole = asNumber(value);

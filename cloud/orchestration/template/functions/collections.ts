@@ -1,7 +1,17 @@
 /** Functions over lists and maps, and those that conditions are made of. */
 import { holds, type TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
-import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from '../value.ts';
+import {
+  at,
+  isEqual,
+  isList,
+  isMap,
+  isScalar,
+  jsonOf,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../value.ts';
 
 const itemsMax = 10_000;
 
@@ -49,7 +59,7 @@ function filled(template: Value, keys: readonly string[], values: readonly Value
     // A placeholder that is all there is stands for the value as it is; upstream needs text there, and refuses others.
     const whole = keys.indexOf(template);
     const value = values[whole];
-    if (value !== undefined && typeof value === 'object') return value;
+    if (value !== undefined && !isScalar(value)) return value;
     return keys.reduce(
       (text, key, index) =>
         key === '' ? text : text.replaceAll(key, () => textOf(values[index] ?? null)),
@@ -78,7 +88,7 @@ export const mapMerge: TemplateFunction = ({ name, given, resolve }) => {
   return Object.assign({}, ...maps.map((map) => mapOrEmpty(map, name)));
 };
 
-export const mapReplace: TemplateFunction = ({ name, given, resolve }) => {
+export const mapReplace: TemplateFunction = ({ name, given, resolve, scope }) => {
   const args = resolve(given);
   if (!isList(args) || args.length !== 2)
     throw problem(`Incorrect arguments to "${name}" should be: [map, {keys: map, values: map}]`);
@@ -98,7 +108,9 @@ export const mapReplace: TemplateFunction = ({ name, given, resolve }) => {
       throw problem(`key replacement ${other} collides with a key in the input map`);
     if (Object.hasOwn(made, other))
       throw problem(`key replacement ${other} collides with a key in the output map`);
-    made[other] = typeof value === 'object' ? value : (at(values, textOf(value)) ?? value);
+    const replaced = isScalar(value) ? at(values, textOf(value)) : undefined;
+    const isKept = replaced === undefined || (replaced === null && scope.edition === 1);
+    made[other] = isKept ? value : replaced;
   }
   return made;
 };

@@ -2,7 +2,7 @@
 import { createHash, getHashes } from 'node:crypto';
 import type { Call, TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
-import { at, isList, isMap, jsonOf, textOf, type Value } from '../value.ts';
+import { at, isList, isMap, isScalar, jsonOf, textOf, type Value } from '../value.ts';
 
 const textBytesMax = 4 * 2 ** 20;
 
@@ -60,7 +60,7 @@ function worded(value: Value, param: string, name: string, { json, filled }: Rep
       `${name} has an undefined or empty value for param ${param}, must be a defined non-empty value`,
     );
   if (value === null) return '';
-  if (json || typeof value !== 'object') return textOf(value);
+  if (json || isScalar(value)) return textOf(value);
   throw problem(`"${name}" params must be strings or numbers, param ${param} is not valid`);
 }
 
@@ -112,7 +112,7 @@ export const split: TemplateFunction = ({ name, given, resolve }) => {
   return found;
 };
 
-export const digest: TemplateFunction = ({ name, given, resolve }) => {
+export const digest: TemplateFunction = ({ name, given, resolve, scope }) => {
   const args = resolve(given);
   if (!isList(args) || !args.every((one) => typeof one === 'string'))
     throw problem(`Argument to function "${name}" must be a list of strings`);
@@ -121,6 +121,8 @@ export const digest: TemplateFunction = ({ name, given, resolve }) => {
     throw problem(`Function "${name}" usage: ["<algorithm>", "<value>"]`);
   const known = getHashes().find((hash) => hash.toLowerCase() === algorithm.toLowerCase());
   if (known === undefined) throw problem(`Algorithm must be one of ${getHashes().join(', ')}`);
+  if (scope.edition > 1 && /[\u0100-\uffff]/.test(value))
+    throw problem(`"${name}" hashes the Latin-1 encoding, and its value has other characters`);
   return createHash(known).update(value, 'latin1').digest('hex');
 };
 

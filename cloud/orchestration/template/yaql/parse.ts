@@ -1,8 +1,14 @@
-/** YAQL's grammar as far as templates use it: paths, calls, lists, maps, arithmetic, comparisons, `and`, `or`, `not`. */
+/** YAQL's grammar. */
+import { type Edition, newestEdition } from '../edition.ts';
 import { problem } from '../problem.ts';
 
 export type Expression =
-  | { readonly kind: 'value'; readonly value: null | boolean | number | string }
+  | {
+      readonly kind: 'value';
+      readonly value: null | boolean | bigint | number | string;
+      readonly isWord?: true;
+    }
+  | { readonly kind: 'pair'; readonly one: Expression; readonly other: Expression }
   | { readonly kind: 'variable'; readonly name: string }
   | {
       readonly kind: 'member';
@@ -31,24 +37,38 @@ export type Expression =
 const charactersMax = 10_000;
 const depthMax = 100;
 const tokenPattern =
-  /\s*(?:(\d+\.\d+|\d+)|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|(\$\w*)|([A-Za-z_]\w*)|(\?\.|=>|!=|<=|>=|[-+*/=<>.,()[\]{}]))/y;
+  /\s*(?:(\d+\.\d+|\d+)|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`(?:[^`\\]|\\.)*`)|(\$\w*)|([\p{L}_][\p{L}\p{N}_]*)|(\?\.|=>|->|=~|!~|!=|<=|>=|[-+*/=<>.,()[\]{}]))/uy;
 
 type Token = readonly [
   kind: 'number' | 'text' | 'variable' | 'word' | 'sign' | 'end',
   text: string,
 ];
 
-const precedence: Readonly<Record<string, number>> = {
-  ...{ or: 1, and: 2 },
-  ...{ '=': 4, '!=': 4, '<': 4, '>': 4, '<=': 4, '>=': 4, in: 4 },
-  ...{ '+': 5, '-': 5, '*': 6, '/': 6, mod: 6 },
-};
+/** From the loosest to the tightest. */
+const levels: readonly (readonly string[])[] = [
+  ...[['->'], ['or'], ['and'], ['=', '!=', '<', '>', '<=', '>=', 'in']],
+  ...[
+    ['+', '-'],
+    ['*', '/', 'mod'],
+    ['=~', '!~'],
+  ],
+];
+const levelOf = (operator: string): number => levels.findIndex((one) => one.includes(operator)) + 1;
 
-export function parseYaql(text: string): Expression {
-  return new Parser(tokensOf(text)).whole();
+export function parseYaql(text: string, edition: Edition = newestEdition): Expression {
+  return new Parser(tokensOf(text, edition)).whole();
 }
 
-function tokensOf(text: string): Token[] {
+/** The expression and all that are within it. */
+export function partsOf(expression: Expression): Expression[] {
+  const parts = [expression];
+  for (const part of parts)
+    for (const one of Object.values(part).flat(2))
+      if (typeof one === 'object' && one !== null) parts.push(one as Expression);
+  return parts;
+}
+
+function tokensOf(text: string, edition: Edition): Token[] {
   if (text.length > charactersMax) throw problem('Bad expression: it is too long');
   const tokens: Token[] = [];
   const end = text.trimEnd().length;
@@ -62,8 +82,7 @@ function tokensOf(text: string): Token[] {
       );
     const [, number, quoted, variable, word, sign] = found;
     if (number !== undefined) tokens.push(['number', number]);
-    else if (quoted !== undefined)
-      tokens.push(['text', quoted.slice(1, -1).replace(/\\(.)/g, unescaped)]);
+    else if (quoted !== undefined) tokens.push(['text', unquoted(quoted, edition)]);
     else if (variable !== undefined) tokens.push(['variable', variable]);
     else if (word !== undefined) tokens.push(['word', word]);
     else tokens.push(['sign', sign ?? '']);
@@ -71,7 +90,23 @@ function tokensOf(text: string): Token[] {
   return tokens;
 }
 
-const unescaped = (_: string, char: string): string => ({ n: '\n', t: '\t' })[char] ?? char;
+const escapes: Readonly<Record<string, string>> = {
+  ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
+};
+
+/** Python's escapes; a backslash before anything else stays, as regular expressions need it. */
+function unquoted(quoted: string, edition: Edition): string {
+  const text = quoted.slice(1, -1);
+  if (quoted.startsWith('`')) return text.replaceAll('\\`', '`');
+  if (edition === 1)
+    return text.replace(/\\(.)/g, (_, one: string) => (/[nt]/.test(one) && escapes[one]) || one);
+  return text.replace(/\\(U.{8}|u.{4}|x..|[0-7]{1,3}|N\{|[\\'"abfnrtv])/g, (all, code: string) => {
+    if (/^\D$/.test(code)) return escapes[code] ?? code;
+    const point = Number(/^\d/.test(code) ? `0o${code}` : `0x${code.slice(1)}`);
+    if (point <= 0x10ffff) return String.fromCodePoint(point);
+    throw problem(`Bad expression: the escape "${all}" is not supported`);
+  });
+}
 
 class Parser {
   private readonly tokens: readonly Token[];
@@ -114,18 +149,23 @@ class Parser {
     let one = this.unary();
     for (;;) {
       const [kind, operator] = this.next;
-      const level = kind === 'sign' || kind === 'word' ? precedence[operator] : undefined;
-      if (level === undefined || level <= above) break;
+      const level = kind === 'sign' || kind === 'word' ? levelOf(operator) : 0;
+      if (level <= above) break;
       this.at++;
-      one = { kind: 'binary', operator, one, other: this.expression(level) };
+      // Only `->` groups to the right.
+      const other = this.expression(operator === '->' ? 0 : level);
+      one = { kind: 'binary', operator, one, other };
     }
     this.depth--;
     return one;
   }
 
   private unary(): Expression {
-    if (this.takes('not')) return { kind: 'unary', operator: 'not', one: this.expression(3) };
-    if (this.takes('-')) return { kind: 'unary', operator: '-', one: this.expression(6) };
+    if (this.takes('not'))
+      return { kind: 'unary', operator: 'not', one: this.expression(levelOf('and')) };
+    for (const operator of ['-', '+'])
+      if (this.takes(operator))
+        return { kind: 'unary', operator, one: this.expression(levels.length) };
     return this.postfix(this.primary());
   }
 
@@ -148,8 +188,10 @@ class Parser {
   private items(end: string): Expression[] {
     const items: Expression[] = [];
     if (this.takes(end)) return items;
-    do items.push(this.expression(0));
-    while (this.takes(','));
+    do {
+      const one = this.expression(0);
+      items.push(this.takes('=>') ? { kind: 'pair', one, other: this.expression(0) } : one);
+    } while (this.takes(','));
     this.must(end);
     return items;
   }
@@ -157,7 +199,8 @@ class Parser {
   private primary(): Expression {
     const [kind, text] = this.next;
     this.at++;
-    if (kind === 'number') return { kind: 'value', value: Number(text) };
+    if (kind === 'number')
+      return { kind: 'value', value: text.includes('.') ? Number(text) : BigInt(text) };
     if (kind === 'text') return { kind: 'value', value: text };
     if (kind === 'variable') return { kind: 'variable', name: text };
     if (kind === 'word') {
@@ -165,7 +208,7 @@ class Parser {
       if (text === 'true' || text === 'false') return { kind: 'value', value: text === 'true' };
       return this.takes('(')
         ? { kind: 'call', name: text, given: this.items(')'), safe: false }
-        : { kind: 'value', value: text };
+        : { kind: 'value', value: text, isWord: true };
     }
     if (text === '(') {
       const one = this.expression(0);

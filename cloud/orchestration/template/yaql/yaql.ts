@@ -1,13 +1,12 @@
-/** The function `yaql`: an expression over data. What it cannot do is refused by name, and its work is bounded. */
+/** The template function `yaql`: an expression over data. What it cannot do is refused by name, and its work is bounded. */
 import type { TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
-import { at, isEqual, isList, isMap, textOf, type Value } from '../value.ts';
-import { listOf, order, truth, yaqlFunctions } from './functions.ts';
-import { type Expression, parseYaql } from './parse.ts';
+import { at, isMap } from '../value.ts';
+import { evaluateEdition1 } from './edition-1/evaluate.ts';
+import { evaluateYaql } from './evaluate.ts';
+import { parseYaql } from './parse.ts';
 
-const stepsMax = 100_000;
-
-export const yaql: TemplateFunction = ({ name, given, resolve }) => {
+export const yaql: TemplateFunction = ({ name, given, resolve, scope }) => {
   if (
     !isMap(given) ||
     at(given, 'expression') === undefined ||
@@ -17,157 +16,9 @@ export const yaql: TemplateFunction = ({ name, given, resolve }) => {
   const expression = resolve(given.expression ?? null, 'expression');
   if (typeof expression !== 'string')
     throw problem(`The "expression" argument to ${name} must contain a string.`);
-  const parsed = parseYaql(expression);
-  check(parsed);
-  const data = resolve(at(given, 'data') ?? {}, 'data');
-  return new Evaluation().of(parsed, { data });
+  const parsed = parseYaql(expression, scope.edition);
+  const data = at(given, 'data');
+  return scope.edition === 1
+    ? evaluateEdition1(parsed, resolve(data ?? {}, 'data'))
+    : evaluateYaql(parsed, resolve(data === undefined ? {} : data, 'data'));
 };
-
-/** Functions that are not there are found whether or not they are reached. */
-function check(expression: Expression): void {
-  if (expression.kind === 'call' && !Object.hasOwn(yaqlFunctions, expression.name))
-    throw problem(`Unknown function "${expression.name}": it is not among those that Pileus has`);
-  for (const part of Object.values(expression)) each(part, check);
-}
-
-function each(part: unknown, visit: (expression: Expression) => void): void {
-  if (Array.isArray(part)) for (const one of part) each(one, visit);
-  else if (typeof part === 'object' && part !== null && 'kind' in part) visit(part as Expression);
-}
-
-class Evaluation {
-  private steps = 0;
-
-  of(expression: Expression, item: Value): Value {
-    if (++this.steps > stepsMax) throw problem('The expression takes too many steps');
-    switch (expression.kind) {
-      case 'value':
-        return expression.value;
-      case 'variable':
-        if (expression.name === '$') return item;
-        throw problem(`Unknown variable "${expression.name}"`);
-      case 'list':
-        return expression.items.map((one) => this.of(one, item));
-      case 'map':
-        return Object.fromEntries(
-          expression.entries.map(([key, value]) => [
-            textOf(this.of(key, item)),
-            this.of(value, item),
-          ]),
-        );
-      case 'member': {
-        const of = this.of(expression.of, item);
-        return of === null && expression.safe ? null : member(of, expression.name);
-      }
-      case 'index':
-        return this.index(expression, item);
-      case 'call':
-        return this.call(expression, item);
-      case 'unary': {
-        const one = this.of(expression.one, item);
-        return expression.operator === 'not' ? !truth(one) : -numberOf(one);
-      }
-      case 'binary':
-        return this.binary(expression, item);
-    }
-  }
-
-  private index({ of, at: wanted }: Expression & { kind: 'index' }, item: Value): Value {
-    const within = this.of(of, item);
-    const [first] = wanted;
-    if (first === undefined) throw problem('An index is empty');
-    if (isMap(within)) return at(within, textOf(this.of(first, item))) ?? null;
-    if (!isList(within)) throw problem('Only lists and maps have an index');
-    if (first.kind !== 'value' && !isNumeric(first))
-      return within.filter((one) => truth(this.of(first, one)));
-    const found = within.at(numberOf(this.of(first, item)));
-    if (found === undefined) throw problem('The index is out of range');
-    return found;
-  }
-
-  private call({ name, on, given, safe }: Expression & { kind: 'call' }, item: Value): Value {
-    const run = yaqlFunctions[name];
-    if (run === undefined) throw problem(`Unknown function "${name}"`);
-    const all = on === undefined ? given : [on, ...given];
-    const known = new Map<number, Value>();
-    const value = (index: number): Value => {
-      const one = all[index];
-      if (one === undefined) throw problem(`No function "${name}" matches supplied arguments`);
-      const found = known.get(index) ?? this.of(one, item);
-      known.set(index, found);
-      return found;
-    };
-    if (safe && value(0) === null) return null;
-    const about = (index: number, of: Value): Value => {
-      const one = all[index];
-      if (one === undefined) throw problem(`No function "${name}" matches supplied arguments`);
-      return this.of(one, of);
-    };
-    return run({ name, count: all.length, value, about });
-  }
-
-  private binary({ operator, one, other }: Expression & { kind: 'binary' }, item: Value): Value {
-    const left = this.of(one, item);
-    if (operator === 'and') return truth(left) ? this.of(other, item) : left;
-    if (operator === 'or') return truth(left) ? left : this.of(other, item);
-    const right = this.of(other, item);
-    switch (operator) {
-      case '=':
-        return isEqual(left, right);
-      case '!=':
-        return !isEqual(left, right);
-      case 'in':
-        return typeof right === 'string'
-          ? right.includes(textOf(left))
-          : listOf(right, 'in').some((value) => isEqual(value, left));
-      case '<':
-        return order(left, right) < 0;
-      case '>':
-        return order(left, right) > 0;
-      case '<=':
-        return order(left, right) <= 0;
-      case '>=':
-        return order(left, right) >= 0;
-      default:
-        return arithmetic(operator, left, right);
-    }
-  }
-}
-
-/** `$[0]` and `$[-1]` name one; anything else is asked of each. */
-const isNumeric = (one: Expression): boolean =>
-  one.kind === 'unary'
-    ? one.operator === '-'
-    : one.kind === 'binary' && /^[-+*/]$/.test(one.operator);
-
-function member(of: Value, name: string): Value {
-  if (isList(of)) return of.map((one) => member(one, name));
-  if (isMap(of)) {
-    const found = at(of, name);
-    if (found !== undefined) return found;
-    throw problem(`There is no "${name}" in the data of the expression`);
-  }
-  throw problem(`"${name}" is asked of what is no map`);
-}
-
-function numberOf(value: Value): number {
-  if (typeof value === 'number') return value;
-  throw problem(`${textOf(value)} is no number`);
-}
-
-function arithmetic(operator: string, one: Value, other: Value): Value {
-  if (operator === '+') {
-    if (typeof one === 'string' && typeof other === 'string') return one + other;
-    if (isList(one) && isList(other)) return [...one, ...other];
-    if (isMap(one) && isMap(other)) return { ...one, ...other };
-  }
-  const [left, right] = [numberOf(one), numberOf(other)];
-  if (operator === '+') return left + right;
-  if (operator === '-') return left - right;
-  if (operator === '*') return left * right;
-  if (right === 0) throw problem('Division by zero');
-  const whole = Number.isInteger(left) && Number.isInteger(right);
-  // As Python has it: integers divide down, and a remainder has the sign of the divisor.
-  if (operator === '/') return whole ? Math.floor(left / right) : left / right;
-  return left - right * Math.floor(left / right);
-}

@@ -2,6 +2,7 @@
 import { stringify } from 'yaml';
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { numeralTag } from '../../template/yaml.ts';
 import { anything, boolean, list, map, needed, oneOf, text } from '../schema.ts';
 import { done, type ResourceType, type Thing } from '../type.ts';
 import { mime, mimePart, partsWithin } from './mime.ts';
@@ -111,7 +112,7 @@ export const softwareComponent = configType(
 export const cloudConfig = configType(
   { name: 'OS::Heat::CloudConfig', properties: { cloud_config: map() } },
   ({ properties }) =>
-    `#cloud-config\n${stringify(at(properties, 'cloud_config') ?? {}, { lineWidth: 0, version: '1.1' })}`,
+    `#cloud-config\n${stringify(at(properties, 'cloud_config') ?? {}, { lineWidth: 0, version: '1.1', customTags: [numeralTag] })}`,
 );
 
 const part = map({

@@ -1,7 +1,7 @@
 /** Resources that are stacks themselves: by a template's text, by a file of the environment, or the same thing several times. */
 import { isFailure } from '#common';
 import { bareOf, problem } from '../../template/problem.ts';
-import { readTemplate, type Template } from '../../template/template.ts';
+import { readInterface, readTemplate, type Template } from '../../template/template.ts';
 import {
   at,
   isEqual,
@@ -98,7 +98,7 @@ const schemaTypes = {
 
 /** A type that a template is: its parameters are properties, its outputs attributes. */
 export function templateType(name: string, source: string): ResourceType {
-  const template = readTemplate(source);
+  const template = readInterface(source);
   const within = (properties: ValueMap): NestedStack => ({
     ...{ template: source, parameters: properties },
   });

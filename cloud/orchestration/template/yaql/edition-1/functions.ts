@@ -1,6 +1,15 @@
-/** What YAQL expressions may call: `$` stands for each item where an argument is asked again and again. */
-import { problem } from '../problem.ts';
-import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from '../value.ts';
+/** What YAQL expressions of edition 1 may call: `$` stands for each item where an argument is asked again and again. */
+import { problem } from '../../problem.ts';
+import {
+  at,
+  isEqual,
+  isList,
+  isMap,
+  jsonOf,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../value.ts';
 
 export interface Called {
   readonly name: string;

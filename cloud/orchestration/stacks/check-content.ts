@@ -1,0 +1,55 @@
+/** What a request may not bring into a stack, and whether it brings anything new at all. */
+import { isFailure } from '#common';
+import { checkTemplate } from '../template/checks/check-template.ts';
+import { typeFor } from '../template/environment.ts';
+import { lined, placed, problem } from '../template/problem.ts';
+import type { Template } from '../template/template.ts';
+import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { parseYaml } from '../template/yaml.ts';
+import { resourceTypes } from '../types/all.ts';
+import type { Content } from './content.ts';
+import { refuseUnknownConstraints } from './named-resources.ts';
+import { visitTemplates } from './templates-within.ts';
+
+export function checkTemplates(content: Content): void {
+  visitTemplates(content, (template) => {
+    checkTemplate(template);
+    try {
+      refuseUnknownConstraints(template);
+      refuseUnusedPolicies(template, content.environment.resource_registry);
+    } catch (error) {
+      throw lined(error, template.lineOf);
+    }
+  });
+}
+
+/** A type that is a template may read its `update_policy` with `resource_facade`. */
+function refuseUnusedPolicies({ resources }: Template, registry: ValueMap): void {
+  for (const [name, given] of Object.entries(resources)) {
+    if (!isMap(given)) continue;
+    const policy = at(given, 'update_policy');
+    const [first] = Object.keys(isMap(policy) ? policy : {});
+    const type = resourceTypes.get(typeFor(registry, textOf(at(given, 'type') ?? ''), name));
+    if (first === undefined || type === undefined || type.policies || type.anyProperty) continue;
+    throw placed(problem(`Unknown Property ${first}: ${type.name} has no update policy`), [
+      ...['resources', name, 'update_policy'],
+    ]);
+  }
+}
+
+const versionKey = /heat_template_version|(?:AWS|Heat)TemplateFormatVersion/;
+
+export const isTemplateText = (text: string): boolean => versionKey.test(text);
+
+/** Whether two YAML or JSON documents say the same, however they are written. */
+export function isSameDocument(one: Value, other: Value | undefined): boolean {
+  if (one === other || other === undefined) return one === other;
+  const read = (given: Value) => (typeof given === 'string' ? parseYaml(given).value : given);
+  try {
+    const value = read(one);
+    return isMap(value) && isEqual(value, read(other));
+  } catch (error) {
+    if (isFailure(error, 'invalid')) return false;
+    throw error;
+  }
+}

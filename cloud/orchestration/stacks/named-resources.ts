@@ -1,0 +1,80 @@
+/** Parameters whose `custom_constraint` says that they name a resource: whether the resource exists. */
+import { isFailure, messageOf } from '#common';
+import { isFormat } from '../template/custom-constraints.ts';
+import type { StackDefinition } from '../template/definition.ts';
+import { placed, problem } from '../template/problem.ts';
+import type { Template } from '../template/template.ts';
+import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { isLookup, type Lookups } from '../things/lookups.ts';
+import type { Service, ServiceRequest } from '../types/type.ts';
+
+type Ask = (request: ServiceRequest) => Promise<ValueMap | undefined>;
+type Listing = readonly [service: Service, path: string, key: string];
+
+const keystone = ['domain', 'group', 'project', 'region', 'role', 'service', 'user'];
+
+/** Resources that no property is looked up among, and that parameters may name all the same. */
+const listings: ReadonlyMap<string, Listing> = new Map<string, Listing>([
+  ...keystone.map((one) => [`keystone.${one}`, ['identity', `/${one}s`, `${one}s`]] as const),
+  ['nova.network', ['network', '/v2.0/networks', 'networks']],
+  ['neutron.address_scope', ['network', '/v2.0/address-scopes', 'address_scopes']],
+  ['neutron.segment', ['network', '/v2.0/segments', 'segments']],
+  ['cinder.qos_specs', ['volume', '/qos-specs', 'qos_specs']],
+  ['barbican.secret', ['key_manager', '/v1/secrets', 'secrets']],
+  ['barbican.container', ['key_manager', '/v1/containers', 'containers']],
+]);
+
+/** Fails for a constraint that nothing would check. */
+export function refuseUnknownConstraints({ parameters }: Template): void {
+  for (const { name, constraints } of parameters.values())
+    for (const { custom_constraint: named } of constraints)
+      if (named !== undefined && !isLookup(named) && !isFormat(named) && !listings.has(named))
+        throw placed(
+          problem(`The custom constraint "${named}" is not supported (constraint not found)`),
+          ['parameters', name],
+        );
+}
+
+export async function checkNamedResources(
+  { template, parameters }: StackDefinition,
+  lookups: Lookups,
+  ask: Ask,
+): Promise<void> {
+  for (const { name, constraints } of template.parameters.values())
+    for (const { custom_constraint: named = '' } of constraints) {
+      const value = parameters.get(name) ?? '';
+      const listing = template.edition === 1 ? undefined : listings.get(named);
+      if (value === '') continue;
+      try {
+        for (const one of (isList(value) ? value : [value]).map(textOf)) {
+          if (isLookup(named)) await lookups.find(named, one);
+          else if (listing !== undefined && (await isMissing(ask, listing, one)))
+            throw problem(`The ${named} (${one}) could not be found.`);
+        }
+      } catch (error) {
+        if (!isFailure(error, 'invalid')) throw error;
+        throw problem(
+          `Parameter '${name}' is invalid: Error validating value '${textOf(value)}': ${messageOf(error)}`,
+          undefined,
+          [],
+        );
+      }
+    }
+}
+
+/** False also for a caller who may not list such resources: the service decides when the value is used. */
+async function isMissing(ask: Ask, [service, path, key]: Listing, value: string): Promise<boolean> {
+  // Barbican's resources are named by their URLs, and Keystone's may be written `name{domain}`.
+  const name = value.replace(service === 'key_manager' ? /^.*\//s : /\{[^{}]*\}$/, '');
+  const encoded = encodeURIComponent(name);
+  try {
+    if ((await ask({ service, method: 'GET', path: `${path}/${encoded}` })) !== undefined)
+      return false;
+    const answer = await ask({ service, method: 'GET', path: `${path}?name=${encoded}` });
+    const listed = answer && at(answer, key);
+    return !(isList(listed) && listed.some((one) => isMap(one) && at(one, 'name') === name));
+  } catch (error) {
+    if (isFailure(error, 'denied')) return false;
+    throw error;
+  }
+}

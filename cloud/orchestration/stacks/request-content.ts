@@ -1,0 +1,139 @@
+/** The template, files and environment that a request gives a stack. */
+import { isFailure, suggest } from '#common';
+import { badRequest } from '../failures.ts';
+import { checkEnvironment } from '../template/checks/check-environment.ts';
+import { type Edition, editionOf, newestEdition } from '../template/edition.ts';
+import {
+  type Environment,
+  mergeEnvironments,
+  noEnvironment,
+  readEnvironmentFile,
+} from '../template/environment.ts';
+import { withPlainNumbers } from '../template/json.ts';
+import { mergeFiles } from '../template/merge-environments.ts';
+import type { ParameterType } from '../template/parameters.ts';
+import { inFile, problem } from '../template/problem.ts';
+import { readTemplate } from '../template/template.ts';
+import { isEqual, type Value, type ValueMap } from '../template/value.ts';
+import { checkTemplates, isSameDocument, isTemplateText } from './check-content.ts';
+import type { Content } from './content.ts';
+import type { StackRequest } from './request.ts';
+import { visitTemplates } from './templates-within.ts';
+
+type Files = Content['files'];
+
+/** A whole new stack, or all of what the stack `former` shall be. */
+export function contentFrom(body: StackRequest, former?: Content): Content {
+  const template = templateFrom(body);
+  if (template === undefined) throw badRequest('No template specified');
+  const sent = withEdition(template, body.files ?? {}, former);
+  return checked({ ...sent, environment: environmentFrom(body, sent, former) }, sent.edition);
+}
+
+/** What is not said stays as it is. */
+export function patched(body: StackRequest, former: Content): Content {
+  const files = { ...former.files, ...body.files };
+  const sent = withEdition(templateFrom(body) ?? former.template, files, former);
+  const environment = environmentFrom(body, sent, former);
+  const declared = readTemplate(sent.template, sent.edition).parameters;
+  const cleared = body.clear_parameters ?? [];
+  const before = readTemplate(former.template, editionOf(former.environment)).parameters;
+  const unknown = [
+    ...Object.keys(environment.parameters),
+    ...cleared.filter((name) => !before.has(name)),
+  ].find((name) => !declared.has(name));
+  if (unknown !== undefined)
+    throw problem(
+      `The Parameter (${unknown}) was not defined in template.${suggest(unknown, [...declared.keys()])}`,
+      'unknown-parameter',
+      [],
+    );
+  const kept = Object.entries(former.environment.parameters).filter(
+    ([name]) => declared.has(name) && !cleared.includes(name),
+  );
+  const base = { ...former.environment, parameters: Object.fromEntries(kept) };
+  return checked({ ...sent, environment: mergeEnvironments(base, environment) }, sent.edition);
+}
+
+function templateFrom({ template }: StackRequest): Value | undefined {
+  return template === null ? undefined : (template as Value | undefined);
+}
+
+interface Sent {
+  readonly template: Value;
+  readonly files: Files;
+  readonly edition: Edition;
+}
+
+/** A stack of an earlier edition stays there, with the templates that it has, until one of them is changed. */
+function withEdition(template: Value, files: Files, former: Content | undefined): Sent {
+  const newest = { template, files, edition: newestEdition } as const;
+  const edition = former === undefined ? newestEdition : editionOf(former.environment);
+  if (former === undefined || edition === newestEdition) return newest;
+  const templates = Object.entries(files).filter(([, text]) => isTemplateText(text));
+  const isSame =
+    isSameDocument(template, former.template) &&
+    templates.every(([name, text]) => isSameDocument(text, former.files[name]));
+  if (!isSame) return newest;
+  const kept = templates.map(([name, text]) => [name, former.files[name] ?? text]);
+  return { template: former.template, files: { ...files, ...Object.fromEntries(kept) }, edition };
+}
+
+function checked({ template, files, environment: given }: Content, edition: Edition): Content {
+  const { edition: _, ...sections } = given;
+  if (edition === 1) return { template, files, environment: withPlainNumbers(sections) };
+  const content = { template, files, environment: { ...sections, edition } };
+  checkTemplates(content);
+  return content;
+}
+
+/** Clients send their environment files one by one and merged as well. The files override the merged one, and `parameters` override both. */
+function environmentFrom(body: StackRequest, sent: Sent, former?: Content): Environment {
+  const read = (given: Value | undefined, name?: string) => {
+    try {
+      const found = readEnvironmentFile(given, sent.edition);
+      checkEnvironment(newIn(found.environment, former));
+      return { ...found, name: name ?? '' };
+    } catch (error) {
+      throw name !== undefined && isFailure(error, 'invalid') ? inFile(error, name) : error;
+    }
+  };
+  const files = (body.environment_files ?? []).map((name) => read(fileOf(sent.files, name), name));
+  const inline = read(body.environment as Value | undefined).environment;
+  let types: ReadonlyMap<string, ParameterType> | undefined;
+  const merged = mergeFiles(files, (name) => {
+    const all = [...(former ? [former.environment] : []), ...files.map((one) => one.environment)];
+    types ??= parameterTypes({ ...sent, environment: all.reduce(mergeEnvironments, inline) });
+    return types.get(name);
+  });
+  const parameters = (body.parameters ?? {}) as ValueMap;
+  return [merged, { ...noEnvironment, parameters }].reduce(mergeEnvironments, inline);
+}
+
+/** Without the sections that the stack has already: they do not stand in the way of an update. */
+function newIn(environment: Environment, former: Content | undefined): Environment {
+  const { event_sinks: sinks, resource_registry: registry } = former?.environment ?? noEnvironment;
+  const isNew = ([name, value]: [string, Value]) => !isEqual(value, registry[name] ?? null);
+  return {
+    ...environment,
+    event_sinks: environment.event_sinks.filter((one) => !sinks.some((old) => isEqual(old, one))),
+    resource_registry: Object.fromEntries(
+      Object.entries(environment.resource_registry).filter(isNew),
+    ),
+  };
+}
+
+/** The outermost declaration of each parameter counts. */
+function parameterTypes(content: Content): ReadonlyMap<string, ParameterType> {
+  const types = new Map<string, ParameterType>();
+  visitTemplates(content, ({ parameters }) => {
+    for (const { name, type } of parameters.values()) if (!types.has(name)) types.set(name, type);
+  });
+  return types;
+}
+
+function fileOf(files: Files, name: string): string {
+  const text = Object.hasOwn(files, name) ? files[name] : undefined;
+  if (text !== undefined) return text;
+  throw badRequest(`The environment file "${name}" is not among the files`);
+}

@@ -1,0 +1,63 @@
+/** Refuses what the translation of a CloudFormation template would leave out. */
+import { suggest } from '#common';
+import { cfnFormats, cfnParameterTypes } from '../cloud-formation.ts';
+import { type Path, placed, problem } from '../problem.ts';
+import { at, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+
+const parameterKeys = [
+  ...['Type', 'Default', 'NoEcho', 'Description', 'Label', 'ConstraintDescription'],
+  ...['AllowedValues', 'AllowedPattern', 'MinLength', 'MaxLength', 'MinValue', 'MaxValue'],
+];
+
+const argumentCounts: ReadonlyMap<string, number> = new Map([
+  ['Fn::Not', 1],
+  ...['Fn::Join', 'Fn::Split', 'Fn::Replace', 'Fn::Select'].map((name) => [name, 2] as const),
+  ...['Fn::If', 'Fn::FindInMap', 'Fn::MemberListToMap'].map((name) => [name, 3] as const),
+]);
+
+export function checkCloudFormation(data: ValueMap): void {
+  for (const [key, date] of Object.entries(cfnFormats)) {
+    const given = textOf(at(data, key) ?? date);
+    if (given !== date)
+      throw problem(
+        `The template version is invalid: "${key}: ${given}". "${key}" should be: ${date}`,
+        'template-version',
+        [key],
+      );
+  }
+  const parameters = at(data, 'Parameters');
+  for (const [name, given] of Object.entries(isMap(parameters) ? parameters : {})) {
+    const why = isMap(given) ? parameterProblem(name, given) : undefined;
+    if (why !== undefined) throw placed(problem(why), ['parameters', name]);
+  }
+  for (const section of ['Conditions', 'Resources', 'Outputs'])
+    checkCounts(at(data, section) ?? null, [section]);
+}
+
+function parameterProblem(name: string, given: ValueMap): string | undefined {
+  const odd = Object.keys(given).find((key) => !parameterKeys.includes(key));
+  if (odd !== undefined)
+    return `Invalid key '${odd}' for parameter (${name})${suggest(odd, parameterKeys)}`;
+  const type = textOf(at(given, 'Type') ?? 'String');
+  if (!Object.hasOwn(cfnParameterTypes, type) && !/^(?:AWS::|List<)/.test(type))
+    return `Invalid type (${type})`;
+  const hidden = textOf(at(given, 'NoEcho') ?? false);
+  return /^(?:true|false)$/i.test(hidden)
+    ? undefined
+    : `"NoEcho" must be true or false, not "${hidden}"`;
+}
+
+function checkCounts(value: Value, path: Path): void {
+  if (!isList(value) && !isMap(value)) return;
+  const entries: [string, Value][] = Object.entries(value);
+  for (const [key, item] of entries) {
+    const wanted = entries.length === 1 ? argumentCounts.get(key) : undefined;
+    const count = isList(item) ? item.length : 1;
+    if (wanted !== undefined && count !== wanted)
+      throw placed(problem(`Incorrect arguments to "${key}": it takes ${wanted}, not ${count}`), [
+        ...path,
+        key,
+      ]);
+    checkCounts(item, [...path, key]);
+  }
+}

@@ -1,0 +1,79 @@
+/** Refuses what a template says and evaluation would skip. It applies to templates that are sent; stored ones open without it. */
+import { isCloudFormation } from '../cloud-formation.ts';
+import { resourceKeys } from '../definition.ts';
+import { functionIn } from '../language.ts';
+import { isTrue, type Parameter } from '../parameters.ts';
+import { hinted, lined, type Path, placed, problem } from '../problem.ts';
+import type { Template } from '../template.ts';
+import { at, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+import { checkCloudFormation } from './check-cloud-formation.ts';
+import { checkCalls, checkCondition } from './check-functions.ts';
+
+export function checkTemplate(template: Template): void {
+  const { data, version } = template;
+  try {
+    template.checkText();
+    if (isCloudFormation(data)) checkCloudFormation(data);
+    const declared = at(data, 'parameters');
+    for (const [name, parameter] of template.parameters)
+      within(['parameters', name], () =>
+        checkParameter(parameter, isMap(declared) ? declared : {}),
+      );
+    for (const [name, condition] of Object.entries(template.conditions))
+      checkCondition(condition, version, ['conditions', name]);
+    for (const [name, resource] of Object.entries(template.resources))
+      within(['resources', name], () => checkResource(name, resource, template));
+    for (const section of ['resources', 'outputs'] as const)
+      for (const [name, entry] of Object.entries(template[section]))
+        for (const [key, value] of Object.entries(isMap(entry) ? entry : {}))
+          (key === 'condition' ? checkCondition : checkCalls)(value, version, [section, name, key]);
+  } catch (error) {
+    throw hinted(lined(error, template.lineOf), template.source);
+  }
+}
+
+function within(path: Path, check: () => void): void {
+  try {
+    check();
+  } catch (error) {
+    throw placed(error, path);
+  }
+}
+
+const constrainedTypes = {
+  range: ['number'],
+  modulo: ['number'],
+  length: ['string', 'comma_delimited_list', 'json'],
+  allowed_pattern: ['string'],
+  allowed_values: ['string', 'number', 'boolean', 'comma_delimited_list'],
+  custom_constraint: ['string', 'number', 'boolean', 'comma_delimited_list'],
+};
+
+function checkParameter({ name, type, constraints }: Parameter, declared: ValueMap): void {
+  const given = at(declared, name);
+  for (const flag of ['hidden', 'immutable']) checkFlag(flag, isMap(given) ? given : {});
+  for (const [kind, types] of Object.entries(constrainedTypes))
+    if (!types.includes(type) && constraints.some((constraint) => kind in constraint))
+      throw problem(`${kind} constraint invalid for ${type}`);
+}
+
+function checkFlag(flag: string, given: ValueMap): void {
+  const value = at(given, flag) ?? false;
+  if (!isTrue(value) && !/^(?:false|no|off|0|n|f)$/i.test(textOf(value)))
+    throw problem(`"${flag}" must be true or false, not "${textOf(value)}"`);
+}
+
+/** Also of a resource that its condition leaves out: the mistake would show only when the condition changes. */
+function checkResource(name: string, given: Value, { version }: Template): void {
+  if (!isMap(given) || typeof at(given, 'type') !== 'string')
+    throw problem('Each resource must contain a type key.');
+  const odd = Object.keys(given).filter((key) => !resourceKeys(version.date).includes(key));
+  if (odd.length > 0)
+    throw problem(`Invalid keyword(s) inside a resource definition: ${odd.join(', ')}`);
+  for (const key of ['properties', 'metadata', 'update_policy'])
+    if (!isMap(at(given, key) ?? {})) throw problem(`Resource ${name} ${key} type must be object`);
+  const id = at(given, 'external_id');
+  // Taken for no id, an empty one would create the resource instead of referring to it.
+  if (id === null || isList(id) || (isMap(id) && functionIn(id, version) === undefined))
+    throw problem(`Resource ${name} external_id type must be string`);
+}

@@ -1,0 +1,27 @@
+/** Patterns of resource names, as in Python's `fnmatch`: `*`, `?`, `[a-c]` and `[!a-c]`. */
+
+export function fitsGlob(pattern: string, name: string): boolean {
+  if (!/[*?[]/.test(pattern)) return pattern === name;
+  const parts = pattern.match(/\[!?\]?[^\]]{0,255}\]|./gsu) ?? [];
+  const characters = [...name];
+  // Only the last `*` is ever tried again, so the time is at most the product of the lengths.
+  let star: { part: number; at: number } | undefined;
+  let part = 0;
+  for (let at = 0; at < characters.length; ) {
+    if (parts[part] === '*') star = { part: ++part, at };
+    else if (fitsOne(parts[part], characters[at] ?? '')) [part, at] = [part + 1, at + 1];
+    else if (star === undefined) return false;
+    else [part, at] = [star.part, ++star.at];
+  }
+  return parts.slice(part).every((one) => one === '*');
+}
+
+function fitsOne(part: string | undefined, character: string): boolean {
+  if (part === undefined) return false;
+  if (part.length < 3) return part === '?' || part === character;
+  const isNegated = part[1] === '!';
+  const ranges = [...part.slice(isNegated ? 2 : 1, -1).matchAll(/(.)(?:-(.))?/gsu)];
+  return (
+    isNegated !== ranges.some(([, from = '', to = from]) => character >= from && character <= to)
+  );
+}
