@@ -7,8 +7,15 @@ import { stackOf } from '../stacks/find.ts';
 import { numbered } from '../stacks/view.ts';
 import type { StackEventRow, StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
+import { directionOf, refuseUnknownFilters } from './query.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
+
+/** Events are always in the order of their times. */
+const parameters = [
+  ...['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'nested_depth'],
+  ...['resource_name', 'resource_action', 'resource_status', 'resource_type'],
+];
 
 export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   return [
@@ -71,7 +78,8 @@ async function list(core: StackCore, request: Request, resource: string | undefi
   const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
   const stacks = new Map((await family(core, root, depth)).map((stack) => [stack.id, stack]));
   const { query } = request;
-  const descending = query.get('sort_dir') === 'desc';
+  refuseUnknownFilters(query, parameters);
+  const descending = directionOf(query) === 'desc';
   const rows = await core.db
     .selectFrom('stack_event')
     .selectAll()

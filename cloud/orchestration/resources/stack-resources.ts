@@ -26,6 +26,7 @@ import { isMap, type Value, type ValueMap } from '../template/value.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
 import { allOf, StackValues } from '../things/values.ts';
 import { awaitedView, resourceView } from '../views.ts';
+import { refuseUnknownFilters } from './query.ts';
 
 const declare = routesFor<StackCaller>();
 const details = Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]);
@@ -162,6 +163,10 @@ async function listed(
 }
 
 function filterOf(query: URLSearchParams) {
+  refuseUnknownFilters(query, [
+    ...['type', 'name', 'physical_resource_id', 'action', 'status'],
+    ...['nested_depth', 'with_detail'],
+  ]);
   return (resource: ReturnType<typeof resourceView>): boolean => {
     const [, action = '', status = ''] = /^([A-Z]+)_(.*)$/.exec(resource.resource_status) ?? [];
     const fits = (name: string, value: string) => {

@@ -10,7 +10,7 @@ import {
   type StackCaller,
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { notFound } from '../failures.ts';
+import { badRequest, notFound } from '../failures.ts';
 import { adoptedFrom, refuseUnadoptable } from '../stacks/adopt.ts';
 import { createStack } from '../stacks/change.ts';
 import { definitionOf } from '../stacks/content.ts';
@@ -18,12 +18,13 @@ import { fetched } from '../stacks/fetched.ts';
 import { lookUp, projectOf } from '../stacks/find.ts';
 import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
 import { contentFrom } from '../stacks/request-content.ts';
-import { statusOf } from '../stacks/status.ts';
+import { reasonOf, statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
 import { numbered, viewOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { linkTo, stackDetail, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
+import { directionOf, refuseUnknownFilters } from './query.ts';
 
 const pageMax = 1_000;
 
@@ -85,6 +86,7 @@ async function list(core: StackCore, request: Request) {
 
 /** Newest first, as upstream; filters may be given many times. */
 async function select(core: StackCore, request: Request, everywhere: boolean): Promise<StackRow[]> {
+  refuseUnknownFilters(request.query, [...Object.keys(fields), ...otherParameters]);
   let query = core.db.selectFrom('stack').selectAll();
   if (!everywhere) query = query.where('project_id', '=', projectOf(request));
   if (!isAsked(request, 'show_deleted')) query = query.where('deleted_at_us', 'is', null);
@@ -105,7 +107,23 @@ const fields: Readonly<Record<string, (stack: StackRow) => string>> = {
   username: (stack) => stack.user_name,
   stack_owner: (stack) => stack.user_name,
   owner_id: (stack) => stack.parent_id ?? '',
+  parent: (stack) => stack.parent_id ?? '',
+  tenant_id: (stack) => stack.project_id,
+  project_id: (stack) => stack.project_id,
+  stack_user_project_id: (stack) => stack.project_id,
+  stack_status_reason: reasonOf,
+  timeout_mins: (stack) => String(stack.timeout_mins ?? ''),
 };
+
+/** openstacksdk writes them with hyphens. */
+const tagFilters = ['tags', 'tags_any', 'not_tags', 'not_tags_any'];
+const hyphenated = (name: string) => name.replaceAll('_', '-');
+
+const otherParameters = [
+  ...['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'with_count'],
+  ...['global_tenant', 'show_deleted', 'show_nested', 'name~', 'stack_status', 'disable_rollback'],
+  ...[...tagFilters, ...tagFilters.map(hyphenated)],
+];
 
 function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
   const tests = Object.entries(fields).flatMap(([name, read]) => {
@@ -126,14 +144,17 @@ function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
       (stack) =>
         whole.includes(`${stack.action}_${statusOf(stack)}`) || whole.includes(statusOf(stack)),
     );
+  if (query.has('disable_rollback')) {
+    const isDisabled = isAsked({ query }, 'disable_rollback');
+    tests.push(({ rollback }) => isDisabled === (Number(rollback) === 0));
+  }
   const tags = (name: string) =>
-    query
-      .get(name)
-      ?.split(',')
-      .filter((tag) => tag !== '') ?? [];
+    [...query.getAll(name), ...query.getAll(hyphenated(name))]
+      .flatMap((text) => text.split(','))
+      .filter((tag) => tag !== '');
   const has = (stack: StackRow, tag: string) =>
     (JSON.parse(stack.tags_json) as string[]).includes(tag);
-  const [all, any, notAll, notAny] = ['tags', 'tags_any', 'not_tags', 'not_tags_any'].map(tags);
+  const [all, any, notAll, notAny] = tagFilters.map(tags);
   return (stack) =>
     tests.every((test) => test(stack)) &&
     (all ?? []).every((tag) => has(stack, tag)) &&
@@ -143,9 +164,13 @@ function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
 }
 
 function sorted(rows: StackRow[], query: URLSearchParams): StackRow[] {
-  const keys = query.getAll('sort_keys').flatMap((key) => key.split(','));
-  const sign = query.get('sort_dir') === 'desc' ? -1 : 1;
+  const keys = [...query.getAll('sort_keys'), ...query.getAll('sort_key')].flatMap((key) =>
+    key.split(','),
+  );
+  const direction = directionOf(query);
+  const sign = direction === 'desc' ? -1 : 1;
   const reads: Readonly<Record<string, (stack: StackRow) => string | number>> = {
+    id: (stack) => stack.id,
     ...{ stack_name: (stack) => stack.name, name: (stack) => stack.name },
     ...{ stack_status: (stack) => `${stack.action}_${statusOf(stack)}`, status: statusOf },
     ...{
@@ -157,8 +182,11 @@ function sorted(rows: StackRow[], query: URLSearchParams): StackRow[] {
       updated_at: (stack) => Number(stack.updated_at_us ?? 0),
     },
   };
-  const orders = keys.flatMap((key) => (Object.hasOwn(reads, key) ? [reads[key]] : []));
-  if (orders.length === 0) return query.get('sort_dir') === 'asc' ? rows.reverse() : rows;
+  const odd = keys.find((key) => key !== '' && !Object.hasOwn(reads, key));
+  if (odd !== undefined)
+    throw badRequest(`Invalid sort key "${odd}", must be one of: ${Object.keys(reads).join(', ')}`);
+  const orders = keys.flatMap((key) => (key === '' ? [] : [reads[key]]));
+  if (orders.length === 0) return direction === 'asc' ? rows.reverse() : rows;
   return rows.sort((one, other) => {
     for (const read of orders) {
       const [left, right] = [read?.(one) ?? '', read?.(other) ?? ''];
@@ -172,6 +200,8 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
   const name = nameFrom(request.body);
   const body = await fetched(core, request);
+  if (body.converge === true)
+    throw badRequest('converge flag only supported in stack update (or update preview) request.');
   const isAdopted = Boolean(body.adopt_stack_data);
   const content = isAdopted ? adoptedFrom(body) : contentFrom(body);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);

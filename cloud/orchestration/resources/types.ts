@@ -2,7 +2,7 @@
 import type { Route } from '#cloud/api';
 import { isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { notFound } from '../failures.ts';
+import { badRequest, notFound } from '../failures.ts';
 import type { Content } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { StackBody } from '../stacks/request.ts';
@@ -13,6 +13,7 @@ import { type Environment, typeFor as standsFor } from '../template/environment.
 import { describeFunction } from '../template/functions/descriptions.ts';
 import { knownOf } from '../template/known.ts';
 import type { Parameter } from '../template/parameters.ts';
+import { startMatcher } from '../template/patterns.ts';
 import { problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
 import { at, isMap, type Value } from '../template/value.ts';
@@ -22,6 +23,7 @@ import { resourceTypes } from '../types/all.ts';
 import type { Property, Schema } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 import { environmentView } from '../views.ts';
+import { refuseUnknownFilters } from './query.ts';
 
 const cfnVersions = Object.entries(cfnFormats).map(([name, date]) => `${name}.${date}`);
 
@@ -77,12 +79,19 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
   ];
 }
 
+const supportStatuses = ['UNKNOWN', 'SUPPORTED', 'DEPRECATED', 'UNSUPPORTED', 'HIDDEN'];
+
 function listTypes(request: Request) {
-  const name = request.query.get('name');
-  // Upstream takes a pattern; what people give is a part of the name.
-  const found = [...resourceTypes.keys()]
-    .sort()
-    .filter((one) => name === null || one.includes(name));
+  const { query } = request;
+  refuseUnknownFilters(query, ['name', 'support_status', 'with_description']);
+  const status = query.get('support_status') || 'SUPPORTED';
+  if (!supportStatuses.includes(status))
+    throw badRequest(`Invalid support status and should be one of ${supportStatuses.join(', ')}`);
+  // Heat takes a pattern for the beginning of the name; a part of the name counts here too.
+  const name = query.get('name') ?? '';
+  const matches = startMatcher(name);
+  const fits = (one: string) => one.includes(name) || matches(one);
+  const found = status === 'SUPPORTED' ? [...resourceTypes.keys()].sort().filter(fits) : [];
   const types = isAsked(request, 'with_description')
     ? found.map((one) => ({ resource_type: one, description: '' }))
     : found;
