@@ -1,26 +1,28 @@
 /** Reads the template, environments and parameters of a `pileus stack` command into the body of a stack request. */
-import { resolve } from 'node:path';
-import { readTypedFile } from '#server/typed-file';
+import { Failure } from '#common/failure';
+import { call } from '#server/control/client';
+import { readSmallFile } from '#server/typed-file';
+import { type DataOptions, folderOf } from './commands/options.ts';
 
-export interface StackFileOptions {
+export interface StackFileOptions extends DataOptions {
   readonly template?: string;
   readonly environment: readonly string[];
   readonly parameter: readonly string[];
 }
 
-export function wantedBy({ template, environment, parameter }: StackFileOptions) {
-  const files = environment.map(
-    (file) => [`file://${resolve(file)}`, readTypedFile(file)] as const,
-  );
-  const parameters = parameter.map((one) => {
-    const at = one.indexOf('=');
-    return at < 0 ? [one, ''] : [one.slice(0, at), one.slice(at + 1)];
-  });
-  return {
-    ...(template === undefined ? {} : { template: readTypedFile(template) }),
-    ...(files.length === 0
-      ? {}
-      : { files: Object.fromEntries(files), environment_files: files.map(([name]) => name) }),
-    parameters: Object.fromEntries(parameters) as Record<string, string>,
-  };
+export async function wantedBy(stack: string, options: StackFileOptions) {
+  const { template, environment: environments } = options;
+  const parameters = Object.fromEntries(options.parameter.map(parameterFrom));
+  if (template === undefined && environments.length === 0) return { parameters };
+  // Loaded only here: it would slow the start of every command.
+  const { collectLocalFiles } = await import('#cloud/orchestration');
+  const stored = new Set((await call(folderOf(options), 'stack-files', { stack })) as string[]);
+  const found = collectLocalFiles({ template, environments }, { read: readSmallFile, stored });
+  return { ...found, parameters };
+}
+
+function parameterFrom(given: string): [name: string, value: string] {
+  const at = given.indexOf('=');
+  if (at > 0) return [given.slice(0, at), given.slice(at + 1)];
+  throw new Failure('invalid', 'bad-parameter', `--parameter ${given}: write it as NAME=VALUE`);
 }

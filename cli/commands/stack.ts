@@ -13,7 +13,7 @@ import {
 } from './options.ts';
 import { renderTable } from './table.ts';
 
-interface PlanOptions extends DataOptions, StackFileOptions {
+interface PlanOptions extends StackFileOptions {
   readonly json?: boolean;
 }
 
@@ -32,7 +32,7 @@ export function stackCommand(): Command {
     .action(async (stack: string, options: PlanOptions) => {
       const found = (await call(folderOf(options), 'stack-plan', {
         stack,
-        ...wantedBy(options),
+        ...(await wantedBy(stack, options)),
       })) as StackPlanLine[];
       print(options.json === true ? found : renderPlan(found));
     });
@@ -44,7 +44,7 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, group: string, options: ReplayOptions) => {
-      const wanted = { stack, group, days: options.days, ...wantedBy(options) };
+      const wanted = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
       const found = (await call(folderOf(options), 'stack-replay', wanted)) as StackReplay;
       print(options.json === true ? found : renderReplay(found));
     });

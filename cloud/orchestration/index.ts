@@ -19,4 +19,5 @@ export {
 export type { ReplayView } from './resources/replay.ts';
 export { type OrchestrationSettings, orchestrationSettings } from './settings.ts';
 export type { TemplateReader, TemplateStore } from './stacks/fetched.ts';
+export { collectLocalFiles } from './stacks/local-files.ts';
 export { harmView } from './stacks/losses.ts';

@@ -2,7 +2,8 @@
 import type { StackCore } from './core.ts';
 import { stackFailure } from './failures.ts';
 import { type ReplayView, viewOf as viewOfReplay } from './resources/replay.ts';
-import { definitionOf } from './stacks/content.ts';
+import { isSameDocument, isTemplateText } from './stacks/check-content.ts';
+import { type Content, definitionOf } from './stacks/content.ts';
 import { type Explanation, explainStack } from './stacks/explain.ts';
 import { maskedChanges } from './stacks/masked.ts';
 import { type PlannedChange, planChanges } from './stacks/plan.ts';
@@ -15,6 +16,8 @@ import { tokenFor } from './things/live-thing.ts';
 export interface StackOperators {
   /** `stack`: a name, or an id where several projects have one of that name. What `wanted` does not say stays. */
   plan(stack: string, wanted: StackRequest): Promise<readonly PlannedChange[]>;
+  /** The names under which it has its files. */
+  fileNames(stack: string): Promise<readonly string[]>;
   explain(stack: string): Promise<Explanation>;
   /** What a scaling group of it would have done in the last days, with what `wanted` says of the stack. */
   replay(stack: string, group: string, days: number, wanted: StackRequest): Promise<ReplayView>;
@@ -25,10 +28,11 @@ export const stackOperators = (core: StackCore): StackOperators => ({
     const view = await find(core, stack);
     return await planned(view, wanted, await tokenFor(core, view.stack.delegation, view.stack));
   },
+  fileNames: async (stack) => Object.keys((await find(core, stack)).content.files),
   explain: async (stack) => await explainStack(await find(core, stack)),
   replay: async (stack, group, days, wanted) => {
     const view = await find(core, stack);
-    const content = patched(wanted, view.content);
+    const content = patched(asStored(wanted, view.content), view.content);
     const definition = definitionOf(core, view.stack, content);
     return viewOfReplay(await replay(view, { group, days, definition, content }));
   },
@@ -40,10 +44,21 @@ export async function planned(
   wanted: StackRequest,
   token: string,
 ): Promise<PlannedChange[]> {
-  const content = patched(wanted, view.content);
+  const content = patched(asStored(wanted, view.content), view.content);
   const definition = definitionOf(view.core, view.stack, content);
   const plan = await planChanges(view, definition, content, token);
   return maskedChanges(plan, view.definition, definition);
+}
+
+/** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */
+function asStored(wanted: StackRequest, { files: stored }: Content): StackRequest {
+  const files = Object.entries(wanted.files ?? {}).map(([name, text]) => {
+    const own = Object.hasOwn(stored, name) ? stored[name] : undefined;
+    const isDocument = isTemplateText(text) || wanted.environment_files?.includes(name);
+    const isSame = own === `\ufeff${text}` || (isDocument && isSameDocument(text, own));
+    return [name, isSame ? own : text];
+  });
+  return { ...wanted, files: Object.fromEntries(files) };
 }
 
 async function find(core: StackCore, named: string): Promise<StackView> {

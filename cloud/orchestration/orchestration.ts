@@ -1,12 +1,13 @@
 /** The orchestration service: made once, mounted on an API server. */
 import type { MountableService } from '#cloud/api';
-import type { BackgroundWork } from '#common';
+import type { BackgroundWork, DoubtfulSource } from '#common';
 import { type CoreOptions, StackCore } from './core.ts';
 import { documentFor, type Guest } from './deployments/guests.ts';
 import { type StackOperators, stackOperators } from './operators.ts';
 import { type Authenticate, stackService } from './service.ts';
 import { type GuestSignal, takeGuestSignal } from './signals/guests.ts';
 import { scheduleWork } from './signals/schedules.ts';
+import { doubtfulStacks } from './stacks/doubtful.ts';
 import { nestedStacks } from './things/nested.ts';
 import { convergeWorkflow } from './workflows/converge.ts';
 import { expireWorkflow } from './workflows/expire.ts';
@@ -18,6 +19,7 @@ export interface OrchestrationOptions extends CoreOptions {
 export interface Orchestration {
   readonly service: MountableService;
   readonly operators: StackOperators;
+  readonly doubtfulStacks: DoubtfulSource;
   /** Has scaling policies act at their times. */
   readonly schedules: BackgroundWork;
   /** A signal that a guest gave at the metadata address. Returns whether it was for a stack. */
@@ -35,6 +37,7 @@ export function createOrchestration({
   return {
     service: stackService(core, authenticate),
     operators: stackOperators(core),
+    doubtfulStacks: doubtfulStacks(core),
     schedules: scheduleWork(core),
     takeSignal: (signal) => takeGuestSignal(core, signal),
     deploymentsFor: (guest) => documentFor(core, guest),

@@ -274,6 +274,7 @@ export async function openFront(
     'price books': billing.doubtfulPriceBooks,
     'S3 policies and lifecycle rules': (signal) =>
       doubtfulS3Documents(objects, () => controller.identity.projectIds(), signal),
+    stacks: stacks.doubtfulStacks,
     alarms: alarms.doubtfulAlarms,
   };
   const calls: Readonly<Record<string, ControlHandler>> = {

@@ -1,5 +1,4 @@
 /** Deployments: which configuration a server is to be set up with, by whom it was asked, and what came of it. */
-
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';

@@ -1,5 +1,4 @@
 /** What a revision of a stack is made of, as people gave it. */
-
 import { createHash } from 'node:crypto';
 import type { Db, Sealing, StackCore, Tx } from '../core.ts';
 import { withImplicit } from '../plan/implicit.ts';

@@ -1,5 +1,4 @@
 /** Templates and files that a request names instead of sending them. */
-
 import { sourceOfBody } from '#cloud/api';
 import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';

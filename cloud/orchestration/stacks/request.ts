@@ -1,5 +1,4 @@
 /** What people send to have a stack created or changed. */
-
 import Type, { type Static, type TSchema } from 'typebox';
 import { suggest } from '#common';
 import { badRequest } from '../failures.ts';

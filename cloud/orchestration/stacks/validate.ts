@@ -1,5 +1,4 @@
 /** Looks over a stack before anything is made: types, properties as far as they are known, and things that are called by name. */
-
 import type { StackCore } from '../core.ts';
 import {
   nothingYet,

@@ -35,6 +35,7 @@ export const stackCalls = (stacks: StackOperators): Readonly<Record<string, Cont
       }),
     );
   },
+  'stack-files': (args) => stacks.fileNames(parseArguments(Explain, args).stack),
   'stack-replay': async (args): Promise<StackReplay> => {
     const { stack, group, days, ...wanted } = parseArguments(Replay, args);
     return await stacks.replay(stack, group, days, wanted);
