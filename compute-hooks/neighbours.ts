@@ -114,11 +114,24 @@ export interface ServerVolumes {
   setDetaching(transaction: AnyTransaction, attachmentId: string, is: boolean): Promise<void>;
   /** Gives it back; twice is once. */
   release(attachmentId: string, options?: { readonly force?: boolean }): Promise<void>;
-  delete(volumeId: string): Promise<void>;
+  /**
+   * Gives it back by force and deletes it. Without the attachment it is deleted only if it is still the project's and nobody has used or changed it
+   * since `unusedSinceUs`. One that has other attachments or snapshots stays.
+   */
+  releaseAndDelete(request: {
+    readonly attachmentId: string;
+    readonly volumeId: string;
+    readonly projectId: string;
+    readonly unusedSinceUs: number | undefined;
+  }): Promise<void>;
   /** Fails `invalid` when the image cannot take the place of what is in the volume. */
   checkReimage(volumeId: string, image: BootImage): Promise<void>;
-  /** What is in the volume goes, with every connection to it, and the image's content is there instead, by reference. */
-  reimage(volumeId: string, image: BootImage, signal: AbortSignal): Promise<void>;
+  /** Replaces the volume's content by the image's, or fails and leaves it as it was. `check` runs in the transaction that begins this, and may refuse. */
+  reimage(
+    volumeId: string,
+    image: BootImage,
+    options: { readonly signal: AbortSignal; check(transaction: AnyTransaction): Promise<void> },
+  ): Promise<void>;
 }
 
 export interface ServiceQuestion {

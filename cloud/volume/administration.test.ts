@@ -580,7 +580,10 @@ describe('an image', () => {
     });
     await forServers.connect(attachmentId, connector);
     await forServers.complete(attachmentId);
-    await forServers.reimage(root.id, image, new AbortController().signal);
+    await forServers.reimage(root.id, image, {
+      signal: new AbortController().signal,
+      check: async () => {},
+    });
     const { status, volume_image_metadata: metadata } = await showVolume(root.id);
     expect([status, metadata.image_id]).toEqual(['in-use', id]);
     expect(cloud.engine.kept.get(root.id)?.from).toEqual({ volume: sealed.id });

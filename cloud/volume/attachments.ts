@@ -190,7 +190,15 @@ export async function disconnect(
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
   await endConnection(core, row, options);
-  await core.db.deleteFrom('volume_attachment').where('id', '=', row.id).execute();
+  await core.change(async (transaction) => {
+    await transaction.deleteFrom('volume_attachment').where('id', '=', row.id).execute();
+    // It shows that the volume was used (`for-servers.ts`).
+    await transaction
+      .updateTable('volume')
+      .set({ updated_at_us: core.clock.nowUs() })
+      .where('id', '=', row.volume_id)
+      .execute();
+  });
 }
 
 /** Whoever was connected is no longer; the volume stays attached until that is said. */

@@ -1,17 +1,15 @@
 /** Volumes as servers use them: reserved, reached, in use, given back. Every call may be repeated with the same attachment id. */
 import { type AnyTransaction, roomOf } from '#cloud/state';
-import { isFailure } from '#common';
-import { connect, disconnect, reserve, setStage } from './attachments.ts';
+import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
 import type { Db, Tx, VolumeCore } from './core.ts';
 import type { ImageSource } from './engine.ts';
-import { notFound, volumeFailure } from './failures.ts';
+import { notFound } from './failures.ts';
 import { parseMap } from './fields.ts';
-import { refuseReimage, reimageForServer } from './reimage.ts';
+import { type ReimageOptions, refuseReimage, reimageForServer } from './reimage.ts';
 import { findRow } from './rows.ts';
 import { take } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
 import { factsOf } from './volume-facts.ts';
-import { missingIsDone } from './workflows/missing.ts';
 
 export interface VolumeForServer {
   readonly id: string;
@@ -20,6 +18,15 @@ export interface VolumeForServer {
   readonly status: string;
   readonly multiattach: boolean;
   readonly imageProperties: Readonly<Record<string, string>>;
+}
+
+/** A volume that is to be deleted with its server. */
+interface Termination {
+  readonly attachmentId: string;
+  readonly volumeId: string;
+  readonly projectId: string;
+  /** For a server that was never built: a volume that it does not hold is deleted too, if nobody has used or changed it since then. */
+  readonly unusedSinceUs: number | undefined;
 }
 
 export interface VolumesForServers {
@@ -38,11 +45,11 @@ export interface VolumesForServers {
   /** In a transaction of the caller's. */
   setDetaching(transaction: AnyTransaction, attachmentId: string, is: boolean): Promise<void>;
   release(attachmentId: string, options?: { readonly force?: boolean }): Promise<void>;
-  delete(volumeId: string): Promise<void>;
+  releaseAndDelete(request: Termination): Promise<void>;
   /** Fails `invalid` when the image cannot take the place of what is in the volume. */
   checkReimage(volumeId: string, image: ImageSource): Promise<void>;
-  /** What is in the volume goes, and the image's content is there instead. */
-  reimage(volumeId: string, image: ImageSource, signal: AbortSignal): Promise<void>;
+  /** Replaces the volume's content by the image's, or fails and leaves it as it was. */
+  reimage(volumeId: string, image: ImageSource, options: ReimageOptions): Promise<void>;
 }
 
 export function volumesForServers(core: VolumeCore): VolumesForServers {
@@ -80,13 +87,13 @@ export function volumesForServers(core: VolumeCore): VolumesForServers {
       const row = await findRow(core.db, 'volume_attachment', attachmentId);
       if (row !== undefined) await disconnect(core, row, options);
     },
-    delete: (volumeId) => missingIsDone(() => beginDelete(core, volumeId)),
+    releaseAndDelete: (request) => releaseAndDelete(core, request),
     checkReimage: async (volumeId, image) => {
       const volume = await findRow(core.db, 'volume', volumeId);
       if (volume === undefined) throw notFound('Volume', volumeId);
       await refuseReimage(core.db, volume, image);
     },
-    reimage: (volumeId, image, signal) => reimageForServer(core, { volumeId, image }, signal),
+    reimage: (volumeId, image, options) => reimageForServer(core, { volumeId, image }, options),
   };
 }
 
@@ -114,33 +121,53 @@ async function viewOf(core: VolumeCore, row: VolumeRow): Promise<VolumeForServer
   };
 }
 
-/** What a server was asked to take away with itself. A volume that somebody else works on, or that has snapshots, is left. */
-async function beginDelete(core: VolumeCore, volumeId: string): Promise<void> {
-  try {
-    await core.change(async (transaction) => {
-      const row = await findRow(transaction, 'volume', volumeId);
-      if (row === undefined) return;
-      const { attachments } = await factsOf(transaction, row);
-      const snapshot = await transaction
-        .selectFrom('volume_snapshot')
-        .select('id')
-        .where('volume_id', '=', volumeId)
-        .executeTakeFirst();
-      if (attachments.length > 0 || snapshot !== undefined)
-        throw volumeFailure('invalid-volume', { why: `Volume ${volumeId} is in use.` });
-      const operation = await core.operations.start(
-        {
-          workflow: 'volume.delete',
-          input: { volumeId },
-          projectId: row.project_id,
-          resource: { type: 'volume', id: volumeId },
-        },
-        transaction,
-      );
-      await take(transaction, 'volume', volumeId, operation.id, 'volume.delete');
-    });
-  } catch (error) {
-    if (!isFailure(error, 'invalid')) throw error;
-    core.log.warn({ volume: volumeId }, `left behind by its server: ${error.message}`);
-  }
+/** The attachment is deleted in the transaction that begins the volume's deletion: a repeat cannot delete a volume that has been used since. */
+async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<void> {
+  const { attachmentId, volumeId } = ending;
+  const attachment = await findRow(core.db, 'volume_attachment', attachmentId);
+  if (attachment !== undefined) await endConnection(core, attachment, { force: true });
+  const whyKept = await core.change(async (transaction) => {
+    const { numDeletedRows } = await transaction
+      .deleteFrom('volume_attachment')
+      .where('id', '=', attachmentId)
+      .executeTakeFirst();
+    const row = await findRow(transaction, 'volume', volumeId);
+    if (row === undefined) return undefined;
+    if (numDeletedRows === 0n && !isUnused(row, ending)) return "it is no longer the server's";
+    const why = await whyNeeded(transaction, row);
+    if (why === undefined) await beginDelete(core, transaction, row);
+    return why;
+  });
+  if (whyKept !== undefined)
+    core.log.warn({ volume: volumeId }, `not deleted with its server: ${whyKept}`);
+}
+
+function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: Termination): boolean {
+  if (unusedSinceUs === undefined) return false;
+  return row.project_id === projectId && row.updated_at_us <= unusedSinceUs;
+}
+
+async function whyNeeded(transaction: Tx, row: VolumeRow): Promise<string | undefined> {
+  const { attachments, status } = await factsOf(transaction, row);
+  if (row.operation_id !== null || status === 'awaiting-transfer') return `it is ${status}`;
+  if (attachments.length > 0) return 'it has other attachments';
+  const snapshot = await transaction
+    .selectFrom('volume_snapshot')
+    .select('id')
+    .where('volume_id', '=', row.id)
+    .executeTakeFirst();
+  return snapshot === undefined ? undefined : 'it has snapshots';
+}
+
+async function beginDelete(core: VolumeCore, transaction: Tx, row: VolumeRow): Promise<void> {
+  const operation = await core.operations.start(
+    {
+      workflow: 'volume.delete',
+      input: { volumeId: row.id },
+      projectId: row.project_id,
+      resource: { type: 'volume', id: row.id },
+    },
+    transaction,
+  );
+  await take(transaction, 'volume', row.id, operation.id, 'volume.delete');
 }

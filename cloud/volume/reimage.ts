@@ -1,8 +1,10 @@
 /** A volume that is there gets the content of an image, by reference, and loses its own. */
+import type { AnyTransaction } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import type { ImageSource } from './engine.ts';
 import { volumeFailure } from './failures.ts';
+import { refuseCopied } from './resources/volumes.ts';
 import { findRow } from './rows.ts';
 import { roomFailure } from './status/operation-words.ts';
 import { take } from './status/operations.ts';
@@ -36,6 +38,7 @@ export async function refuseReimage(
     .executeTakeFirst();
   if (snapshot !== undefined)
     throw volumeFailure('invalid-volume', { why: `Volume ${volume.id} has snapshots.` });
+  await refuseCopied(transaction, 'source_volid', volume.id);
   if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
     throw volumeFailure('refused', {
       why: `Image ${image.id} does not fit into volume ${volume.id}.`,
@@ -46,13 +49,20 @@ export const reimageInput = (volumeId: string, image: ImageSource) => ({
   ...{ volumeId, imageId: image.id, imageMetadata: imageMetadata(image) },
 });
 
+export interface ReimageOptions {
+  readonly signal: AbortSignal;
+  /** Runs in the transaction that begins the operation, and may refuse it. */
+  check(transaction: AnyTransaction): Promise<void>;
+}
+
 /** For a server that has the volume and does not run: resolves when the image is in it. Begun again, it waits for what is at work already. */
 export async function reimageForServer(
   core: VolumeCore,
   { volumeId, image }: { readonly volumeId: string; readonly image: ImageSource },
-  signal: AbortSignal,
+  { signal, check }: ReimageOptions,
 ): Promise<void> {
   const id = await core.change(async (transaction) => {
+    await check(transaction);
     const volume = await findRow(transaction, 'volume', volumeId);
     if (volume === undefined) throw volumeFailure('not-found', { what: 'Volume', id: volumeId });
     if (volume.operation_id !== null && volume.operation_kind === 'volume.reimage')

@@ -15,7 +15,7 @@ import { FakeHypervisor } from '../drivers/fake.ts';
 import { type Compute, createCompute } from '../hosts/compute-service.ts';
 import type { GuestSignal } from '../metadata/signals.ts';
 import { computeMigrations } from '../migrations/index.ts';
-import type { BootImage, ServerPorts, ServerVolumes } from '../neighbours.ts';
+import type { BootImage, ServerPorts, ServerVolumes, ServiceCalls } from '../neighbours.ts';
 import { serversNow } from '../server-rows.ts';
 import { computeSettings } from '../settings.ts';
 import { type MemoryDisks, memoryDisks } from './memory-disks.ts';
@@ -59,6 +59,7 @@ export interface CloudOptions {
   readonly hosts?: readonly string[];
   readonly volumes?: ServerVolumes;
   readonly ports?: ServerPorts;
+  readonly services?: ServiceCalls;
   /** The volume of the image, once it is made. */
   readonly imageVolume?: () => string | undefined;
 }
@@ -97,6 +98,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
         },
         ...(options.volumes === undefined ? {} : { volumes: options.volumes }),
         ...(options.ports === undefined ? {} : { ports: options.ports }),
+        ...(options.services === undefined ? {} : { services: options.services }),
         hosts: [...hypervisors].map(([name, hypervisor]) => ({
           name,
           hypervisor,

@@ -62,8 +62,10 @@ export function memoryVolumes(): MemoryVolumes {
     release: async (attachmentId) => {
       of(attachmentId)?.attachments.delete(attachmentId);
     },
-    delete: async (id) => {
-      kept.delete(id);
+    releaseAndDelete: async ({ attachmentId, volumeId, unusedSinceUs }) => {
+      const attachments = kept.get(volumeId)?.attachments;
+      const isOurs = attachments?.delete(attachmentId) === true || unusedSinceUs !== undefined;
+      if (isOurs && attachments?.size === 0) kept.delete(volumeId);
     },
     checkReimage: async (id, image) => {
       if (image.virtualBytes > the(id).sizeGib * 2 ** 30)

@@ -1,11 +1,17 @@
 /**
  * Changing a server that is there: one step, whatever the change, which says what the row becomes. A change may be begun again after it was
- * broken off anywhere, so each is written to find made what is made.
+ * broken off anywhere, so each is written to find made what is made. What a change replaces is deleted in a second step, when it can no longer fail.
  */
 import Type, { type Static } from 'typebox';
-import { askAgain, declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
+import {
+  askAgain,
+  declareWorkflow,
+  type Memory,
+  type Operation,
+  type Workflow,
+} from '#cloud/operations';
 import { roomOf } from '#cloud/state';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { endMove } from '../moves.ts';
 import { change, failureOf, finish } from '../operations.ts';
@@ -39,8 +45,9 @@ export interface ChangeStep {
 
 export interface ChangeResult {
   readonly row?: Partial<ServerRow>;
-  /** Nothing is changed yet: what it needs is still being made. */
+  /** Not done yet: the change is run again, with `remember` added to its operation's memory. */
   readonly again?: true;
+  readonly remember?: Memory;
   commit?(transaction: Tx): Promise<void>;
 }
 
@@ -54,6 +61,8 @@ export interface Change {
   ): Promise<void>;
   /** Takes back what a failed change has made. */
   undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
+  /** Deletes what a successful change has replaced. */
+  release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;
 }
 const inputOfChange = input;
 
@@ -70,6 +79,7 @@ const changes: Readonly<Record<string, Change>> = {
 };
 
 const hourMs = 3_600_000;
+const releaseTriesMax = 5;
 
 export function changeServerWorkflow(core: ComputeCore): Workflow {
   const the = (name: string): Change => {
@@ -82,6 +92,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
   return declareWorkflow({
     name: 'server.change',
     input,
+    pointOfNoReturn: 'release',
     steps: [
       {
         name: 'change',
@@ -92,7 +103,8 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
           const write = writer(server.id, operation);
           const step = { server, input: wanted.input, operation, signal, progress, write };
           const result = await the(wanted.change).run(core, step);
-          if (result?.again === true) return askAgain(operation, core.clock);
+          if (result?.again === true)
+            return { ...askAgain(operation, core.clock), remember: result.remember ?? {} };
           return {
             // Written at the end: a client that sees the new state may ask for the next change at once.
             remember: { row: result?.row ?? {} },
@@ -107,6 +119,22 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
           const server = await getServer(core, wanted.serverId);
           const write = writer(server.id, operation);
           await undo(core, { server, input: wanted.input, operation, signal, write });
+          return undefined;
+        },
+      },
+      {
+        name: 'release',
+        timeoutMs: hourMs,
+        retriesMax: releaseTriesMax,
+        run: async ({ input: wanted, attempt }) => {
+          try {
+            await the(wanted.change).release?.(core, wanted);
+          } catch (error) {
+            if (!isFailure(error) || attempt < releaseTriesMax) throw error;
+            // The server is complete, and must not stay locked.
+            const facts = { err: error, server: wanted.serverId };
+            core.log.warn(facts, 'a replaced disk could not be deleted');
+          }
           return undefined;
         },
       },

@@ -34,7 +34,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         },
         undo: async ({ input }) => {
           for (const disk of await disksOf(core.db, input.serverId))
-            await dropDisk(core, { ...disk, delete_on_termination: 0 }, { force: true });
+            await dropDisk(core, disk, { force: true });
           return undefined;
         },
       },

@@ -4,9 +4,9 @@ import { askAgain, declareWorkflow, hasEnded, type Workflow } from '#cloud/opera
 import { roomOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { finish } from '../operations.ts';
-import { disksOf } from '../rows.ts';
+import { attachmentOf, disksOf } from '../rows.ts';
 import { release } from '../scheduler.ts';
-import type { ComputeTables } from '../tables.ts';
+import type { ComputeTables, DiskRow, ServerRow } from '../tables.ts';
 import { dropDisk, getServer, releasePorts, removeGuest } from './parts.ts';
 
 export function deleteServerWorkflow(core: ComputeCore): Workflow {
@@ -48,8 +48,12 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
         timeoutMs: 300_000,
         retriesMax: 5,
         run: async ({ input: { serverId } }) => {
-          for (const disk of await disksOf(core.db, serverId))
-            await dropDisk(core, disk, { force: true });
+          const server = await getServer(core, serverId);
+          for (const disk of await disksOf(core.db, serverId)) {
+            if (disk.kind === 'volume' && disk.delete_on_termination === 1)
+              await deleteVolume(core, server, disk);
+            else await dropDisk(core, disk, { force: true });
+          }
           return undefined;
         },
       },
@@ -66,4 +70,24 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
       await finish(core, tx, serverId, operation, operation.state === 'succeeded' ? gone : {});
     },
   });
+}
+
+/** A server whose creation failed has given its volumes back, and their owner may have used them since. */
+async function deleteVolume(core: ComputeCore, server: ServerRow, disk: DiskRow): Promise<void> {
+  await core.volumes?.releaseAndDelete({
+    attachmentId: attachmentOf(disk),
+    volumeId: disk.volume_id,
+    projectId: server.project_id,
+    unusedSinceUs: server.made === 0 ? await creationEndUs(core, server) : undefined,
+  });
+}
+
+async function creationEndUs({ db }: ComputeCore, server: ServerRow): Promise<number> {
+  const action = await db
+    .selectFrom('compute_action')
+    .select('ended_at_us')
+    .where('server_id', '=', server.id)
+    .where('action', '=', 'create')
+    .executeTakeFirst();
+  return action?.ended_at_us ?? server.created_at_us;
 }

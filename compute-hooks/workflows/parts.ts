@@ -63,7 +63,7 @@ export async function makeDisk(core: ComputeCore, server: ServerRow, disk: DiskR
   });
 }
 
-/** Nothing reaches the disk any more; one that the server alone has is gone. */
+/** Nothing reaches the disk any more; one that the server alone has is gone, and a volume stays. */
 export async function dropDisk(
   core: ComputeCore,
   disk: DiskRow,
@@ -71,8 +71,6 @@ export async function dropDisk(
 ): Promise<void> {
   if (disk.kind === 'volume') {
     await missingIsDone(async () => core.volumes?.release(attachmentOf(disk), options));
-    if (disk.delete_on_termination === 1)
-      await missingIsDone(async () => core.volumes?.delete(disk.volume_id));
     return;
   }
   await missingIsDone(() => core.engine.detach(disk.volume_id, disk.id, options));

@@ -75,21 +75,31 @@ interface Backup {
   readonly id: string;
 }
 
-/** As many backups of a kind as were asked for stay, the newest; as whoever asked. */
+/** Keeps the newest `keep` backups of a kind, and deletes the others as the caller. Nothing is deleted unless the new backup is among them. */
 async function rotate(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  { kind, keep }: { readonly kind: string; readonly keep: number },
+  {
+    kind,
+    keep,
+    imageId,
+  }: { readonly kind: string; readonly keep: number; readonly imageId: string },
 ): Promise<void> {
   const query = new URLSearchParams({
     ...{ image_type: 'backup', backup_type: kind, instance_uuid: row.id },
     ...{ sort: 'created_at:desc', limit: '1000', status: 'active' },
+    // Anybody can give an image these properties.
+    owner: callerOf(request).projectId ?? row.project_id,
   });
   const { images } = (await ask(core, request, {
     ...{ service: 'image', method: 'GET', path: `/v2/images?${query}` },
   })) as { readonly images: readonly Backup[] };
-  for (const { id } of images.slice(keep))
+  const made = images.find(({ id }) => id === imageId);
+  if (made === undefined) return;
+  // First, whatever the clock said when the others were made.
+  const newestFirst = [made, ...images.filter((image) => image !== made)];
+  for (const { id } of newestFirst.slice(keep))
     await ask(core, request, { service: 'image', method: 'DELETE', path: `/v2/images/${id}` });
 }
 
@@ -130,7 +140,7 @@ export const imageActions: Readonly<Record<string, Action>> = {
       // Older ones go when the new one is whole. Should this program end before, the next backup sees to it.
       core.operations
         .outcome(operationId)
-        .then(() => rotate(core, request, row, { kind, keep }))
+        .then(() => rotate(core, request, row, { kind, keep, imageId }))
         .catch((error: unknown) =>
           core.log.warn({ err: error, server: row.id }, `rotating backups: ${messageOf(error)}`),
         );

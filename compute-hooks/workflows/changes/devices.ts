@@ -36,7 +36,7 @@ async function unplugDisk(
 ): Promise<void> {
   if (server.host !== null && core.hosts.has(server.host))
     await core.host(server.host).hypervisor.unplugDisk(server.id, disk.id, signal);
-  await dropDisk(core, { ...disk, delete_on_termination: 0 });
+  await dropDisk(core, disk);
   await core.db.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
 }
 

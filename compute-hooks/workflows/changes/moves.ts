@@ -3,6 +3,7 @@
  * What a resize changes on the root disk can be taken back: it is preceded by a snapshot.
  */
 
+import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { type FlavorFacts, quotaAmounts } from '../../guests/flavor-facts.ts';
 import { settleMove } from '../../moves.ts';
@@ -10,7 +11,7 @@ import { hold } from '../../quotas.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import { claim } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
-import type { Change } from '../change-server.ts';
+import type { Change, ChangeStep } from '../change-server.ts';
 import { missingIsDone } from '../missing.ts';
 import { gib, removeGuest, startGuest } from '../parts.ts';
 import { claimWhereItIs } from './live-migrate.ts';
@@ -60,8 +61,19 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       const before = input.before as Before;
       await returnTo(core, transaction, serverId, before);
     },
-    undo: async (core, { server, input, signal, write }) => {
-      await goBack(core, server, input.before as Before, { signal, write });
+    // The root disk is not reverted: the guest may have run and written to it, and nobody asked to discard that.
+    undo: async (core, step) => {
+      const before = step.input.before as Before;
+      await removeGuest(core, step.server);
+      const returned = await moveBack(core, step, before);
+      if (before.power === 'stopped') return;
+      try {
+        await startGuest(core, returned, step.signal);
+      } catch (error) {
+        if (!isFailure(error)) throw error;
+        // The server ends in ERROR either way. Retrying without end would block its reboot and its deletion.
+        core.log.warn({ err: error, server: returned.id }, 'a failed resize left the guest off');
+      }
     },
   },
   'confirm-resize': {
@@ -77,10 +89,14 @@ export const moveChanges: Readonly<Record<string, Change>> = {
     },
   },
   'revert-resize': {
-    run: async (core, { server, signal, write }) => {
+    run: async (core, step) => {
+      const { server, signal } = step;
       if (server.mode !== 'resized') return undefined;
       const before = parseBefore(server);
-      await goBack(core, server, before, { signal, write });
+      await removeGuest(core, server);
+      await revertRoot(core, server, before);
+      const returned = await moveBack(core, step, before);
+      if (before.power !== 'stopped') await startGuest(core, returned, signal);
       return {
         row: {
           mode: 'normal',
@@ -132,26 +148,25 @@ async function setSize(core: ComputeCore, diskId: string, size_gib: number): Pro
   await core.db.updateTable('compute_disk').set({ size_gib }).where('id', '=', diskId).execute();
 }
 
-/**
- * The guest as it was before its resize, on its old host; what was written since is lost, as upstream's copy would be. Its root disk keeps
- * the size that it has grown to: volumes do not shrink.
- */
-async function goBack(
+/** What was written since the resize is lost, as upstream's copy would be. The disk keeps the size that it has grown to: volumes do not shrink. */
+async function revertRoot(core: ComputeCore, server: ServerRow, before: Before): Promise<void> {
+  const root = await rootOf(core, server.id);
+  if (root === undefined) return;
+  await missingIsDone(() => core.engine.detach(root.volume_id, root.id, { force: true }));
+  await missingIsDone(() =>
+    core.engine.revert(root.volume_id, { snapshot: before.snapshot }, before.snapshot),
+  );
+}
+
+/** Gives a server without a guest its old flavor and host, and returns it as it is to be started. */
+async function moveBack(
   core: ComputeCore,
-  server: ServerRow,
+  { server, write }: Pick<ChangeStep, 'server' | 'write'>,
   before: Before,
-  step: {
-    readonly signal: AbortSignal;
-    readonly write: (values: Partial<ServerRow>) => Promise<void>;
-  },
-): Promise<void> {
-  await removeGuest(core, server);
+): Promise<ServerRow> {
   const root = await rootOf(core, server.id);
   if (root !== undefined) {
     await missingIsDone(() => core.engine.detach(root.volume_id, root.id, { force: true }));
-    await missingIsDone(() =>
-      core.engine.revert(root.volume_id, { snapshot: before.snapshot }, before.snapshot),
-    );
     await missingIsDone(() => core.engine.deleteSnapshot(root.volume_id, before.snapshot));
   }
   const row = {
@@ -159,9 +174,8 @@ async function goBack(
     flavor_json: JSON.stringify(before.flavor),
     host: before.host,
   };
-  await step.write(row);
-  if (before.power !== 'stopped')
-    await startGuest(core, { ...server, ...row, mode: 'normal' }, step.signal);
+  await write(row);
+  return { ...server, ...row, mode: 'normal' };
 }
 
 /** Claims and quotas as they were. */

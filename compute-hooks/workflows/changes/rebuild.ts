@@ -1,12 +1,15 @@
 /** The same server on a new root disk; and rescue, which starts it from another disk with its own beside it. */
 
 import type { Operation } from '#cloud/operations';
+import { roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { change } from '../../operations.ts';
-import { disksOf, unswapped } from '../../rows.ts';
+import { disksOf, findServer, unswapped } from '../../rows.ts';
+import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
+import { missingIsDone } from '../missing.ts';
 import { dropDisk, makeDisk, removeGuest, startGuest, withSource } from '../parts.ts';
 
 /** What the new disk is to be a copy of; the image's volume may still have been on its way when the change was asked for. */
@@ -25,42 +28,108 @@ async function begun(core: ComputeCore, step: ChangeStep) {
   return { row: { mode: 'normal' as const, power, launched_at_us: core.clock.nowUs() } };
 }
 
+/** What a rebuild has overwritten in the rows of the server and of its root disk; in `before_json` while it is at work. */
+interface BeforeRebuild {
+  readonly rebuild?: { readonly server: Partial<ServerRow>; readonly disk: RootSource };
+}
+
+type RootSource = Pick<DiskRow, 'volume_id' | 'source_id' | 'image_id'>;
+
+async function rootOf(core: ComputeCore, serverId: string): Promise<DiskRow> {
+  const root = (await disksOf(core.db, serverId)).find(({ kind }) => kind === 'root');
+  if (root !== undefined) return root;
+  throw new Failure('conflict', 'no-root-disk', 'The server boots from a volume');
+}
+
+function beforeRebuild({ server, input }: ChangeStep, root: RootSource): BeforeRebuild {
+  const columns = ['power', 'before_json', ...Object.keys(input.row as object)];
+  const kept = Object.entries(server).filter(([column]) => columns.includes(column));
+  const { volume_id, source_id, image_id } = root;
+  const disk = { volume_id, source_id, image_id };
+  return { rebuild: { server: Object.fromEntries(kept), disk } };
+}
+
+/** Compare-and-set; false when the disk has another volume than `from`. */
+async function swapRoot(transaction: Tx, from: DiskRow, to: RootSource): Promise<boolean> {
+  const { volume_id, source_id, image_id } = to;
+  const { numUpdatedRows } = await transaction
+    .updateTable('compute_disk')
+    .set({ volume_id, source_id, image_id })
+    .where('id', '=', from.id)
+    .where('volume_id', '=', from.volume_id)
+    .executeTakeFirst();
+  return numUpdatedRows === 1n;
+}
+
+/** A controller that was paused may resume long after its rebuild has ended, and must replace nothing then. */
+async function checkAtWork(transaction: Tx, { server, operation }: ChangeStep): Promise<void> {
+  if ((await findServer(transaction, server.id))?.operation_id !== operation.id)
+    throw superseded(server.id);
+}
+
+const superseded = (serverId: string) =>
+  new Failure('conflict', 'rebuild-superseded', 'Another operation has changed the server', {
+    facts: { serverId },
+  });
+
 export const rebuildChanges: Readonly<Record<string, Change>> = {
   /** Of a server that boots from a volume, which stays; the image is missing when its content stays as well. */
   'rebuild-volume': {
     run: async (core, step) => {
-      const { server, signal, input } = step;
+      const { server, signal, input, operation } = step;
       await removeGuest(core, server);
       const image = input.image as BootImage | undefined;
-      if (image !== undefined) await core.volumes?.reimage(String(input.volumeId), image, signal);
-      return await begun(core, step);
+      if (image === undefined || operation.memory.isReimaged === true)
+        return await begun(core, step);
+      await core.volumes?.reimage(String(input.volumeId), image, {
+        signal,
+        check: (transaction) => checkAtWork(roomOf(transaction), step),
+      });
+      // Recorded before the guest starts, so that a repeat does not overwrite what it writes.
+      return { again: true, remember: { isReimaged: true } };
     },
   },
+  /** The old root disk is kept until the guest has started on the new one. */
   rebuild: {
     run: async (core, step) => {
-      const { server } = step;
-      const before = (await disksOf(core.db, server.id)).find(({ kind }) => kind === 'root');
-      if (before === undefined)
-        throw new Failure('conflict', 'no-root-disk', 'The server boots from a volume');
-      const newVolume = String(step.input.newVolumeId);
-      const isMade = before.volume_id === newVolume;
-      const wanted = { ...before, volume_id: newVolume, ...sourceIn(step.input) };
-      const after = isMade ? before : await withSource(core, wanted);
+      const { server, input } = step;
+      const root = await rootOf(core, server.id);
+      const newVolume = String(input.newVolumeId);
+      const old = { ...root, volume_id: String(input.oldVolumeId) };
+      const isSwapped = root.volume_id === newVolume;
+      const wanted = { ...root, volume_id: newVolume, ...sourceIn(input) };
+      const after = isSwapped ? root : await withSource(core, wanted);
       if (after === undefined) return { again: true };
+      if (!isSwapped) await makeDisk(core, server, after);
       await removeGuest(core, server);
-      if (!isMade) {
-        await makeDisk(core, server, after);
-        const { volume_id, source_id, image_id } = after;
-        await core.db
-          .updateTable('compute_disk')
-          .set({ volume_id, source_id, image_id })
-          .where('id', '=', before.id)
-          .execute();
+      if (!isSwapped)
+        await core.change(async (transaction) => {
+          await checkAtWork(transaction, step);
+          if (!(await swapRoot(transaction, old, after))) throw superseded(server.id);
+          const before_json = JSON.stringify(beforeRebuild(step, old));
+          await change(core, transaction, server.id, step.operation, { before_json });
+        });
+      const { row } = await begun(core, step);
+      return { row: { ...row, before_json: '{}' } };
+    },
+    undo: async (core, { server, input, operation }) => {
+      const root = await rootOf(core, server.id);
+      const made = { ...root, volume_id: String(input.newVolumeId) };
+      if (root.volume_id === made.volume_id) {
+        const { rebuild: before } = JSON.parse(server.before_json) as BeforeRebuild;
+        // Begun by an earlier release, which may have deleted the old disk.
+        if (before === undefined) return;
+        await removeGuest(core, server);
+        await core.change(async (transaction) => {
+          await swapRoot(transaction, made, before.disk);
+          await change(core, transaction, server.id, operation, before.server);
+        });
       }
-      // The id of the old one came with the operation, so that it goes even if the row was written before.
-      const oldVolume = String(step.input.oldVolumeId);
-      await dropDisk(core, { ...before, volume_id: oldVolume }, { force: true });
-      return await begun(core, step);
+      await dropDisk(core, made, { force: true });
+    },
+    release: async (core, { input }) => {
+      const old = String(input.oldVolumeId);
+      await missingIsDone(() => core.engine.delete(old, { force: true, cascade: true }));
     },
   },
   rescue: {
