@@ -4,7 +4,7 @@
  * Invariant: the bytes of a content are deleted only in the state `dropping`, which it enters in a transaction that has
  * locked its row and then seen that no image and no transfer refers to it; from there it never comes back.
  */
-import { reportFailure, reportSuccess } from '#common';
+import { isFailure, reportFailure, reportSuccess } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';
@@ -19,6 +19,16 @@ export async function openContent(core: ImageCore, contentId: string): Promise<S
   if (row?.source === null || row === undefined || core.volumes === undefined)
     return await core.store.open(contentId);
   return await core.volumes.open(contentId);
+}
+
+export async function hasObject(core: ImageCore, contentId: string): Promise<boolean> {
+  try {
+    await core.store.open(contentId);
+    return true;
+  } catch (error) {
+    if (!isFailure(error, 'missing')) throw error;
+    return false;
+  }
 }
 
 /** Called after a reference was taken away: drops the content if that was the last one. */

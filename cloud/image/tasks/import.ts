@@ -73,7 +73,7 @@ export function importWorkflow(core: ImageCore): Workflow {
     ended: async (transaction, operation, input) => {
       const tx = roomOf<ImageTables>(transaction);
       if (operation.state === 'succeeded') await succeed(core, tx, input);
-      else await failImport(core, tx, input, reasonOf(operation));
+      else await failImport(core, tx, input, operation);
     },
   });
 }
@@ -185,9 +185,14 @@ async function succeed(core: ImageCore, tx: Tx, input: Input): Promise<void> {
   });
 }
 
-/** The image is queued again and says why; what was staged for it goes. */
-async function failImport(core: ImageCore, tx: Tx, input: Input, why: string): Promise<void> {
-  const reason = why.slice(0, 1_000);
+/** The image says why. Staged data is deleted only when it was refused; after any other failure it can be imported again. */
+async function failImport(
+  core: ImageCore,
+  tx: Tx,
+  input: Input,
+  operation: Operation,
+): Promise<void> {
+  const reason = reasonOf(operation).slice(0, 1_000);
   await endTask(core, tx, input.taskId, { status: 'failure', message: reason });
   const image = await tx
     .selectFrom('image_image')
@@ -196,11 +201,14 @@ async function failImport(core: ImageCore, tx: Tx, input: Input, why: string): P
     .where('state', '=', 'queued')
     .executeTakeFirst();
   if (image === undefined) return;
+  const keepsStaged = image.staged_id !== null && operation.error?.kind !== 'invalid';
+  const emptied = keepsStaged ? {} : { staged_id: null, size: null };
   await tx
     .updateTable('image_image')
-    .set({ reason, staged_id: null, size: null, updated_at_us: core.nowUs() })
+    .set({ reason, ...emptied, updated_at_us: core.nowUs() })
     .where('id', '=', image.id)
     .execute();
+  if (keepsStaged) return;
   await reserve(core, tx, image, { stage_total: 0 });
   if (image.staged_id !== null) await releaseContent(tx, image.staged_id);
 }

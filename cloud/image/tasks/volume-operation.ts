@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
+import { hasObject } from '../content/contents.ts';
 import type { Converter } from '../content/qemu-img.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow, ImageTables } from '../tables.ts';
@@ -50,7 +51,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
             };
           }),
         undo: async ({ input }) => {
-          await core.volumes?.delete(input.contentId);
+          if (await isSpare(core, input.contentId)) await core.volumes?.delete(input.contentId);
           return undefined;
         },
       },
@@ -79,6 +80,17 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         .execute();
     },
   });
+}
+
+/** Whether the content's volume may be deleted: no later operation has made it, and the bytes are still in their object. */
+async function isSpare(core: ImageCore, contentId: string): Promise<boolean> {
+  const row = await core.db
+    .selectFrom('image_content')
+    .select('volume_state')
+    .where('id', '=', contentId)
+    .executeTakeFirst();
+  if (row === undefined) return true;
+  return row.volume_state === 'wanted' && (await hasObject(core, contentId));
 }
 
 async function recordVolume(tx: Tx, contentId: string, made: MadeVolume): Promise<void> {

@@ -1,6 +1,6 @@
 /** Makes a volume of a content: what a guest would see of the image, once for all images with the same bytes. */
 import { Failure } from '#common';
-import { openContent } from '../content/contents.ts';
+import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
 import { type Converter, tools } from '../content/qemu-img.ts';
 import type { ImageCore } from '../core.ts';
@@ -31,6 +31,9 @@ export async function makeVolume(
     .where('id', '=', contentId)
     .executeTakeFirst();
   if (content?.state !== 'stored' || content.volume_state !== 'wanted') return undefined;
+  // The database may have been restored from a backup that was taken before the object was deleted.
+  if (!(await hasObject(core, contentId)) && (await holds(core, content)))
+    return { volumeId: contentId, holdsBytes: true };
   const stored = await openContent(core, contentId);
   const make = (sizeBytes: number, bytes: AsyncIterable<Buffer>) =>
     volumesOf(core).ensure({ id: contentId, sizeBytes: roundUp(sizeBytes), bytes });

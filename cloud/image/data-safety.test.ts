@@ -1,0 +1,68 @@
+/** An operation that fails, or runs a second time, does not delete the only copy of an image's data. */
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Failure } from '#common';
+import { newImage } from './testing/client.ts';
+import { newRemains, openWorld, type Remains, removeRemains } from './testing/world.ts';
+
+const owner = 'alpha/member,reader/ann';
+const data = Buffer.from('the bytes of an image');
+
+let remains: Remains;
+beforeEach(async () => {
+  remains = await newRemains();
+});
+afterEach(() => removeRemains(remains));
+
+it('staged data outlasts an import that fails for another reason than the data', async () => {
+  let isDown = true;
+  const world = await openWorld(remains, {
+    settings: { decompress: true },
+    hook: async (what) => {
+      if (what === 'open' && isDown) throw new Failure('unreachable', 'no-quorum', 'No quorum');
+    },
+  });
+  const path = `/v2/images/${await newImage(world, owner)}`;
+  await world.call(owner, 'PUT', `${path}/stage`, { raw: data });
+  const imported = async () => {
+    const body = { method: { name: 'glance-direct' } };
+    await world.call(owner, 'POST', `${path}/import`, { body });
+    await world.settled();
+    return (await world.call(owner, 'GET', path)).json;
+  };
+  expect(await imported()).toMatchObject({
+    status: 'uploading',
+    os_glance_failed_reason: 'No quorum',
+  });
+  isDown = false;
+  expect(await imported()).toMatchObject({ status: 'active', size: data.length });
+  await world.close();
+});
+
+it.each([
+  { outcome: 'adopts the volume', cancelAsked: 0 },
+  { outcome: 'keeps the volume when it is cancelled', cancelAsked: 1 },
+])(
+  'a conversion that is replayed after its object was deleted $outcome',
+  async ({ cancelAsked }) => {
+    const first = await openWorld(remains);
+    const path = `/v2/images/${await newImage(first, owner)}`;
+    await first.call(owner, 'PUT', `${path}/file`, { raw: data });
+    await first.settled();
+    await first.close();
+    expect([remains.files.size, remains.volumes.size]).toEqual([0, 1]);
+    // As in a backup of the database that was taken during the conversion.
+    const database = new DatabaseSync(join(remains.folder, 'state.sqlite'));
+    database.exec(`update image_content set volume_state = 'wanted', volume_id = null, source = null;
+    update operation set state = 'waiting', step = 0, ended_at_us = null, due_at_us = 0, cancel_asked = ${cancelAsked}`);
+    database.close();
+
+    const second = await openWorld(remains);
+    await second.settled();
+    expect([...remains.volumes.values()]).toEqual([data]);
+    if (cancelAsked === 0)
+      expect((await second.call(owner, 'GET', `${path}/file`)).bytes).toEqual(data);
+    await second.close();
+  },
+);
