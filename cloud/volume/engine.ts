@@ -133,7 +133,10 @@ export interface VolumeEngine {
   }): Promise<EngineVolume>;
   /** `new` deletes the old content; `old` brings it back and deletes the new one. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;
-  delete(id: string, options?: { readonly force?: boolean }): Promise<void>;
+  delete(
+    id: string,
+    options?: { readonly force?: boolean; readonly cascade?: boolean },
+  ): Promise<void>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,

@@ -8,6 +8,7 @@ import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
 import { convertWorkflow } from './workflows/convert.ts';
 import { createVolumeWorkflow } from './workflows/create-volume.ts';
+import { deletionWorkflows } from './workflows/delete-volume.ts';
 import { groupWorkflows } from './workflows/groups.ts';
 import { reimageWorkflow } from './workflows/reimage.ts';
 import { rekeyWorkflow } from './workflows/rekey.ts';
@@ -33,6 +34,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   options.operations.add([
     createVolumeWorkflow(core),
     ...volumeWorkflows(core),
+    ...deletionWorkflows(core),
     reimageWorkflow(core),
     ...retypeWorkflows(core),
     convertWorkflow(core),

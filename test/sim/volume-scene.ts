@@ -20,6 +20,7 @@ export class VolumeScene {
   readonly store = new MemoryStore();
   readonly remains = newRemains();
   readonly imageId = randomUuid(systemRandom);
+  imageBlobs: ReadonlySet<string> = new Set();
   volumeId = '';
   backupId = '';
   volumes!: VolumesOfGateway;
@@ -50,6 +51,7 @@ export class VolumeScene {
         },
       }),
     );
+    await this.addImage();
     await this.open();
     const admin = async (path: string, body: object) =>
       (await this.cloud.call('admin', 'POST', path, body)).body;
@@ -60,7 +62,6 @@ export class VolumeScene {
     await this.write(bytes.backup);
     this.backupId = (await this.backUp()).id;
     await this.write(bytes.present);
-    await this.addImage();
   }
 
   private async addImage(): Promise<void> {
@@ -70,6 +71,7 @@ export class VolumeScene {
     })();
     const disk = { name: 'disk', project: 'images', sizeBytes: blockBytes, sealed: true };
     await this.volumes.create({ ...disk, id, from: { stream } });
+    this.imageBlobs = new Set(this.store.contents.keys());
     this.remains.imageVolumes.set(id, id);
     this.remains.images.set(id, {
       ...{ id, name: 'image', virtualBytes: blockBytes, sizeBytes: blockBytes, checksum: null },

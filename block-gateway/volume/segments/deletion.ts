@@ -60,25 +60,19 @@ async function deleteNamed(
       const id = checkpointBlobId(head.id, checkpoint, part);
       // Parts go last to first, and after all segments: from a missing one on there is nothing to find.
       if ((await context.blobs.stat(id)) === undefined) break;
-      const source = await readPart(context, id);
-      if (source === undefined) break;
-      decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
+      try {
+        const source = await readBlob(context.blobs, id, checkpointPartBytesMax);
+        decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
+      } catch (error) {
+        // Another attempt has deleted it since, or it is damaged. The replicator reclaims the segments that only a damaged part names.
+        if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) throw error;
+        break;
+      }
     }
     for (const segment of state.segments.all())
       if (segment.owner === undefined) await context.blobs.delete(segment.blobId);
   } finally {
     dropState(context, state);
-  }
-}
-
-/** Undefined when another attempt has deleted it since it was looked for. */
-async function readPart({ blobs }: EngineContext, id: string): Promise<Buffer | undefined> {
-  try {
-    return await readBlob(blobs, id, checkpointPartBytesMax);
-  } catch (error) {
-    const isAway = isFailure(error, 'corrupt') || isFailure(error, 'missing');
-    if (isAway && (await blobs.stat(id)) === undefined) return undefined;
-    throw error;
   }
 }
 

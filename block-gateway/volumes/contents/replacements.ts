@@ -7,7 +7,7 @@
  *
  * Every step may be repeated, also by a controller that was paused while another one finished the work.
  */
-import type { Tables } from '#cluster';
+import type { RowChange, Tables } from '#cluster';
 import { Failure, isFailure } from '#common';
 import { isVolumeId, type VolumeHead } from '../../volume/head/head.ts';
 import { findHead } from '../../volume/head/head-row.ts';
@@ -137,13 +137,15 @@ export class Replacements {
   ): Promise<{ readonly before: Contents; readonly after: Contents }> {
     const first: Contents = { current: volumeId, retired: [], ended: [] };
     let outcome = { before: first, after: first };
-    await this.parts.tables.update(contentRef(volumeId), (row) => {
+    const apply: RowChange = (row) => {
       const before = row === undefined ? first : decodeContents(row.meta);
       const after = change(before);
       outcome = { before, after };
       if (after === before) return 'keep';
       return { meta: encodeContents(after), bytes: 0, body: Buffer.alloc(0) };
-    });
+    };
+    // The row is small, and a replacement that a full store has stopped must still be undone.
+    await this.parts.tables.update(contentRef(volumeId), apply, { frees: true });
     return outcome;
   }
 

@@ -1,28 +1,33 @@
 /**
- * Deleted volumes that can be restored. Each belongs to an operation that waits until its time is up and then deletes it; cancelling that
- * operation is restoring the volume.
+ * Deleted volumes that can be restored. Each belongs to an operation that waits until its time is up and then deletes it. Restoring takes the volume's
+ * row from that operation, which deletes only a volume whose row it still has.
  */
 import { isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
-import { volumeFailure } from '../failures.ts';
+import { notFound, volumeFailure } from '../failures.ts';
 import { holdAgain } from '../quotas.ts';
-import { setWorked } from '../rows.ts';
+import { findRow, setWorked } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
 
 const keeperOf = ({ operation_id, operation_kind }: VolumeRow): string | undefined =>
   operation_kind === 'volume.discard' ? (operation_id ?? undefined) : undefined;
 
-export async function restoreVolume(core: VolumeCore, volume: VolumeRow): Promise<void> {
-  const operationId = keeperOf(volume);
-  if (operationId === undefined)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} has not been deleted so that it can be restored.`,
-    });
-  await core.change((transaction) => holdAgain(core, transaction, volume.id));
-  await core.operations.cancel(operationId);
+export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promise<void> {
+  const keeper = await core.change(async (transaction) => {
+    const row = await findRow(transaction, 'volume', id);
+    if (row === undefined) throw notFound('Volume', id);
+    const { operationId } = await releaseKept(transaction, row);
+    if (operationId === undefined)
+      throw volumeFailure('invalid-volume', {
+        why: `Volume ${id} has not been deleted so that it can be restored.`,
+      });
+    await holdAgain(core, transaction, id);
+    return operationId;
+  });
+  await endKeeping(core, keeper);
 }
 
-/** Takes a volume from the operation that keeps it, for whoever deletes it at once. */
+/** Takes a volume from the operation that keeps it. */
 export async function releaseKept(
   transaction: Tx,
   row: VolumeRow,
@@ -38,7 +43,7 @@ export async function endKeeping(core: VolumeCore, operationId: string): Promise
   try {
     await core.operations.cancel(operationId);
   } catch (error) {
-    // Its time was up just now: it deletes the volume as well.
+    // Its time was up just now: it finds that the volume is no longer its own.
     if (!isFailure(error, 'conflict')) throw error;
   }
 }

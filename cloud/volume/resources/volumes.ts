@@ -176,14 +176,18 @@ export async function beginDelete(
     id: row.id,
     kind,
     workflow: kind,
-    input: { volumeId: row.id, ...(retiredMs === undefined ? {} : { retiredMs }) },
+    input: {
+      volumeId: row.id,
+      cascade: how.cascade,
+      ...(retiredMs === undefined ? {} : { retiredMs }),
+    },
     projectId: row.project_id,
   });
 }
 
 /** Something is being made of it just now. */
 export async function refuseCopied(
-  transaction: Tx,
+  transaction: Pick<Tx, 'selectFrom'>,
   column: 'source_volid' | 'snapshot_id',
   id: string,
 ): Promise<void> {

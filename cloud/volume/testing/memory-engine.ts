@@ -76,9 +76,9 @@ export function memoryEngine(): MemoryEngine {
       if (old === undefined) kept.delete(volume);
       else kept.set(volume, old);
     },
-    delete: async (id) => {
+    delete: async (id, { cascade = false } = {}) => {
       check('delete');
-      if (the(id).snapshots.size > 0)
+      if (the(id).snapshots.size > 0 && !cascade)
         throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots');
       kept.delete(id);
     },

@@ -5,7 +5,7 @@
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { roomOf } from '#cloud/state';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
@@ -114,11 +114,21 @@ async function recordFull(
     .where('id', '=', row.id)
     .execute();
   await follow(core, transaction, 'backup', row.id);
+  const text = `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`;
+  await tellOf(core, transaction, { row, operation, text });
+}
+
+async function tellOf(
+  core: VolumeCore,
+  transaction: Tx,
+  told: { readonly row: BackupRow; readonly operation: Operation; readonly text: string },
+): Promise<void> {
+  const { row, operation, text } = told;
   await tell(core, transaction, {
     projectId: row.project_id,
     resource: { type: 'BACKUP', id: row.id },
-    event: 'VOLUME_BACKUP_BACKUP_CREATE',
-    text: `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`,
+    event: `VOLUME_BACKUP_${operation.workflow.toUpperCase().replace('.', '_')}`,
+    text,
     requestId: operation.requestId ?? '',
   });
 }
@@ -127,27 +137,37 @@ export function prefixOf(row: Pick<BackupRow, 'id' | 'volume_id'>): string {
   return `volume_${row.volume_id}/backup_${row.id}`;
 }
 
+/** A store that is down or refuses ends it in `error_deleting`; with `force` the objects are left there instead. */
 function deleteWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'backup.delete',
-    input,
-    pointOfNoReturn: 'remove',
+    input: Type.Object({ ...input.properties, force: Type.Optional(Type.Boolean()) }),
+    pointOfNoReturn: 'forget',
     steps: [
       {
         name: 'remove',
         timeoutMs: 60 * minuteMs,
+        retriesMax: 5,
+        run: async ({ input: { backupId, force }, operation }) => {
+          const row = await theBackup(core, backupId);
+          try {
+            await deleteObjects(core, row);
+            return undefined;
+          } catch (error) {
+            if (force !== true || !isFailure(error)) throw error;
+            const text = `The objects of backup ${backupId} remain in ${row.container} under ${prefixOf(row)}: ${error.message}`;
+            return { commit: (untyped) => tellOf(core, roomOf(untyped), { row, operation, text }) };
+          }
+        },
+      },
+      {
+        name: 'forget',
+        timeoutMs: 10 * minuteMs,
         retriesMax: 10,
         run: async ({ input: { backupId, volumeId } }) => {
-          const row = await theBackup(core, backupId);
-          if (row.record_json !== null) {
-            const record = parseRecord(row.record_json);
-            const others = await sharersOf(core.db, row);
-            // What was imported twice is one backup known by two ids: the last takes its objects with it.
-            if (!others.some(({ prefix }) => prefix === record.prefix))
-              await missingIsDone(() =>
-                core.engine.deleteBackup({ record, store: storeOf(core, row) }),
-              );
-          }
+          const row = await findRow(core.db, 'volume_backup', backupId);
+          // Earlier releases did all of this in the first step.
+          if (row === undefined) return undefined;
           if (row.pin_id !== '')
             await missingIsDone(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
           await releaseKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
@@ -165,6 +185,14 @@ function deleteWorkflow(core: VolumeCore): Workflow {
     ended: (transaction, operation, { backupId }) =>
       finish(core, roomOf<VolumeTables>(transaction), 'volume_backup', backupId, operation),
   });
+}
+
+async function deleteObjects(core: VolumeCore, row: BackupRow): Promise<void> {
+  if (row.record_json === null) return;
+  const record = parseRecord(row.record_json);
+  // What was imported twice is one backup known by two ids: the last takes its objects with it.
+  if ((await sharersOf(core.db, row)).some(({ prefix }) => prefix === record.prefix)) return;
+  await missingIsDone(() => core.engine.deleteBackup({ record, store: storeOf(core, row) }));
 }
 
 /** Into a volume that exists. */

@@ -8,7 +8,7 @@ import { roomFailure } from '../status/operation-words.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { removeData, removeRows } from './change-volume.ts';
+import { refuseOtherSnapshots, removeData, removeRows } from './delete-volume.ts';
 import { missingIsDone } from './missing.ts';
 
 const minuteMs = 60_000;
@@ -24,13 +24,22 @@ function deleteGroup(core: VolumeCore): Workflow {
     pointOfNoReturn: 'remove',
     steps: [
       {
+        name: 'check',
+        timeoutMs: 60 * minuteMs,
+        retriesMax: 10,
+        run: async ({ input: { volumeIds } }) => {
+          for (const volumeId of volumeIds) await refuseOtherSnapshots(core, { volumeId });
+          return undefined;
+        },
+      },
+      {
         name: 'remove',
         timeoutMs: 60 * minuteMs,
         retriesMax: 10,
         run: async ({ input: { groupId, volumeIds }, progress }) => {
           for (const [at, volumeId] of volumeIds.entries()) {
             progress(at, volumeIds.length, 'volumes');
-            await removeData(core, volumeId);
+            await removeData(core, { volumeId });
           }
           return {
             commit: async (untyped) => {

@@ -15,8 +15,8 @@ import { releaseKey } from '../key-holders.ts';
 import { setWorked } from '../rows.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
-import { forgetPins, pinsOf } from './change-volume.ts';
 import { shipTimeoutMs, theRow } from './create-volume.ts';
+import { forgetPins, pinsOf } from './delete-volume.ts';
 
 const minuteMs = 60_000;
 const releaseTriesMax = 5;

@@ -231,6 +231,7 @@ export async function beginBackupDelete(
   transaction: Tx,
   request: Request,
   row: BackupRow,
+  { force = false } = {},
 ): Promise<void> {
   if (row.operation_id !== null)
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available or error' });
@@ -251,7 +252,7 @@ export async function beginBackupDelete(
     id: row.id,
     kind: 'backup.delete',
     workflow: 'backup.delete',
-    input: { backupId: row.id, volumeId: row.volume_id },
+    input: { backupId: row.id, volumeId: row.volume_id, force },
     projectId: row.project_id,
   });
 }
@@ -273,7 +274,8 @@ async function backupAction(
   await core.change(async (transaction) => {
     const row = await theBackup(request, transaction);
     const said: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
-    if (name === 'os-force_delete') return beginBackupDelete(core, transaction, request, row);
+    if (name === 'os-force_delete')
+      return beginBackupDelete(core, transaction, request, row, { force: true });
     await sayStatus(transaction, 'volume_backup', row.id, said);
     // A backup is there when its record is.
     const made = row.record_json === null ? 0 : 1;

@@ -141,7 +141,7 @@ async function snapshotOf(
   return snapshot;
 }
 
-/** The newest backup of the volume whose pin is still there to compare with. */
+/** The newest backup of the volume whose pin is still there to compare with, and that is not being deleted. */
 async function parentOf(transaction: Tx, volumeId: string, projectId: string): Promise<BackupRow> {
   const newest = await transaction
     .selectFrom('volume_backup')
@@ -151,6 +151,12 @@ async function parentOf(transaction: Tx, volumeId: string, projectId: string): P
     .where('volume_backup.project_id', '=', projectId)
     .where('volume_backup.made', '=', 1)
     .where('pin_id', '<>', '')
+    .where((where) =>
+      where.or([
+        where('volume_backup.operation_kind', 'is', null),
+        where('volume_backup.operation_kind', '<>', 'backup.delete'),
+      ]),
+    )
     // Of a snapshot of the user's, that one is the pin, and may have been deleted.
     .where((where) =>
       where.or([

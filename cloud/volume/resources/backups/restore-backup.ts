@@ -10,6 +10,7 @@ import { follow } from '../../status/usage.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
 import { factsOf } from '../../volume-facts.ts';
 import { defaultType } from '../types/types.ts';
+import { refuseCopied } from '../volumes.ts';
 
 export async function beginRestore(
   core: VolumeCore,
@@ -83,6 +84,7 @@ async function overwrite(
         why: `volume size ${volume.size_gib} is too small to restore backup of size ${backup.size_gib}.`,
       });
     await refuseWithSnapshots(transaction, volumeId);
+    await refuseCopied(transaction, 'source_volid', volumeId);
     const operationId = await begin(core, transaction, request, {
       table: 'volume',
       id: volumeId,
