@@ -40,6 +40,21 @@ test('whoever deletes a server can ask for a way back', async () => {
   expect(await status(id)).toBeUndefined();
 });
 
+test.each([{ shelve: null }, { rescue: null }])(
+  'a server can be restored after %j, also when its deletion is repeated',
+  async (action) => {
+    const id = await make();
+    await cloud.call('member', 'POST', `/servers/${id}/action`, action);
+    await cloud.settled();
+    await remove(id, '?restorable=true');
+    await remove(id, '?restorable=true');
+    await cloud.call('member', 'POST', `/servers/${id}/action`, { restore: null });
+    await cloud.settled();
+    expect(await status(id)).toBe('ACTIVE');
+    await remove(id);
+  },
+);
+
 test('whoever does not ask deletes at once, also what could still be restored', async () => {
   const id = await make();
   await remove(id);

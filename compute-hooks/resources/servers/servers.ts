@@ -131,21 +131,14 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const asked = flagOf(request.query.get('restorable'), 'restorable');
-        const isKept = keptMs(core, asked) > 0;
         const retiredMs = retirementMs(request.query, refused);
         await core.change(async (transaction) => {
           const row = await theServer(core, request, transaction);
           refuseLocked(request, row);
-          if (retiredMs !== undefined && row.made === 1)
+          if (row.made === 0) return await beginDelete(core, transaction, request, row);
+          if (retiredMs !== undefined)
             return await beginRetire(core, transaction, request, row, retiredMs);
-          // Of a server that is shelved or changes its size, nothing is left that could just be started again.
-          const canBeKept = row.made === 1 && row.mode === 'normal' && row.host !== null;
-          await (isKept && canBeKept ? beginSoftDelete : beginDelete)(
-            core,
-            transaction,
-            request,
-            row,
-          );
+          await beginDeleteOrKeep(core, transaction, request, { row, asked });
         });
         return { status: 204 };
       },
@@ -194,6 +187,21 @@ export async function beginDelete(
     input: { serverId: row.id, before: row.operation_id },
     takesOver: true,
   });
+}
+
+/** `asked`: the request wants it to stay restorable, so it is never deleted at once while the cloud keeps servers at all. */
+async function beginDeleteOrKeep(
+  core: ComputeCore,
+  transaction: Tx,
+  request: Request,
+  { row, asked }: { readonly row: ServerRow; readonly asked: boolean },
+): Promise<void> {
+  const forMs = keptMs(core, asked);
+  if (forMs > 0 && row.mode === 'normal' && row.host !== null)
+    return await beginSoftDelete(core, transaction, request, row);
+  if (forMs === 0 || !asked) return await beginDelete(core, transaction, request, row);
+  // A shelved or rescued server cannot just be started again, but retiring it keeps its disks.
+  if (row.mode !== 'soft-deleted') await beginRetire(core, transaction, request, row, forMs);
 }
 
 async function beginSoftDelete(
