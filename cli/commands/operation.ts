@@ -16,6 +16,7 @@ interface OperationLine {
   readonly id: string;
   readonly workflow: string;
   readonly state: string;
+  readonly held: boolean;
   readonly resource_id: string | null;
   readonly step: string;
   readonly step_number: number;
@@ -78,8 +79,14 @@ export function operationCommand(): Command {
     .argument('<id>')
     .addOption(dataOption())
     .action(async (id: string, options: DataOptions) => {
-      await call(folderOf(options), 'operation-cancel', { id });
-      print(`Operation ${id} is being undone.`);
+      const { state } = (await call(folderOf(options), 'operation-cancel', {
+        id,
+      })) as OperationLine;
+      print(
+        state === 'cancelled'
+          ? `Operation ${id} was held, and has ended without being undone.`
+          : `Operation ${id} is being undone.`,
+      );
     });
   return groupCommand('operation', 'see and cancel long changes', [list, show, cancel]).alias(
     'operations',
@@ -93,7 +100,7 @@ function renderOperations(found: readonly OperationLine[]): string {
     found.map((one) => [
       one.id,
       one.workflow,
-      one.state,
+      stateOf(one),
       `${one.step} ${one.step_number}/${one.step_count}${progressOf(one)}`,
       one.resource_id ?? '',
       one.created_at,
@@ -105,7 +112,7 @@ function renderOperation(one: OperationLine & { readonly steps: readonly StepLin
   const lines = [
     `id        ${one.id}`,
     `what      ${one.workflow}`,
-    `state     ${one.state}`,
+    `state     ${stateOf(one)}`,
     `step      ${one.step}, ${one.step_number} of ${one.step_count}${progressOf(one)}`,
     `resource  ${one.resource_id ?? 'none'}`,
     `begun     ${one.created_at}`,
@@ -123,6 +130,8 @@ function renderOperation(one: OperationLine & { readonly steps: readonly StepLin
   if (steps.length > 0) lines.push('', renderTable(['', 'step', 'state', 'begun', 'ended'], steps));
   return lines.join('\n');
 }
+
+const stateOf = ({ state, held }: OperationLine): string => (held ? `${state} (held)` : state);
 
 function progressOf({ progress }: OperationLine): string {
   if (progress === null) return '';

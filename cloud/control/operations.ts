@@ -31,6 +31,7 @@ export function operationView(operation: Operation) {
     progress: operation.progress ?? null,
     owner: operation.owner ?? null,
     cancel_asked: operation.cancelAsked,
+    held: operation.held,
     error: operation.error ?? null,
     next_try_at: timeOf(operation.endedAtUs === undefined ? operation.nextTryAtUs : undefined),
     created_at: timeOf(operation.createdAtUs),

@@ -125,6 +125,23 @@ describe.each(engines)('the journal on %s', (engine) => {
     expect(await audit.list({ service: 'image', limit: 10 })).toEqual([]);
   });
 
+  it.each(['during a recovery', 'when the clock jumps forward'])(
+    'forgets nothing %s',
+    async (when) => {
+      const events = new Events(state, new VirtualClock(0), systemRandom);
+      await emit(events, 'kept');
+      const isRecovery = when === 'during a recovery';
+      const clock = new VirtualClock(isRecovery ? 10_000 * 86_400_000_000 : 0);
+      const isHeld = async () => {
+        clock.nowUs = () => 10_000 * 86_400_000_000;
+        return isRecovery;
+      };
+      // Stopping waits for the first step.
+      await keepJournal({ state, settings, clock, log: silentLogger, isHeld }).stop();
+      expect(await events.list({ limit: 10 })).toHaveLength(1);
+    },
+  );
+
   it('forgets what is old', async () => {
     const clock = new VirtualClock(10_000 * 86_400_000_000);
     const old = new VirtualClock(0);

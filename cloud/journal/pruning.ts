@@ -1,11 +1,11 @@
 /** Forgets what is older than it need be, a bounded number of rows at a time. */
 import type { State } from '#cloud/state';
-import { type Clock, type Logger, type RunningWorker, startWorker } from '#common';
+import { type Clock, type Logger, type RunningWorker, startWorker, steadyTime } from '#common';
 import type { JournalTables } from './migrations.ts';
 import type { JournalSettings } from './settings.ts';
 
 const groupMax = 500;
-const idleMs = 3_600_000;
+const idleMs = 600_000;
 const dayUs = 86_400_000_000;
 
 export function keepJournal(options: {
@@ -13,13 +13,17 @@ export function keepJournal(options: {
   readonly settings: JournalSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  /** True while nothing may expire. */
+  readonly isHeld?: () => Promise<boolean>;
 }): RunningWorker {
   const { state, settings, clock, log } = options;
   const db = state.db.$extendTables<JournalTables>();
+  const nowUs = steadyTime(clock);
   const work = {
     name: 'journal',
     step: async () => {
-      const before = (days: number) => clock.nowUs() - days * dayUs;
+      if (await options.isHeld?.()) return 'idle';
+      const before = (days: number) => nowUs() - days * dayUs;
       const events = db
         .selectFrom('event')
         .select('seq')

@@ -18,6 +18,8 @@ export interface MeteringCoreOptions {
   /** The cluster's rows, where measures lie. */
   readonly tables: Tables;
   readonly settings: MeteringSettings;
+  /** True while nothing may expire: a restored database may have outdated archive policies. */
+  readonly holdsDeletions?: () => Promise<boolean>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -35,6 +37,7 @@ export class MeteringCore {
   readonly log: Logger;
   /** The time by which ended resources are deleted. */
   readonly steadyUs: () => number;
+  readonly holdsDeletions: () => Promise<boolean>;
   private readonly random: Random;
   private readonly state: State;
 
@@ -44,9 +47,13 @@ export class MeteringCore {
     this.onPostgres = isPostgres(options.state.db);
     this.quotas = options.quotas;
     this.quotas.add([{ resource: metricQuota, defaultLimit: options.settings.metricsPerProject }]);
+    this.holdsDeletions = options.holdsDeletions ?? (async () => false);
     this.measures = new MeasureStore(options.tables, {
       nowUs: () => this.nowUs(),
-      keepUs: (group) => keepUsOfGroup(this.db, group),
+      keepUs: async (group) =>
+        (await this.holdsDeletions())
+          ? Number.POSITIVE_INFINITY
+          : await keepUsOfGroup(this.db, group),
     });
     this.steadyUs = steadyTime(options.clock);
     this.settings = options.settings;

@@ -16,6 +16,7 @@ export function startForgetting(core: MeteringCore): RunningWorker {
 
 /** False when there was nothing to do. */
 export async function forgetOne(core: MeteringCore): Promise<boolean> {
+  if (await core.holdsDeletions()) return false;
   const next = await core.db
     .selectFrom('metering_forgotten')
     .select('series_group')

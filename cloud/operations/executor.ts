@@ -15,6 +15,8 @@ export interface ExecutorParts extends Omit<RunnerParts, 'childrenCancelled'> {
   /** This process, the same at every start and of no other process that runs. */
   readonly owner: string;
   readonly workflows: ReadonlyMap<string, Workflow>;
+  /** False while the database may be a restored one that nobody has noticed. */
+  mayWork(): boolean;
 }
 
 const pruneEveryMs = 3_600_000;
@@ -107,6 +109,7 @@ export class Executor {
   }
 
   private async look(): Promise<void> {
+    if (!this.parts.mayWork()) return;
     await this.guard(async () => {
       await this.prune();
       const { store, settings, owner, workflows } = this.parts;

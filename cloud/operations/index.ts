@@ -1,4 +1,12 @@
 /** Long changes that survive whoever makes them. */
+export {
+  type Adoption,
+  type Difference,
+  type Differences,
+  inPages,
+  orUnchecked,
+  unlessMissing,
+} from './difference.ts';
 export { operationMigrations } from './migrations.ts';
 export {
   createOperations,
@@ -12,6 +20,7 @@ export type { Waker } from './redis-waker.ts';
 export const loadWaker = () => import('./redis-waker.ts');
 
 export { hasEnded, type Operation, type OperationError, type OperationState } from './record.ts';
+export type { OpenRecovery, RestoreCause, RestoreState } from './restore-state.ts';
 export { type OperationSettings, operationSettings } from './settings.ts';
 export {
   askAgain,

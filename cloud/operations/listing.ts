@@ -2,7 +2,7 @@
 import type { Kysely } from 'kysely';
 import { applyListing, type ListingRules, type Page, pageOf, parseListing } from '#cloud/api';
 import { Failure } from '#common';
-import { type Operation, type OperationTables, operationOf } from './record.ts';
+import { holds, type Operation, type OperationTables, operationOf } from './record.ts';
 
 export const operationListing: ListingRules = {
   table: 'operation',
@@ -29,7 +29,7 @@ export const operationListing: ListingRules = {
 export async function listOperations(
   db: Kysely<OperationTables>,
   query: URLSearchParams,
-  projectId: string | undefined,
+  { projectId, held }: { readonly projectId: string | undefined; readonly held?: boolean },
 ): Promise<Page<Operation>> {
   const listing = parseListing(
     query,
@@ -38,6 +38,7 @@ export async function listOperations(
   );
   let rows = db.selectFrom('operation').selectAll();
   if (projectId !== undefined) rows = rows.where('project_id', '=', projectId);
+  if (held === true) rows = rows.where('held', '=', holds.held).where('ended_at_us', 'is', null);
   const found = await applyListing(rows, listing, 'operation').execute();
   const page = pageOf(found, listing, query);
   return { rows: page.rows.map(operationOf), next: page.next };

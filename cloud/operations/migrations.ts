@@ -77,5 +77,28 @@ export const operationMigrations: RoomMigrations = {
           .execute();
       },
     },
+    {
+      number: 3,
+      name: 'restores',
+      apply: async (transaction) => {
+        const { schema } = transaction;
+        await schema
+          .alterTable('operation')
+          .addColumn('held', 'integer', (column) => column.notNull().defaultTo(0))
+          .execute();
+        await schema
+          .createTable('operation_restore')
+          .addColumn('id', 'integer', (column) => column.primaryKey())
+          .addColumn('generation', 'bigint', (column) => column.notNull())
+          .addColumn('restored_at_us', 'bigint')
+          .addColumn('cause', 'text')
+          .execute();
+        await transaction
+          .$extendTables<{ operation_restore: { id: number; generation: number } }>()
+          .insertInto('operation_restore')
+          .values({ id: 1, generation: 0 })
+          .execute();
+      },
+    },
   ],
 };

@@ -6,18 +6,21 @@ import { type AnyTransaction, roomOf, type State } from '#cloud/state';
 import { type Clock, Failure, type Logger, type Metrics, type Random, randomUuid } from '#common';
 import { childStarter } from './children.ts';
 import { Executor } from './executor.ts';
+import { dropHeld, releaseHeld } from './held.ts';
 import { listOperations } from './listing.ts';
 import { operationMeters } from './meters.ts';
 import {
   hasEnded,
+  holds,
   type Operation,
   type OperationRow,
   type OperationStepRow,
   type OperationTables,
   operationOf,
 } from './record.ts';
+import { RestoreState } from './restore-state.ts';
 import type { OperationSettings } from './settings.ts';
-import { OperationStore } from './store.ts';
+import { OperationStore, type Tx } from './store.ts';
 import type { Workflow } from './workflow.ts';
 
 export interface OperationsOptions {
@@ -33,6 +36,8 @@ export interface OperationsOptions {
   readonly announce?: () => void;
   /** In the transaction of a beginning and of an end: for the feed of events. */
   readonly observe?: Observe;
+  /** No operation runs until `restore.markChecked` is called. */
+  readonly needsCheck?: boolean;
   /** Called at every point where a crash could leave a difference; for tests. */
   readonly reached?: (point: string) => void;
 }
@@ -49,6 +54,7 @@ export interface NewOperation {
 }
 
 export interface Operations {
+  readonly restore: RestoreState;
   /** Makes workflows known; every service does so before `open`. */
   add(workflows: readonly Workflow[]): void;
   /**
@@ -67,10 +73,12 @@ export interface Operations {
   /** A page of them, newest first unless sorted otherwise. */
   list(
     query: URLSearchParams,
-    only: { readonly projectId: string | undefined },
+    only: { readonly projectId: string | undefined; readonly held?: boolean },
   ): Promise<Page<Operation>>;
-  /** Asks for the undoing of what was done; fails `conflict` when it has ended or gone too far. */
+  /** Asks for the undoing of what was done; fails `conflict` when it has ended or gone too far. A held one ends at once, and nothing is undone. */
   cancel(id: string): Promise<Operation>;
+  /** Lets a held operation continue; fails `conflict` when it is not held. */
+  release(id: string): Promise<Operation>;
   /** An operation that waits looks again once `transaction` has committed: what it waits for may have come. */
   hasten(id: string, transaction: AnyTransaction): Promise<void>;
   /** Resolves when it has ended. */
@@ -90,6 +98,7 @@ export function createOperations(options: OperationsOptions): Operations {
 }
 
 class OperationRoom implements Operations {
+  readonly restore: RestoreState;
   private readonly options: OperationsOptions;
   private readonly store: OperationStore;
   private readonly workflows = new Map<string, Workflow>();
@@ -104,7 +113,13 @@ class OperationRoom implements Operations {
     this.meters = operationMeters(options.metrics, this.store);
     const { settings, clock, owner } = options;
     const log = options.log.child({ room: 'operations' });
+    this.restore = new RestoreState({
+      ...{ store: this.store, workflows: this.workflows, clock },
+      needsCheck: options.needsCheck === true,
+      wake: () => this.wake(),
+    });
     this.executor = new Executor({
+      mayWork: () => this.restore.isChecked,
       store: this.store,
       workflows: this.workflows,
       settings,
@@ -208,6 +223,7 @@ class OperationRoom implements Operations {
       lease_until_us: 0,
       cancel_asked: 0,
       undoing: 0,
+      held: holds.none,
       error: null,
       due_at_us: nowUs,
       created_at_us: nowUs,
@@ -237,22 +253,19 @@ class OperationRoom implements Operations {
     return row && operationOf(row);
   }
 
-  list(query: URLSearchParams, only: { projectId: string | undefined }): Promise<Page<Operation>> {
-    return listOperations(this.store.db, query, only.projectId);
+  list(query: URLSearchParams, only: Parameters<Operations['list']>[1]): Promise<Page<Operation>> {
+    return listOperations(this.store.db, query, only);
   }
 
   async cancel(id: string): Promise<Operation> {
     const nowUs = this.options.clock.nowUs();
-    const row = await this.store.transaction(async (tx) => {
-      const found = await tx
-        .selectFrom('operation')
-        .selectAll()
-        .where('id', '=', id)
-        .executeTakeFirst();
-      if (found === undefined)
-        throw new Failure('missing', 'no-such-operation', 'There is no such operation', {
-          facts: { id },
-        });
+    const row = await this.store.transaction(async (tx, untyped) => {
+      const found = await getRow(tx, id);
+      if (found.held === holds.held) {
+        const { store, workflows } = this;
+        const { observe = async () => {} } = this.options;
+        return await dropHeld({ store, workflows, observe, tx, untyped, nowUs }, found);
+      }
       const pointOfNoReturn = this.workflows.get(found.workflow)?.pointOfNoReturn;
       const tooLate = pointOfNoReturn !== undefined && found.step >= pointOfNoReturn;
       if (hasEnded(found) || (tooLate && found.undoing === 0))
@@ -263,6 +276,17 @@ class OperationRoom implements Operations {
       return { ...found, cancel_asked: 1 };
     });
     this.executor.stop(id, 'cancelled');
+    this.wakeAll();
+    return operationOf(row);
+  }
+
+  async release(id: string): Promise<Operation> {
+    const row = await this.store.transaction(async (tx) => {
+      const found = await getRow(tx, id);
+      if (found.held === holds.held)
+        return await releaseHeld(tx, found, this.options.clock.nowUs());
+      throw new Failure('conflict', 'operation-not-held', `Operation ${id} is not held`);
+    });
     this.wakeAll();
     return operationOf(row);
   }
@@ -301,4 +325,12 @@ class OperationRoom implements Operations {
   close(): Promise<void> {
     return this.executor.close();
   }
+}
+
+async function getRow(tx: Tx, id: string): Promise<OperationRow> {
+  const row = await tx.selectFrom('operation').selectAll().where('id', '=', id).executeTakeFirst();
+  if (row !== undefined) return row;
+  throw new Failure('missing', 'no-such-operation', 'There is no such operation', {
+    facts: { id },
+  });
 }

@@ -42,6 +42,8 @@ export interface Operation {
     | undefined;
   readonly owner: string | undefined;
   readonly cancelAsked: boolean;
+  /** It is from a restored database, and does nothing until it is released or cancelled. */
+  readonly held: boolean;
   /** Why it fails, retries or was undone. */
   readonly error: OperationError | undefined;
   readonly nextTryAtUs: number;
@@ -54,6 +56,10 @@ export interface Operation {
 export function hasEnded(operation: Pick<Operation, 'state'>): boolean {
   return (endStates as readonly OperationState[]).includes(operation.state);
 }
+
+/** `released`: it continues after a restore, and is held again if it fails, before its undo steps run. */
+export const holds = { none: 0, held: 1, released: 2 } as const;
+export type Hold = (typeof holds)[keyof typeof holds];
 
 export type OperationRow = {
   id: string;
@@ -83,6 +89,7 @@ export type OperationRow = {
   cancel_asked: number;
   /** 1 while what was done is being taken back. */
   undoing: number;
+  held: Hold;
   error: string | null;
   due_at_us: number;
   created_at_us: number;
@@ -101,7 +108,17 @@ export type OperationStepRow = {
   error: string | null;
 };
 
+/** The table has one row. */
+export type RestoreRow = {
+  id: number;
+  generation: number;
+  /** Both are null unless a recovery is open. */
+  restored_at_us: number | null;
+  cause: 'command' | 'generation' | null;
+};
+
 export type OperationTables = {
+  operation_restore: RestoreRow;
   operation: OperationRow;
   operation_step: OperationStepRow;
 };
@@ -135,6 +152,7 @@ export function operationOf(row: OperationRow): Operation {
           },
     owner: optional(row.owner),
     cancelAsked: row.cancel_asked === 1,
+    held: row.held === holds.held,
     error: row.error === null ? undefined : (JSON.parse(row.error) as OperationError),
     nextTryAtUs: row.due_at_us,
     memory: JSON.parse(row.memory) as Memory,

@@ -24,7 +24,7 @@ import {
 import type { ChildStarter } from './children.ts';
 import type { Observe } from './operations.ts';
 import { Progress } from './progress.ts';
-import { hasEnded, type OperationError, type OperationRow, operationOf } from './record.ts';
+import { hasEnded, holds, type OperationError, type OperationRow, operationOf } from './record.ts';
 import type { OperationSettings } from './settings.ts';
 import { leaseOf, notAsked, type OperationStore } from './store.ts';
 import type { Step, StepContext, StepResult, Workflow } from './workflow.ts';
@@ -91,7 +91,8 @@ export class Runner {
   async run(): Promise<number | undefined> {
     for (;;) {
       if (this.stopping === 'lease-lost') return undefined;
-      if (this.stopping === 'closing') return this.release({ waitMs: 0 });
+      if (this.stopping === 'closing' || this.row.held === holds.held)
+        return this.release({ waitMs: 0 });
       const pause = await this.advance();
       if (pause !== undefined) return this.release(pause);
       reportSuccess(this.parts.log, this.asWork());
@@ -321,6 +322,9 @@ export class Runner {
     this.row = await store.transaction(async (tx) => {
       // A step that was never begun has nothing to take back.
       const begun = await store.hasBegun(tx, this.row.id, this.row.step);
+      // The first run may have succeeded before the restore: undoing would then delete what is in use.
+      if (this.row.held === holds.released && error !== undefined)
+        await store.holdAgain(tx, this.row.id);
       const row = await store.update(tx, this.lease, {
         undoing: 1,
         state: 'undoing',
@@ -336,7 +340,7 @@ export class Runner {
       return row;
     });
     if (this.stopping === 'cancelled') this.stopping = undefined;
-    this.parts.childrenCancelled(this.row.id);
+    if (this.row.held !== holds.held) this.parts.childrenCancelled(this.row.id);
     this.parts.reached('turned-back');
     return undefined;
   }

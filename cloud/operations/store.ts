@@ -7,7 +7,7 @@
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
 import type { State } from '#cloud/state';
 import { Failure } from '#common';
-import type { OperationRow, OperationStepRow, OperationTables } from './record.ts';
+import { holds, type OperationRow, type OperationStepRow, type OperationTables } from './record.ts';
 
 export type Tx = Transaction<OperationTables>;
 
@@ -65,6 +65,7 @@ export class OperationStore {
       .where('ended_at_us', 'is', null)
       .where('due_at_us', '<=', options.nowUs)
       .where('lease_until_us', '<=', options.nowUs)
+      .where('held', '<>', holds.held)
       .where('workflow', 'in', options.workflows)
       .orderBy('due_at_us')
       .limit(options.max);
@@ -85,6 +86,7 @@ export class OperationStore {
         })
         .where('id', '=', id)
         .where('lease_epoch', '=', lease_epoch)
+        .where('held', '<>', holds.held)
         .where('ended_at_us', 'is', null)
         .returningAll()
         .executeTakeFirst();
@@ -186,6 +188,16 @@ export class OperationStore {
       .updateTable('operation')
       .set({ cancel_asked: 1, due_at_us: nowUs, updated_at_us: nowUs })
       .where(column, '=', id)
+      .where('ended_at_us', 'is', null)
+      .execute();
+  }
+
+  /** An operation and its unfinished children. */
+  async holdAgain(tx: Tx, id: string): Promise<void> {
+    await tx
+      .updateTable('operation')
+      .set({ held: holds.held })
+      .where((where) => where.or([where('id', '=', id), where('parent_id', '=', id)]))
       .where('ended_at_us', 'is', null)
       .execute();
   }

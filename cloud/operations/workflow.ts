@@ -76,7 +76,12 @@ export interface WorkflowDeclaration<S extends TSchema> {
   readonly steps: readonly Step<Static<S>>[];
   /** From this step on there is no way back: it and what follows is tried until it works, and cancel comes too late. */
   readonly pointOfNoReturn?: string;
-  /** In the transaction of the end, whichever it is: set the resource free, write down why. */
+  /**
+   * Whether running it again on a restored database could delete or overwrite data, in a step or in an undo. True when left out: it is then
+   * held after a restore.
+   */
+  readonly destroys?: boolean;
+  /** In the transaction of the end, whichever it is: set the resource free, write down why. A held operation can end `cancelled` at any step. */
   ended?(transaction: Transaction<unknown>, operation: Operation, input: Static<S>): Promise<void>;
 }
 
@@ -86,6 +91,7 @@ export interface Workflow {
   readonly input: TSchema;
   readonly steps: readonly Step<unknown>[];
   readonly pointOfNoReturn: number;
+  readonly destroys: boolean;
   ended(transaction: Transaction<unknown>, operation: Operation, input: unknown): Promise<void>;
 }
 
@@ -103,6 +109,7 @@ export function declareWorkflow<const S extends TSchema>(
     input,
     steps: steps as readonly Step<unknown>[],
     pointOfNoReturn: at < 0 ? steps.length : at,
+    destroys: declaration.destroys ?? true,
     ended: async (transaction, operation, given) =>
       declaration.ended?.(transaction, operation, given as Static<S>),
   };

@@ -149,6 +149,8 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
     // Disks of guests that lived on are let in again, should this host's gateway have forgotten.
     else await guestSpec(core, server);
   }
+  // A restored database does not know the servers that were created or moved since the backup.
+  if (await core.operations.restore.holdsDeletions()) return;
   const known = new Set((await serversAt(core, host.name)).map(({ id }) => id));
   for (const id of guests.keys()) {
     if (known.has(id)) continue;

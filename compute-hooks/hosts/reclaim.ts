@@ -5,6 +5,7 @@ import { beginDelete, keptMs } from '../resources/servers/servers.ts';
 const atOnceMax = 100;
 
 export async function reclaimServers(core: ComputeCore): Promise<void> {
+  if (await core.operations.restore.holdsDeletions()) return;
   for (const { id } of await due(core, core.db).limit(atOnceMax).execute())
     await core.change(async (transaction) => {
       // Its owner may have restored it since it was listed.

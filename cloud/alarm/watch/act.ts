@@ -18,6 +18,7 @@ const trust = /^trust\+/;
 export function actWorkflow(core: AlarmCore): Workflow {
   return declareWorkflow({
     name: actionWorkflow,
+    destroys: false,
     input,
     steps: [
       {

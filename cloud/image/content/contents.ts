@@ -124,12 +124,19 @@ export async function insertFilling(core: ImageCore, tx: Tx): Promise<string> {
 
 /** Deletes the bytes of dropped contents, then their rows. */
 export async function deleteDropped(core: ImageCore): Promise<number> {
+  const { restore } = core.operations;
+  if (!restore.isChecked) return 0;
+  const restoredUs = (await restore.recovery())?.sinceUs ?? 0;
   const rows = await core.db
     .selectFrom('image_content')
     .select(['id', 'volume_state'])
     .where('state', '=', 'dropping')
     // While one is being made its operation has to end first, or the volume would outlive its content.
     .where('volume_state', '<>', 'wanted')
+    // An upload that is unfinished in a restored database may have finished after the backup.
+    .where((where) =>
+      where.or([where('size', 'is not', null), where('created_at_us', '>=', restoredUs)]),
+    )
     .limit(100)
     .execute();
   for (const row of rows) {

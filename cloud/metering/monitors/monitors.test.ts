@@ -124,6 +124,23 @@ it('measures expire by the policy as it is at that moment', async () => {
   expect(await record(10, 0)).toEqual([42]);
 });
 
+it('nothing expires during a recovery', async () => {
+  const recorder = new Recorder(cloud.core);
+  await cloud.operations.restore.begin('command', 0);
+  for (let ago = 80; ago > 40; ago--)
+    await recorder.record(sample(1), cloud.core.nowUs() - ago * dayUs);
+  await recorder.end('volume', new Set(), cloud.core.nowUs() - 40 * dayUs);
+  await recorder.end('volume', new Set(), cloud.core.nowUs());
+  expect([await isThere(), [...cloud.cluster.rows.values()].map(({ size }) => size)]).toEqual([
+    true,
+    [40],
+  ]);
+  await cloud.operations.restore.finish();
+  await recorder.end('volume', new Set(), cloud.core.nowUs());
+  await cloud.operations.restore.begin('command', 0);
+  expect([await isThere(), await forgetOne(cloud.core)]).toEqual([false, false]);
+});
+
 it('measures that wait for deletion stay when a metric has their group', async () => {
   await new Recorder(cloud.core).record(sample(1), cloud.core.nowUs());
   const { db } = cloud.core;

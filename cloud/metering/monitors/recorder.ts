@@ -109,6 +109,7 @@ export class Recorder {
           await revise(this.core, tx, row, { ...changing(row), ended_at_us: atUs });
       });
     }
+    if (await this.core.holdsDeletions()) return;
     const nowUs = Math.min(atUs, this.core.steadyUs());
     for (const id of await this.expired(this.core.db, { type, nowUs }))
       await this.core.change(async (tx) => {

@@ -1,4 +1,5 @@
 /** The metering service on a scratch database, with measures in memory. */
+import type { Operations } from '#cloud/operations';
 import { type Clock, defaultsOf, systemClock } from '#common';
 import {
   createMemoryCluster,
@@ -18,6 +19,7 @@ export interface MeteringCloud {
   readonly url: string;
   readonly core: MeteringCore;
   readonly cluster: MemoryCluster;
+  readonly operations: Operations;
   /** The path is behind `/v1`. */
   call(token: string, method: string, path: string, body?: unknown, type?: string): Promise<Answer>;
   /** The body of an answer that must be a success. */
@@ -35,7 +37,8 @@ export async function startMeteringCloud(
     ...{ engine, clock, migrations: [meteringMigrations] },
     start: async (parts) => {
       const settings = defaultsOf(meteringSettings);
-      const core = new MeteringCore({ ...parts, tables: cluster.tables, settings });
+      const holdsDeletions = () => parts.operations.restore.holdsDeletions();
+      const core = new MeteringCore({ ...parts, tables: cluster.tables, settings, holdsDeletions });
       return { core, services: { '': meteringService(core, async (token) => callerOf(token)) } };
     },
   });
@@ -49,6 +52,7 @@ export async function startMeteringCloud(
     );
   return {
     ...{ url: cloud.server.url, core: cloud.made.core, cluster, call, close: cloud.close },
+    operations: cloud.operations,
     get: async (token, path) => {
       const { status, body } = await call(token, 'GET', path);
       if (status !== 200) throw new Error(`GET ${path}: ${status} ${JSON.stringify(body)}`);

@@ -1,5 +1,6 @@
 /** What guests and alarms tell stacks, and what stacks tell guests. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { systemClock } from '#common';
 import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
 
 let cloud: StackCloud;
@@ -141,6 +142,9 @@ outputs:
     const size = async () =>
       (await cloud.call('member', 'GET', `${path}/outputs/size`)).body.output.output_value;
     expect(await signal('more', { current: 'ok' })).toContain('the alarm is over');
+    await cloud.operations.restore.begin('command', 0);
+    expect(await signal('more')).toContain('not scaled');
+    await cloud.operations.restore.finish();
     expect(await signal('more')).toContain('group goes from 1 to 2');
     await expect.poll(size).toBe(2);
     expect(await signal('more')).toContain('rests for');
@@ -168,6 +172,15 @@ outputs:
     expect(refused.body.error.message).toContain('does not match pattern');
     await cloud.call('member', 'PUT', path, { template: soon });
     await cloud.settled('grows');
+    await cloud.operations.restore.begin('command', 0);
+    // The schedule is due every second.
+    await systemClock.sleep(1_100);
+    await look();
+    expect([(await cloud.settled('grows')).stack_status, await size()]).toEqual([
+      'UPDATE_COMPLETE',
+      3,
+    ]);
+    await cloud.operations.restore.finish();
     await expect
       .poll(async () => [await look(), await size()], { timeout: 30_000 })
       .toEqual(['idle', 2]);
@@ -178,6 +191,34 @@ outputs:
     await expect
       .poll(async () => [await look(), nets()], { timeout: 30_000 })
       .toEqual(['idle', before - 1]);
+  });
+
+  test('is left as it is when its held operation is cancelled', async () => {
+    const template = `${head}
+resources:
+  net: {type: OS::Neutron::Net}
+  handle: {type: OS::Heat::WaitConditionHandle}
+  wait: {type: OS::Heat::WaitCondition, properties: {handle: {get_resource: handle}, timeout: 600}}
+`;
+    const before = cloud.services.changes.length;
+    await cloud.call('member', 'POST', '/stacks', {
+      stack_name: 'held',
+      template,
+      disable_rollback: false,
+    });
+    await expect.poll(() => cloud.services.changes.length).toBe(before + 1);
+    await cloud.operations.restore.begin('command', 0);
+    const { rows } = await cloud.operations.list(new URLSearchParams(), {
+      projectId: undefined,
+      held: true,
+    });
+    for (const { id } of rows) await cloud.operations.cancel(id);
+    await cloud.operations.restore.finish();
+    expect(await cloud.settled('held')).toMatchObject({
+      stack_status: 'CREATE_FAILED',
+      stack_status_reason: expect.stringContaining('after a restore'),
+    });
+    expect(cloud.services.changes).toHaveLength(before + 1);
   });
 
   test('lists the members of a group that are ready', async () => {

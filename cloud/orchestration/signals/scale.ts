@@ -35,6 +35,11 @@ export async function scaleBy(
   { view, thing }: Signalled,
   details: Value,
 ): Promise<void> {
+  // A restored group may not know its members: scaling would delete or duplicate servers.
+  if (await core.operations.restore.holdsDeletions()) {
+    const said = 'not scaled: the control plane was restored and its recovery is not finished';
+    return await core.change((tx) => tellOf(core, tx, thing.row, said));
+  }
   const priced = await memberPrice(view, groupOf(view, thing));
   await core.change(async (tx) => {
     const policy = await read(core, tx, thing);

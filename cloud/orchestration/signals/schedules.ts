@@ -40,6 +40,7 @@ export function scheduleWork(core: StackCore): BackgroundWork {
   return {
     name: 'scaling-schedules',
     step: async (signal) => {
+      if (await core.operations.restore.holdsDeletions()) return 'idle';
       const due: Due[] = [];
       for (const { id, stack_id: stackId, updated_at_us } of await policies(core)) {
         const stamp = String(updated_at_us);

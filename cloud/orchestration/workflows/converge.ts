@@ -66,8 +66,13 @@ export function convergeWorkflow(core: StackCore): Workflow {
         await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst(),
       );
       if (row === undefined || row.operation_id !== operation.id) return;
+      // Only a held operation can be cancelled: the stack stays as it is, without a rollback.
+      const isCancelled = operation.state === 'cancelled';
+      if (isCancelled)
+        await giveUp(core, tx, stackId, 'Cancelled after a restore of the control plane');
       // Changed between the last look and the end.
-      const next = isAtRest(row) ? null : await startConverging(core.operations, tx, row);
+      const next =
+        isCancelled || isAtRest(row) ? null : await startConverging(core.operations, tx, row);
       await tx.updateTable('stack').set({ operation_id: next }).where('id', '=', stackId).execute();
     },
   });

@@ -23,6 +23,7 @@ interface Meta {
 export function orderWorkflow(core: SecretCore): Workflow {
   return declareWorkflow({
     name: 'secret.order',
+    destroys: false,
     input,
     steps: [
       {

@@ -5,6 +5,7 @@ import { roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
+import { holdAgain } from '../quotas.ts';
 import { findRow, setWorked } from '../rows.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
@@ -91,7 +92,9 @@ function discardWorkflow(core: VolumeCore): Workflow {
       const transaction = roomOf<VolumeTables>(untyped);
       if (operation.state !== 'cancelled')
         return finish(core, transaction, 'volume', volumeId, operation);
-      // Restored: nothing has failed.
+      // Restored: nothing has failed. A retired volume counts against its quota again, whoever cancelled.
+      if ((await findRow(transaction, 'volume', volumeId))?.operation_id === operation.id)
+        await holdAgain(core, transaction, volumeId);
       await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
     },
   });

@@ -7,6 +7,7 @@ import { lacksHypervisor, packagesResource } from './server-requirements.ts';
 
 export const hostPackagesWorkflow: Workflow = declareWorkflow({
   name: 'host.packages',
+  destroys: false,
   input: Type.Object({}),
   steps: [
     {

@@ -43,6 +43,7 @@ export function guestWorkflow(
 ): Workflow {
   return declareWorkflow({
     name: 'image.guest',
+    destroys: false,
     input: Type.Object({}),
     steps: [
       {

@@ -11,7 +11,8 @@ import { tokensByCredential } from './log-in.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
 import { plugInMonitors } from './plug-ins.ts';
 
-export interface MeteringParts extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api'> {
+export interface MeteringParts
+  extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api' | 'operations'> {
   readonly tables: Tables;
 }
 
@@ -22,6 +23,7 @@ export function openMetering(parts: MeteringParts, context: RoleContext, opened:
   const metering = createMetering({
     ...{ state, quotas, tables },
     settings: context.settings.metering,
+    holdsDeletions: () => parts.operations.restore.holdsDeletions(),
     clock: systemClock,
     random: context.random,
     log: context.log.child({ room: 'metering' }),

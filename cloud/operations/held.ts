@@ -1,0 +1,59 @@
+/** The two ways out for an operation that was held after a restore. Both include its held descendants. */
+import type { Transaction } from 'kysely';
+import { Value } from 'typebox/value';
+import type { Observe } from './operations.ts';
+import { holds, type OperationRow, operationOf } from './record.ts';
+import type { OperationStore, Tx } from './store.ts';
+import type { Workflow } from './workflow.ts';
+
+/** It continues where the database says it was. */
+export async function releaseHeld(tx: Tx, row: OperationRow, nowUs: number): Promise<OperationRow> {
+  for (const child of await heldChildren(tx, row.id)) await releaseHeld(tx, child, nowUs);
+  return await tx
+    .updateTable('operation')
+    .set({ held: holds.released, updated_at_us: nowUs })
+    .where('id', '=', row.id)
+    .returningAll()
+    .executeTakeFirstOrThrow();
+}
+
+export interface Dropping {
+  readonly store: OperationStore;
+  readonly workflows: ReadonlyMap<string, Workflow>;
+  readonly observe: Observe;
+  readonly tx: Tx;
+  readonly untyped: Transaction<unknown>;
+  readonly nowUs: number;
+}
+
+/** It ends as cancelled, and no undo step runs: what the operation made may be in use by now. */
+export async function dropHeld(parts: Dropping, row: OperationRow): Promise<OperationRow> {
+  const { store, tx, untyped, nowUs } = parts;
+  for (const child of await heldChildren(tx, row.id)) await dropHeld(parts, child);
+  const ended = await tx
+    .updateTable('operation')
+    .set({
+      ...{ state: 'cancelled', cancel_asked: 1, held: holds.none, error: null },
+      ...{ owner: null, lease_until_us: 0, ended_at_us: nowUs, updated_at_us: nowUs },
+      step: Math.max(0, Math.min(row.step, row.step_count - 1)),
+    })
+    .where('id', '=', row.id)
+    .returningAll()
+    .executeTakeFirstOrThrow();
+  const workflow = parts.workflows.get(row.workflow);
+  const input: unknown = JSON.parse(row.input);
+  if (workflow !== undefined && Value.Check(workflow.input, input))
+    await workflow.ended(untyped, operationOf(ended), input);
+  await parts.observe(untyped, operationOf(ended));
+  if (ended.parent_id !== null) await store.hasten(tx, ended.parent_id, nowUs);
+  return ended;
+}
+
+const heldChildren = (tx: Tx, id: string): Promise<OperationRow[]> =>
+  tx
+    .selectFrom('operation')
+    .selectAll()
+    .where('parent_id', '=', id)
+    .where('held', '=', holds.held)
+    .where('ended_at_us', 'is', null)
+    .execute();
