@@ -16,6 +16,7 @@ import { keyCommand } from './commands/key.ts';
 import { networkCommand } from './commands/network.ts';
 import { joinCommand, nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
+import { recoveryCommand } from './commands/recovery.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
 import { settingsCommand } from './commands/settings.ts';
@@ -63,6 +64,7 @@ export function program(): Command {
     auditCommand(),
     backupCommand(),
     restoreCommand(),
+    recoveryCommand(),
     settingsCommand(),
     completionCommand(),
   ];

@@ -33,6 +33,8 @@ export interface StatusParts {
   /** Files of the data folder that had rotted. */
   restored(): readonly string[];
   notes(): Promise<readonly string[]>;
+  /** What an operator has to decide after a restore; the cloud serves meanwhile. */
+  recovery(): Promise<readonly string[]>;
 }
 
 const irreparableShown = 20;
@@ -79,6 +81,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         ...narrow,
         ...failingWork.map(workProblem),
         ...networkProblems(parts.networks),
+        ...(await parts.recovery()),
       ],
       failingWork,
       replicas: membership.map.ring.replicaCount,

@@ -82,7 +82,7 @@ test('a folder comes back as it was, its devices untouched, and what was there s
   expect(fs.readFileSync(join(aside, 'secrets/salt'), 'utf8')).toBe('lost');
   expect(fs.readFileSync(folder.path('devices/d1/log'), 'utf8')).toBe('more objects');
   expect(fs.readFileSync(folder.path('settings.yaml'), 'utf8')).toBe('');
-  expect(fs.readdirSync(folder.path('state'))).toEqual(['pileus.sqlite']);
+  expect(fs.readdirSync(folder.path('state'))).toEqual(['pileus.sqlite', 'restored']);
   const again = new DatabaseSync(folder.path('state/pileus.sqlite'));
   expect(again.prepare('SELECT name FROM users').all()).toMatchObject([{ name: 1 }]);
   again.close();

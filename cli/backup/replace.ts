@@ -1,8 +1,10 @@
 /** Puts the files of a backup in the place of a data folder's own. */
 import * as fs from 'node:fs';
+import { dirname } from 'node:path';
 import { Failure } from '#common';
-import { type DataFolder, syncFolder } from '#membership/data-folder';
+import { type DataFolder, syncFolder, writePrivate } from '#membership/data-folder';
 import { findCluster } from '#server/cluster-file';
+import { markerPathIn } from '#server/recovery/marker';
 import { leftOut } from './contents.ts';
 
 /**
@@ -21,6 +23,9 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
       `The backup is another cloud's than the one in ${folder.root}: name a new folder`,
       { facts: { found: found.clusterId, backup: wanted.clusterId } },
     );
+  const marker = markerPathIn(restored);
+  fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
+  writePrivate(marker, '');
   const names = fs.readdirSync(restored.root).filter((name) => name !== 'pileus.json');
   names.push('pileus.json');
   const foreign = fs

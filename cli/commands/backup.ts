@@ -69,6 +69,9 @@ export function restoreCommand(): Command {
       if (aside !== undefined)
         print(`What was there is in ${aside}: delete it when all is as you want it.`);
       print(`Restored. Start the cloud: ${self} up --data ${folder.root}`);
+      print(
+        `It will hold automatic deletions until you have reviewed: ${self} recovery list --data ${folder.root}`,
+      );
     });
 }
 

@@ -1,5 +1,7 @@
 /** The image service as the rest of the program sees it. */
 import { type MountableService, Policy, type PolicyRules } from '#cloud/api';
+import type { Differences } from '#cloud/operations';
+import { compareImages, type ImageComparison } from './content/compare.ts';
 import { clearScratch, qemuImgConverter } from './content/qemu-img.ts';
 import { Sweeper } from './content/sweeper.ts';
 import { type CoreOptions, ImageCore } from './core.ts';
@@ -25,6 +27,8 @@ export interface Images {
   readonly service: MountableService;
   readonly local: LocalImages;
   readonly forVolumes: ImagesForVolumes;
+  /** After a restore of the database. */
+  compare(comparison: ImageComparison): Differences;
   close(): Promise<void>;
 }
 
@@ -44,6 +48,7 @@ export async function createImages(options: ImagesOptions): Promise<Images> {
     service,
     local: localImages(core),
     forVolumes: imagesForVolumes(core, { converter, authenticate: options.authenticate, policy }),
+    compare: (comparison) => compareImages(core, comparison),
     close: () => sweeper.close(),
   };
 }

@@ -4,6 +4,7 @@ import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
 import { roomOf, type State } from '#cloud/state';
 import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import type { KeyCopies } from './key-copies.ts';
 import { quotaDeclarations } from './quotas.ts';
 import { type MasterKeys, Sealing } from './sealing.ts';
 import type { SecretSettings } from './settings.ts';
@@ -18,6 +19,7 @@ export interface SecretCoreOptions {
   readonly quotas: Quotas;
   /** What seals payloads. */
   readonly masterKeys: MasterKeys;
+  readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -29,6 +31,7 @@ export class SecretCore {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly sealing: Sealing;
+  readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
   readonly clock: Clock;
   readonly log: Logger;
@@ -42,6 +45,7 @@ export class SecretCore {
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
     this.sealing = new Sealing(options.masterKeys, options.random);
+    this.keyCopies = options.keyCopies;
     this.settings = options.settings;
     this.clock = options.clock;
     this.log = options.log;

@@ -2,6 +2,14 @@
 import { type AnyTransaction, roomOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
+import {
+  copyKey,
+  findLostKey,
+  keyBits,
+  markCopyStale,
+  openKey,
+  tryUpdateCopy,
+} from './key-copies.ts';
 import { registerConsumer } from './resources/consumers.ts';
 import { consumersOf, findSecret } from './rows.ts';
 import { deleteSecret, insertSecret } from './store.ts';
@@ -18,17 +26,22 @@ export interface NewOwner {
   readonly userId: string;
 }
 
+export interface WantedKey extends NewOwner {
+  readonly id: string;
+  readonly name: string;
+}
+
 export interface KeysForVolumes {
   /** Makes a key of this id when there is none; `denied` when it is another project's. */
-  ensure(wanted: {
-    readonly id: string;
-    readonly name: string;
-    readonly projectId: string;
-    readonly userId: string;
-  }): Promise<void>;
-  /** The key; undefined when there is no such secret. */
+  ensure(wanted: WantedKey): Promise<void>;
+  /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
+  recover(wanted: WantedKey): Promise<boolean>;
+  hasCopy(id: string): Promise<boolean>;
+  /** Destroys the copy of a key that the database does not know. */
+  destroyLost(id: string): Promise<void>;
+  /** The key, from the store's copy if a restored database lacks it; undefined when there is none. */
   find(id: string): Promise<Buffer | undefined>;
-  /** Says who needs it, as a consumer of the secret. A key of elsewhere is left alone. */
+  /** Says who needs it, as a consumer of the secret, and copies it to the store. A key of elsewhere is left alone. */
   hold(id: string, holder: KeyHolder): Promise<void>;
   /** The holder needs it no more; the key goes when nobody else does. */
   release(id: string, holder: KeyHolder): Promise<void>;
@@ -40,7 +53,6 @@ export interface KeysForVolumes {
   move(transaction: AnyTransaction, id: string, to: NewOwner): Promise<void>;
 }
 
-const keyBits = 256;
 const service = 'volume';
 
 export function keysForVolumes(core: SecretCore): KeysForVolumes {
@@ -48,20 +60,28 @@ export function keysForVolumes(core: SecretCore): KeysForVolumes {
     ensure: (wanted) => ensureKey(core, wanted),
     find: async (id) => {
       const row = await findSecret(core, core.db, id);
-      if (!row?.payload || !row.sealed_key) return undefined;
-      const { payload, sealed_key } = row;
-      const key = await core.sealing.open(id, { payload, sealed_key });
-      if (key.length * 8 === keyBits) return key;
-      throw new Failure('invalid', 'bad-volume-key', 'A volume key has 256 bits', {
-        facts: { id, bits: key.length * 8 },
-      });
+      return row === undefined ? (await findLostKey(core, id))?.key : await openKey(core, row);
+    },
+    recover: async (wanted) => {
+      if ((await findSecret(core, core.db, wanted.id)) !== undefined) return true;
+      const lost = await findLostKey(core, wanted.id);
+      if (lost !== undefined) await insertKey(core, wanted, lost.key);
+      return lost !== undefined;
+    },
+    hasCopy: async (id) => (await core.keyCopies.find(id)) !== undefined,
+    destroyLost: async (id) => {
+      if ((await findLostKey(core, id)) !== undefined) await core.keyCopies.delete(id);
     },
     hold: async (id, holder) => {
       const row = await findSecret(core, core.db, id);
       if (row === undefined) return;
       await registerConsumer(core, { id, projectId: row.project_id }, fieldsOf(holder));
+      await copyKey(core, row);
     },
-    release: (id, holder) => releaseKey(core, id, holder),
+    release: async (id, holder) => {
+      await releaseKey(core, id, holder);
+      await tryUpdateCopy(core, id);
+    },
     owned: async (id, projectId) => (await findSecret(core, core.db, id))?.project_id === projectId,
     heldByOthers: async (id, holder) =>
       (await consumersOf(core.db, id)).some((one) => !isOf(one, holder)),
@@ -74,16 +94,19 @@ const isOf = (row: ConsumerRow, { kind, id }: KeyHolder) =>
 
 const fieldsOf = ({ kind, id }: KeyHolder) => ({ name: service, kind, target: id });
 
-async function ensureKey(
-  core: SecretCore,
-  wanted: Parameters<KeysForVolumes['ensure']>[0],
-): Promise<void> {
+async function ensureKey(core: SecretCore, wanted: WantedKey): Promise<void> {
   const present = await findSecret(core, core.db, wanted.id);
   if (present?.project_id === wanted.projectId) return;
-  if (present !== undefined)
+  // An operation that runs again after a restore must get the key that its first run used.
+  const lost = await findLostKey(core, wanted.id);
+  if (present !== undefined || (lost !== undefined && lost.projectId !== wanted.projectId))
     throw new Failure('denied', 'key-of-others', 'The key is of another project', {
       facts: { id: wanted.id },
     });
+  await insertKey(core, wanted, lost?.key ?? core.random.bytes(keyBits / 8));
+}
+
+async function insertKey(core: SecretCore, wanted: WantedKey, bytes: Buffer): Promise<void> {
   try {
     await insertSecret(core, {
       id: wanted.id,
@@ -95,10 +118,7 @@ async function ensureKey(
       bitLength: keyBits,
       mode: 'xts',
       expiresUs: null,
-      payload: {
-        bytes: core.random.bytes(keyBits / 8),
-        contentType: 'application/octet-stream',
-      },
+      payload: { bytes, contentType: 'application/octet-stream' },
     });
   } catch (error) {
     // Another attempt of the same step was first.
@@ -129,6 +149,7 @@ async function moveKey(core: SecretCore, tx: Tx, id: string, to: NewOwner): Prom
   if (row === undefined || row.project_id === projectId) return;
   await core.quotas.release(tx, id);
   await core.quotas.reserve(tx, { scope: projectId, holder: id }, { 'secret.secrets': 1 });
+  await markCopyStale(core, tx, id);
   await tx.deleteFrom('secret_acl').where('owner_id', '=', id).execute();
   await tx
     .updateTable('secret')

@@ -9,7 +9,7 @@ import { secretMigrations } from './migrations/index.ts';
 import { createSecrets } from './secrets.ts';
 import { secretSettings } from './settings.ts';
 import type { SecretTables } from './tables.ts';
-import { memoryKeys } from './testing/cloud.ts';
+import { memoryCopies, memoryKeys } from './testing/cloud.ts';
 
 const id = '00000000-0000-4000-8000-000000000001';
 
@@ -26,7 +26,7 @@ it('is filled whole, wherever that was broken off', async () => {
             const settings = defaultsOf(secretSettings);
             const authenticate = async () => undefined;
             const { service } = await createSecrets({
-              ...{ ...parts, masterKeys, settings, authenticate },
+              ...{ ...parts, keyCopies: memoryCopies(), masterKeys, settings, authenticate },
             });
             return { services: { '': service } };
           },

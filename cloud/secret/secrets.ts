@@ -1,7 +1,9 @@
 /** The key manager as the rest of the program sees it. */
 import type { MountableService } from '#cloud/api';
+import type { BackgroundWork } from '#common';
 import { SecretCore, type SecretCoreOptions } from './core.ts';
 import { type KeysForVolumes, keysForVolumes } from './for-volumes.ts';
+import { staleCopyWork } from './key-copies.ts';
 import { ensureStore } from './resources/secret-stores.ts';
 import { type Authenticate, secretService } from './service.ts';
 import { orderWorkflow } from './workflows/order.ts';
@@ -14,6 +16,8 @@ export interface Secrets {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly forVolumes: KeysForVolumes;
+  /** Brings the copies of volume keys in the store up to date. */
+  readonly copying: BackgroundWork;
 }
 
 export async function createSecrets(options: SecretsOptions): Promise<Secrets> {
@@ -23,5 +27,6 @@ export async function createSecrets(options: SecretsOptions): Promise<Secrets> {
   return {
     service: secretService(core, options.authenticate),
     forVolumes: keysForVolumes(core),
+    copying: staleCopyWork(core),
   };
 }

@@ -1,5 +1,6 @@
 /** Writing secrets: the row, its quota and its sealed payload in one transaction. */
 import type { SecretCore, Tx } from './core.ts';
+import { markCopyStale } from './key-copies.ts';
 import type { Payload } from './payloads.ts';
 import { hold } from './quotas.ts';
 import type { SecretRow } from './tables.ts';
@@ -69,11 +70,12 @@ export async function storePayload(
   return numUpdatedRows === 1n;
 }
 
-/** With its access list, metadata and consumers. */
+/** With its access list, metadata and consumers. The caller runs `tryUpdateCopy` after the commit. */
 export async function deleteSecret(core: SecretCore, tx: Tx, row: SecretRow): Promise<void> {
   await forgetOwned(core, tx, row.id);
   await tx.deleteFrom('secret').where('id', '=', row.id).execute();
   await core.quotas.release(tx, row.id);
+  await markCopyStale(core, tx, row.id);
 }
 
 /** What belongs to a secret or a container. */

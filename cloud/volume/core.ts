@@ -13,6 +13,7 @@ import type {
   VolumeObjects,
 } from './engine.ts';
 import { quotaDeclarations, resourceOf } from './quotas.ts';
+import type { BackupCatalog } from './recovery/backup-catalog.ts';
 import type { VolumeSettings } from './settings.ts';
 import type { VolumeTables } from './tables.ts';
 
@@ -28,6 +29,8 @@ export interface VolumeCoreOptions {
   readonly keys: VolumeKeys;
   readonly objects: VolumeObjects;
   readonly backups: BackupStores;
+  /** Without it, a restored database cannot find the backups that were made after its own. */
+  readonly backupCatalog?: BackupCatalog;
   readonly projects: Projects;
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
@@ -52,6 +55,7 @@ export class VolumeCore {
   readonly keys: VolumeKeys;
   readonly objects: VolumeObjects;
   readonly backups: BackupStores;
+  readonly backupCatalog: BackupCatalog | undefined;
   readonly projects: Projects;
   readonly settings: VolumeSettings;
   readonly host: string;
@@ -77,6 +81,7 @@ export class VolumeCore {
     this.keys = options.keys;
     this.objects = options.objects;
     this.backups = options.backups;
+    this.backupCatalog = options.backupCatalog;
     this.projects = options.projects;
     this.settings = options.settings;
     this.host = options.host;

@@ -2,6 +2,7 @@
 import type { MountableService } from '../api/index.ts';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { type VolumesForServers, volumesForServers } from './for-servers.ts';
+import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
 import { consistentType } from './volume-facts.ts';
 import { backupWorkflows } from './workflows/backups.ts';
@@ -24,6 +25,7 @@ export interface BlockStorage {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
   readonly forServers: VolumesForServers;
+  readonly recovery: VolumeRecovery;
   /** Calls for each volume that has grown, before its growing counts as done. */
   onGrown(tell: OnGrown): void;
 }
@@ -49,6 +51,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   return {
     service: volumeService(core, options.authenticate),
     forServers: volumesForServers(core),
+    recovery: volumeRecovery(core),
     onGrown: (tell) => core.onGrown.push(tell),
   };
 }

@@ -1,6 +1,7 @@
 /** The compute service as the rest of the program sees it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
+import type { Differences } from '#cloud/operations';
 import { isDiskAt } from '../belonging.ts';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
@@ -13,6 +14,7 @@ import { type Authenticate, computeService } from '../service.ts';
 import { changeServerWorkflow } from '../workflows/change-server.ts';
 import { createServerWorkflow } from '../workflows/create-server.ts';
 import { deleteServerWorkflow } from '../workflows/delete-server.ts';
+import { compareServers, isServerDisk, type ServerComparison } from './compare.ts';
 import { emptyHost, type LeavingServer, planEmptying } from './emptying.ts';
 import { HostKeeper } from './hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
@@ -49,6 +51,9 @@ export interface Compute {
   measured(): AsyncIterable<MeasuredServer>;
   /** Finds the guests that lived on while this program did not run. */
   reconcile(): Promise<void>;
+  /** After a restore of the database. */
+  compare(comparison: ServerComparison): Differences;
+  isServerDisk(volumeId: string): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -82,6 +87,8 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     },
     measured: () => measuredServers(core),
     reconcile: () => keeper.reconcile(),
+    compare: (comparison) => compareServers(core, comparison),
+    isServerDisk: (volumeId) => isServerDisk(core, volumeId),
     close: async () => {
       consoles.close();
       await keeper.close();

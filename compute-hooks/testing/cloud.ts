@@ -37,6 +37,7 @@ export interface ComputeCloud {
   /** What guests are to be set up with, by server. */
   readonly deployments: Map<string, string>;
   readonly reconcile: Compute['reconcile'];
+  readonly compare: Compute['compare'];
   /** Whether a host may open the disk. */
   isDiskAt(host: string, volume: string, attachment: string): Promise<boolean>;
   call(
@@ -135,6 +136,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   return {
     ...{ url: server.url, disks, hypervisors, state, operations, filled, signals, deployments },
     ...{ emptying: compute.emptying, answerGuest: compute.answerGuest, settled, close },
+    compare: compute.compare,
     reconcile: () => compute.reconcile(),
     isDiskAt: (host, volume, attachment) => compute.isDiskAt(host, { volume, attachment }),
     call: async (token, method, path, body, version) => {

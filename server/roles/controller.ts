@@ -92,6 +92,8 @@ export interface Controller {
   readonly deploymentsFor: DeploymentsFor;
   /** Hears of every request that was no mere question, once it was answered. */
   onAnswered(listener: (record: AuditRecord) => void): void;
+  /** Hears of every operation that starts or ends. */
+  onOperation(observer: (operation: Operation) => void): void;
 }
 
 export async function openController(
@@ -162,8 +164,7 @@ export async function openController(
     log,
   });
   opened.add(() => audit.close());
-  const keeping = keepJournal({ state, settings: settings.journal, clock: systemClock, log });
-  opened.add(() => keeping.stop());
+  const observers: ((operation: Operation) => void)[] = [];
   const waker = await wakerOf(context, log, opened);
   const owner = `${context.clusterId}/${context.name}`;
   const operations = createOperations({
@@ -175,9 +176,24 @@ export async function openController(
     log,
     metrics,
     ...(waker === undefined ? {} : { announce: () => waker.announce() }),
-    observe: (transaction, operation) => events.emit(transaction, eventOf(operation)),
+    needsCheck: true,
+    observe: async (transaction, operation) => {
+      await events.emit(transaction, eventOf(operation));
+      state.afterCommit(transaction, () => {
+        for (const observer of observers) observer(operation);
+      });
+    },
   });
   opened.add(() => operations.close());
+  const isHeld = () => operations.restore.holdsDeletions();
+  const keeping = keepJournal({
+    state,
+    settings: settings.journal,
+    clock: systemClock,
+    log,
+    isHeld,
+  });
+  opened.add(() => keeping.stop());
   waker?.listen(() => operations.wake());
   const sealer = new Sealer(sealingKey, random);
   const creations = new Creations({ state, owner, sealer, clock: systemClock, random, log });
@@ -245,6 +261,7 @@ export async function openController(
     },
     ...signalsOf(state, events),
     onAnswered: (listener) => listeners.push(listener),
+    onOperation: (observer) => observers.push(observer),
   };
 }
 

@@ -31,6 +31,10 @@ import { serveControl } from '../control/server.ts';
 import { hostCalls } from '../hosts/host-calls.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { portOf } from '../ports.ts';
+import { backupCatalog } from '../recovery/backup-catalog.ts';
+import { openRecovery } from '../recovery/open-recovery.ts';
+import type { Recovery } from '../recovery/recovery.ts';
+import { StoredKeys } from '../recovery/stored-keys.ts';
 import type { Place } from '../start-check.ts';
 import { usableSpace, watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
@@ -44,6 +48,7 @@ import { keyCalls } from './calls/key-calls.ts';
 import { networkCalls } from './calls/network-calls.ts';
 import { admit, nodeCalls } from './calls/node-calls.ts';
 import { operationCalls } from './calls/operation-calls.ts';
+import { recoveryCalls } from './calls/recovery-calls.ts';
 import { ringCalls } from './calls/ring-calls.ts';
 import { stackCalls } from './calls/stack-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
@@ -144,9 +149,19 @@ export async function openFront(
   const isMeasured = settings.metering.sweepSeconds > 0;
   const traffic = new ObjectTraffic({ ...controller, ...common, isMeasured });
   traffic.follow(opened);
-  const secrets = await openSecrets({ ...controller, masterKeys: objects.keys }, context);
+  const keyStore = { tables: cluster.tables, secret: salt, random };
+  const keyCopies = new StoredKeys('volume-key', keyStore);
+  const secrets = await openSecrets(
+    { ...controller, masterKeys: objects.keys, keyCopies },
+    context,
+    opened,
+  );
+  const keySources = {
+    secrets: secrets.forVolumes,
+    copies: new StoredKeys('operator-key', keyStore),
+  };
   const holds = blobHolds(objects, controller.identity);
-  const gateway = await openGateway(folder, cluster, context, opened, secrets.forVolumes, holds);
+  const gateway = await openGateway(folder, cluster, context, opened, keySources, holds);
   const images = await openImages(
     { ...controller, folder, objects, gateway, endpoints },
     context,
@@ -173,7 +188,10 @@ export async function openFront(
     ...links.work.failing(),
   ];
   meterWork(failingWork, metrics, systemClock);
+  // It needs the services, and they need the status.
+  let recovery: Recovery | undefined;
   const status = watchStatus({
+    recovery: async () => (await recovery?.problems()) ?? [],
     ...{ policies, failingWork },
     ...{ ring, membership, cluster, endpoints, replicator, networks, lacks },
     restored: () => restoredFiles(folder),
@@ -190,6 +208,7 @@ export async function openFront(
       keys: secrets.forVolumes,
       endpoints,
       backupTargets: readBackupTargets(folder.path('backup-targets.yaml')),
+      backupCatalog: backupCatalog(cluster.tables),
       nbd: endpoints.nbd,
       status,
     },
@@ -217,6 +236,15 @@ export async function openFront(
   controller.onDeploymentsAsked((guest) => stacks.deploymentsFor(guest));
   const alarms = openAlarms(
     { ...controller, endpoints, readings: metering.readings },
+    context,
+    opened,
+  );
+  recovery = await openRecovery(
+    {
+      ...controller,
+      ...{ folder, gateway, objects, images, compute, tables: cluster.tables },
+      ...{ keys: secrets.forVolumes, volumes: blockStorage.recovery },
+    },
     context,
     opened,
   );
@@ -286,6 +314,7 @@ export async function openFront(
     ...keyCalls(objects),
     ...imageCalls(images.local, controller),
     ...operationCalls(controller),
+    ...recoveryCalls(recovery, controller),
     ...stackCalls(stacks.operators),
     ...networkCalls(networks, context.settings.network),
     ...hostCalls({

@@ -27,7 +27,7 @@ import { nbdCertificates } from '#membership/certificates';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import type { RoleContext } from './context.ts';
 import { guestSockets, letGuestsIn } from './hosts/guest-sockets.ts';
-import { type FileKeys, type SecretKeys, volumeKeys } from './volumes/volume-keys.ts';
+import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
 
 export interface Gateway {
   readonly volumes: VolumesOfGateway;
@@ -54,7 +54,7 @@ export async function openGateway(
   cluster: Cluster,
   context: RoleContext,
   opened: Undo,
-  secrets: SecretKeys,
+  keySources: KeySources,
   holds: BlobHolds,
 ): Promise<Gateway> {
   const { random, metrics } = context;
@@ -62,7 +62,7 @@ export async function openGateway(
   const log = context.log.child({ room: 'gateway' });
   const common = { clock: systemClock, log };
   await systemDisk.makeDirectory(folder.path('gateway'));
-  const keys = volumeKeys(folder, random, secrets);
+  const keys = volumeKeys(folder, random, keySources);
   const secret = ensureSecret(folder, 'volume-attachments', () => randomSecret(random, 32));
   const place = { disk: systemDisk, folder: folder.path('gateway') };
   const volumes = await createVolumes({

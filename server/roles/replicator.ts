@@ -8,6 +8,7 @@ import type { DataFolder } from '#membership/data-folder';
 import type { Membership } from '#membership/membership';
 import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
 import { type CursorStore, createReplicator, type Replicator } from '#replicator';
+import { controlReferrers } from '../recovery/control-records.ts';
 import type { RoleContext } from './context.ts';
 
 export interface ReplicatorPlace {
@@ -32,7 +33,12 @@ export async function openReplicator(
     settings: settings.replicator,
     cursors: cursorsIn(folder),
     hasFragments: true,
-    referrers: joinReferrers(objectReferrers, volumeReferrers(cluster), measureReferrers),
+    referrers: joinReferrers(
+      objectReferrers,
+      volumeReferrers(cluster),
+      measureReferrers,
+      controlReferrers,
+    ),
     renew: (key, held) => cluster.renew(key, held),
     stillNeeded: lentBlobs(cluster.tables, systemClock),
     orphanRows: new OrphanUploads(cluster.tables),

@@ -9,12 +9,12 @@ export interface Answered {
 
 export class VolumeApi {
   private readonly cloud: TestCloud;
-  private readonly token: string;
+  readonly token: string;
   /** The id of the administrator's project. */
   readonly project: string;
 
-  static async open(cloud: TestCloud): Promise<VolumeApi> {
-    const { username: name, password, project, domain } = cloud.info.admin;
+  static async open(cloud: TestCloud, project = cloud.info.admin.project): Promise<VolumeApi> {
+    const { username: name, password, domain } = cloud.info.admin;
     const user = { name, password, domain: { name: domain } };
     const scope = { project: { name: project, domain: { name: domain } } };
     const identity = { methods: ['password'], password: { user } };
@@ -43,7 +43,7 @@ export class VolumeApi {
       headers: {
         'X-Auth-Token': this.token,
         'OpenStack-API-Version': 'volume 3.70',
-        'Content-Type': 'application/json',
+        ...(body === undefined ? {} : { 'Content-Type': 'application/json' }),
       },
       body: body === undefined ? null : JSON.stringify(body),
     });

@@ -6,6 +6,7 @@ import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering';
 import { type Blobs, joinReferrers, type Tables } from '#cluster';
 import { objectReferrers } from '#objects';
+import { controlReferrers } from '#server/recovery/control-records';
 
 const root = join(import.meta.dirname, '../..');
 const named = /(?:\b\w*[tT]able = |\btable: )'([a-z][a-z0-9-]{0,15})'/g;
@@ -19,6 +20,7 @@ const rooms = [
   'cloud',
   'cli',
   'replicator',
+  'server',
 ];
 
 /** Whatever has to do with the cluster's rows; other tables are SQL. */
@@ -33,7 +35,12 @@ function sourcesIn(room: string): string[] {
 
 test('whoever adds a table says which blobs its rows refer to', () => {
   const nowhere = { tables: {} as Tables, blobs: {} as Blobs };
-  const known = joinReferrers(objectReferrers, volumeReferrers(nowhere), measureReferrers);
+  const known = joinReferrers(
+    objectReferrers,
+    volumeReferrers(nowhere),
+    measureReferrers,
+    controlReferrers,
+  );
   const found = new Set<string>();
   for (const text of rooms.flatMap(sourcesIn))
     for (const [, table = ''] of text.matchAll(named)) found.add(table);

@@ -40,6 +40,7 @@ export interface World {
   readonly operations: Operations;
   readonly forVolumes: Images['forVolumes'];
   readonly local: Images['local'];
+  readonly compare: Images['compare'];
   call(token: string, method: string, path: string, options?: CallOptions): Promise<Answer>;
   /** Waits until no operation is in the works. */
   settled(): Promise<void>;
@@ -123,6 +124,7 @@ export async function openWorld(
     operations,
     forVolumes: images.forVolumes,
     local: images.local,
+    compare: images.compare,
     call: (token, method, path, call = {}) => send(server.url + path, token, method, call),
     settled,
     close: async () => {

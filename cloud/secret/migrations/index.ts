@@ -1,7 +1,11 @@
 import type { RoomMigrations } from '#cloud/state';
 import { createSecretTables } from './0001-secret.ts';
+import { createStaleCopies } from './0002-key-copies.ts';
 
 export const secretMigrations: RoomMigrations = {
   room: 'secret',
-  steps: [{ number: 1, name: 'secret', apply: createSecretTables }],
+  steps: [
+    { number: 1, name: 'secret', apply: createSecretTables },
+    { number: 2, name: 'key copies', apply: createStaleCopies },
+  ],
 };

@@ -4,6 +4,7 @@ import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
+import { tryUpdateCopy } from '../key-copies.ts';
 import { pageReply, pagingOf } from '../paging.ts';
 import { answerType, payloadOfBody, payloadOfBytes } from '../payloads.ts';
 import { consumersOf, secretOf, secretTarget } from '../rows.ts';
@@ -97,7 +98,12 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
       policy: 'secret:delete',
       target,
       handle: async (request) => {
-        await core.change(async (tx) => deleteSecret(core, tx, await secretOf(core, request, tx)));
+        const id = await core.change(async (tx) => {
+          const row = await secretOf(core, request, tx);
+          await deleteSecret(core, tx, row);
+          return row.id;
+        });
+        await tryUpdateCopy(core, id);
         return { status: 204 };
       },
     }),

@@ -1,10 +1,11 @@
 /** The key manager on a scratch database, with master keys in memory. */
 import type { AnyTransaction } from '#cloud/state';
-import { defaultsOf, systemRandom } from '#common';
+import { type BackgroundWork, defaultsOf, systemRandom } from '#common';
 import { type Call, personOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import type { SecretCaller } from '../caller.ts';
 import type { KeysForVolumes } from '../for-volumes.ts';
+import type { KeyCopies, KeyCopy } from '../key-copies.ts';
 import { secretMigrations } from '../migrations/index.ts';
 import type { MasterKeys } from '../sealing.ts';
 import { createSecrets } from '../secrets.ts';
@@ -15,6 +16,7 @@ export { type Answer, projects } from '../../api/testing/service-cloud.ts';
 
 export interface SecretCloud {
   readonly forVolumes: KeysForVolumes;
+  readonly copying: BackgroundWork;
   /** As another room does that changes keys and rows of its own in one. */
   change(work: (transaction: AnyTransaction) => Promise<void>): Promise<void>;
   rows(): Promise<readonly SecretTables['secret'][]>;
@@ -24,21 +26,25 @@ export interface SecretCloud {
   close(): Promise<void>;
 }
 
-export async function startSecretCloud(engine: EngineName = 'sqlite'): Promise<SecretCloud> {
+export async function startSecretCloud(
+  engine: EngineName = 'sqlite',
+  keyCopies = memoryCopies(),
+): Promise<SecretCloud> {
   const { state, made, call, settled, close } = await startServiceCloud({
     ...{ engine, migrations: [secretMigrations] },
     start: async (parts) => {
-      const { service, forVolumes } = await createSecrets({
+      const { service, forVolumes, copying } = await createSecrets({
         ...parts,
         masterKeys: memoryKeys(),
+        keyCopies,
         settings: defaultsOf(secretSettings),
         authenticate: async (token) => callerOf(token),
       });
-      return { forVolumes, services: { '': service } };
+      return { forVolumes, copying, services: { '': service } };
     },
   });
   return {
-    ...{ forVolumes: made.forVolumes, settled, close },
+    ...{ forVolumes: made.forVolumes, copying: made.copying, settled, close },
     change: (work) => state.transaction(work),
     rows: () => state.db.$extendTables<SecretTables>().selectFrom('secret').selectAll().execute(),
     call: (token, method, path, body, headers) =>
@@ -47,6 +53,14 @@ export async function startSecretCloud(engine: EngineName = 'sqlite'): Promise<S
         Accept: 'application/json',
         ...headers,
       }),
+  };
+}
+
+export function memoryCopies(kept = new Map<string, KeyCopy>()): KeyCopies {
+  return {
+    find: async (id) => kept.get(id),
+    put: async (id, copy) => void kept.set(id, copy),
+    delete: async (id) => void kept.delete(id),
   };
 }
 

@@ -9,6 +9,7 @@ import { Failure, isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
+import { catalogued } from '../recovery/backup-catalog.ts';
 import { findRow, setWorked } from '../rows.ts';
 import { tell } from '../status/messages.ts';
 import { finish } from '../status/operations.ts';
@@ -77,6 +78,7 @@ function createWorkflow(core: VolumeCore): Workflow {
             signal,
             onProgress: ({ doneBytes, totalBytes }) => progress(doneBytes, totalBytes, 'bytes'),
           });
+          await core.backupCatalog?.put(backupId, catalogued(row, record));
           return {
             commit: async (untyped) => {
               const transaction = roomOf<VolumeTables>(untyped);
@@ -170,6 +172,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
           if (row === undefined) return undefined;
           if (row.pin_id !== '')
             await missingIsDone(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
+          await core.backupCatalog?.delete(backupId);
           await releaseKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           return {
             commit: async (untyped) => {

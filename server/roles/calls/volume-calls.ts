@@ -53,7 +53,7 @@ export function volumeCalls(parts: VolumeCallParts): Readonly<Record<string, Con
       const project = await projectOf(parts);
       await checkNameFree(parts, wanted.name);
       const { size, encrypt, retentionS, durability } = wanted;
-      if (encrypt !== undefined) parts.gateway.keys.ensure(encrypt);
+      if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
       const more = {
         ...(size === undefined ? {} : { sizeBytes: size }),
         ...(encrypt === undefined

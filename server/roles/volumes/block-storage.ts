@@ -2,6 +2,7 @@
 import { checkChain, deleteBackup } from '#block-gateway';
 import { authenticatorFor } from '#cloud/identity';
 import {
+  type BackupCatalog,
   type BackupStores,
   type BlockStorage,
   createBlockStorage,
@@ -35,6 +36,7 @@ export interface BlockStorageParts
   readonly endpoints: Endpoints;
   /** Other systems that backups may go to, by name. */
   readonly backupTargets: BackupTargets;
+  readonly backupCatalog: BackupCatalog;
   /** Where NBD clients connect, `nbd://host:port`. */
   readonly nbd: string;
   readonly status: () => Promise<CloudStatus>;
@@ -57,6 +59,7 @@ export async function openBlockStorage(
       ...{ swift: context.settings.swift, imageContainer },
     }),
     backups: backupStores(parts.objects, parts.backupTargets),
+    backupCatalog: parts.backupCatalog,
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,
     host: context.name,

@@ -1,12 +1,14 @@
 /**
  * The key store of encrypted volumes. A volume's key is a secret of its project, kept by the key manager; keys that operators name are
- * files of the folder `secrets`. A data key is sealed by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
+ * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is sealed by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
+import type { Differences } from '#cloud/operations';
 import { Failure, type Random } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import type { StoredKeys } from '../../recovery/stored-keys.ts';
 
 const keyBytes = 32;
 const nonceBytes = 12;
@@ -20,14 +22,39 @@ export interface SecretKeys {
 
 export interface FileKeys extends KeyStore {
   /** Makes a key of this name as a file, when there is none: for volumes that operators make. */
-  ensure(keyId: string): void;
+  ensure(keyId: string): Promise<void>;
+  /** Copies the key files that the store does not have yet. */
+  copyFiles(): Promise<void>;
+  /** Keys that the store has and the folder lacks. */
+  compare(): Differences;
 }
 
-export function volumeKeys(folder: DataFolder, random: Random, secrets: SecretKeys): FileKeys {
-  const nameOf = (keyId: string) => `volume-key-${keyId}`;
+export interface KeySources {
+  readonly secrets: SecretKeys;
+  /** The copies of key files. */
+  readonly copies: StoredKeys;
+}
+
+const filePrefix = 'volume-key-';
+
+export function volumeKeys(
+  folder: DataFolder,
+  random: Random,
+  { secrets, copies }: KeySources,
+): FileKeys {
+  const nameOf = (keyId: string) => `${filePrefix}${keyId}`;
+  const hasFile = (keyId: string) => fs.existsSync(folder.path('secrets', nameOf(keyId)));
+  const ensure = async (keyId: string): Promise<void> => {
+    if (!idPattern.test(keyId))
+      throw new Failure('invalid', 'bad-key-id', 'A key id has letters, digits, - and _');
+    const copy = await copies.find(keyId);
+    const make = () => copy?.key.toString('hex') ?? randomSecret(random, keyBytes);
+    const key = Buffer.from(ensureSecret(folder, nameOf(keyId), make), 'hex');
+    if (copy === undefined) await copies.put(keyId, { key, projectId: '' });
+  };
   const keyOf = async (keyId: string): Promise<Buffer> => {
     if (idPattern.test(keyId)) {
-      if (fs.existsSync(folder.path('secrets', nameOf(keyId))))
+      if (hasFile(keyId))
         return Buffer.from(
           ensureSecret(folder, nameOf(keyId), () => ''),
           'hex',
@@ -40,10 +67,23 @@ export function volumeKeys(folder: DataFolder, random: Random, secrets: SecretKe
     });
   };
   return {
-    ensure(keyId) {
-      if (!idPattern.test(keyId))
-        throw new Failure('invalid', 'bad-key-id', 'A key id has letters, digits, - and _');
-      ensureSecret(folder, nameOf(keyId), () => randomSecret(random, keyBytes));
+    ensure,
+    async copyFiles() {
+      for (const name of fs.readdirSync(folder.path('secrets'))) {
+        const keyId = name.slice(filePrefix.length);
+        if (name.startsWith(filePrefix) && idPattern.test(keyId)) await ensure(keyId);
+      }
+    },
+    async *compare() {
+      for await (const id of copies.ids()) {
+        if (hasFile(id)) continue;
+        yield {
+          ...{ resource: 'key', id, kind: 'unknown' },
+          detail: `is in the store but secrets/${nameOf(id)} does not exist`,
+          repair: () => ensure(id).then(() => 'the file was written again'),
+          delete: () => copies.delete(id).then(() => 'destroyed'),
+        };
+      }
     },
     async wrap(keyId, dataKey) {
       const nonce = random.bytes(nonceBytes);

@@ -1,0 +1,141 @@
+/** `pileus recovery …`: review a restored control plane before it may delete anything. */
+import { Command } from 'commander';
+import { Failure } from '#common/failure';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#server/recovery/report';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+} from './options.ts';
+import { renderTable } from './table.ts';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly all?: boolean;
+  readonly missing?: boolean;
+  readonly force?: boolean;
+  readonly project?: string;
+}
+
+const command = (name: string, about: string): Command =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+
+export function recoveryCommand(): Command {
+  const list = command(
+    'list',
+    'compare the database with the store; list held operations, differences and repairs',
+  ).action(async (options: Options) => {
+    const report = (await call(folderOf(options), 'recovery-list')) as RecoveryReport;
+    print(options.json === true ? report : renderReport(report));
+  });
+  const decide = (name: string, about: string) =>
+    command(name, about)
+      .argument('[operations...]', 'ids of held operations')
+      .option('--all', 'every held operation')
+      .action((ids: string[], options: Options) =>
+        act(name, { ids: chosen(ids, options.all, '--all') }, options),
+      );
+  const repair = command(
+    'repair',
+    'correct the database where that deletes no data; the start after a restore does this too',
+  ).action((options: Options) => act('repair', {}, options));
+  const adopt = command(
+    'adopt',
+    'add data that only the store has to the database, or take a server out of the bin',
+  )
+    .argument('<ids...>', 'ids of differences')
+    .option(
+      '--project <project>',
+      'the new owner, by name or id; by default the project that the store names',
+    )
+    .action((ids: string[], options: Options) =>
+      act('adopt', { ids, project: options.project }, options),
+    );
+  const remove = command(
+    'delete',
+    'delete data that only the store has, or records whose data is gone; cannot be undone',
+  )
+    .argument('[ids...]', 'ids of differences')
+    .option('--missing', 'every record whose data is gone')
+    .action((ids: string[], options: Options) =>
+      act('delete', { ids: chosen(ids, options.missing, '--missing') }, options),
+    );
+  const finish = command('finish', 'end the recovery: bins, clean-up and scaling resume')
+    .option(
+      '--force',
+      'also when that deletes guests, servers or uploads that are listed as at risk',
+    )
+    .action(async (options: Options) => {
+      const left = (await call(folderOf(options), 'recovery-finish', {
+        force: options.force === true,
+      })) as DifferenceLine[];
+      const rest =
+        left.length === 0
+          ? ''
+          : ` Differences left: ${left.length}; ${self} recovery list shows them.`;
+      print(options.json === true ? { differences: left } : `The recovery is finished.${rest}`);
+    });
+  return groupCommand('recovery', 'review held operations and differences after a restore', [
+    list,
+    decide('release', 'let held operations continue; they may delete or overwrite data'),
+    decide('cancel', 'end held operations without running or undoing any step'),
+    ...[repair, adopt, remove, finish],
+  ]);
+}
+
+/** Null for all. */
+function chosen(
+  ids: readonly string[],
+  all: boolean | undefined,
+  flag: string,
+): readonly string[] | null {
+  if (ids.length > 0 === (all === true))
+    throw new Failure('invalid', 'bad-arguments', `Give either ids or ${flag}`);
+  return all === true ? null : ids;
+}
+
+async function act(name: string, args: Record<string, unknown>, options: Options): Promise<void> {
+  const done = (await call(folderOf(options), `recovery-${name}`, args)) as ActionLine[];
+  print(options.json === true ? done : done.map(renderAction).join('\n') || 'Nothing to do.');
+  if (done.some(({ ok }) => !ok)) process.exitCode = 1;
+}
+
+const renderAction = ({ resource, id, ok, result }: ActionLine): string =>
+  `${resource} ${id}: ${ok ? '' : 'FAILED: '}${result}`;
+
+const causes = { command: 'by pileus restore', generation: 'from an older copy' };
+
+function renderReport({ since, cause, held, differences, repaired }: RecoveryReport): string {
+  const opening =
+    cause === null
+      ? 'No recovery is open.'
+      : `The database was restored ${causes[cause]} (noticed ${since}).\nAutomatic deletions and scaling are paused until: ${self} recovery finish`;
+  const repairs =
+    repaired.length === 0 ? [] : [['Repaired:', ...repaired.map(renderAction)].join('\n')];
+  return [opening, ...repairs, renderHeld(held), renderDifferences(differences)].join('\n\n');
+}
+
+function renderHeld(held: readonly HeldLine[]): string {
+  if (held.length === 0) return 'No operations are held.';
+  const rows = held.map((one) => [
+    ...[one.id, one.workflow, one.resource_id ?? ''],
+    ...[`${one.undoes ? 'undoes' : 'runs'} ${one.step}`, one.created_at],
+  ]);
+  const table = renderTable(['id', 'workflow', 'resource', 'if released', 'started'], rows);
+  return `Held operations (${self} recovery release|cancel ID):\n${table}`;
+}
+
+function renderDifferences(differences: readonly DifferenceLine[]): string {
+  if (differences.length === 0) return 'The database and the store agree.';
+  const rows = differences.map((one) => [
+    ...[one.resource, one.id, `${one.kind}${one.at_risk ? ', at risk' : ''}`],
+    ...[one.actions.join(', '), one.detail],
+  ]);
+  const table = renderTable(['resource', 'id', 'kind', 'actions', 'detail'], rows);
+  return `Differences (${self} recovery adopt|delete ID, or repair):\n${table}`;
+}

@@ -1,0 +1,49 @@
+/** An upload that was unfinished when the database was backed up. */
+import { expect, it } from 'vitest';
+import type { Difference } from '#cloud/operations';
+import { newImage } from '../testing/client.ts';
+import { newRemains, openWorld, removeRemains } from '../testing/world.ts';
+
+const ann = 'alpha/member,reader/ann';
+
+it('keeps its data during a recovery, while deleted images are still cleared away', async () => {
+  const remains = await newRemains();
+  const stored = Promise.withResolvers<string>();
+  const settings = { volumes: false, sweepMs: 20 };
+  const killed = await openWorld(remains, {
+    settings,
+    hook: async (what, name) => {
+      if (what !== 'put') return;
+      remains.files.set(name, Buffer.alloc(512, 1));
+      stored.resolve(name);
+      // The database never learns that the upload has finished.
+      await new Promise(() => {});
+    },
+  });
+  const body = async function* () {
+    yield Buffer.alloc(512, 1);
+  };
+  void killed.local.create({ name: 'unfinished', owner: null, visibility: 'shared' }, body());
+  const contentId = await stored.promise;
+  await killed.operations.restore.begin('command', 0);
+  await killed.close();
+
+  const world = await openWorld(remains, { settings });
+  const differences = async () => {
+    const found: Difference[] = [];
+    const storedIds = (async function* () {
+      yield* remains.files.keys();
+    })();
+    for await (const one of world.compare({ storedIds, defaultOwner: null })) found.push(one);
+    return found;
+  };
+  expect(await differences()).toMatchObject([{ id: contentId, kind: 'pending', atRisk: true }]);
+
+  const other = await newImage(world, ann, {}, Buffer.alloc(512, 2));
+  await world.call(ann, 'DELETE', `/v2/images/${other}`);
+  await expect.poll(() => [...remains.files.keys()]).toEqual([contentId]);
+  await world.operations.restore.finish();
+  await expect.poll(() => remains.files.size).toBe(0);
+  await world.close();
+  await removeRemains(remains);
+});

@@ -1,0 +1,126 @@
+/** The copies of volume keys in the store. */
+import { afterAll, describe, expect, it } from 'vitest';
+import { roomOf } from '#cloud/state';
+import { Failure } from '#common';
+import { engines, TestDatabase } from '../state/testing/engines.ts';
+import type { KeyCopy } from './key-copies.ts';
+import { secretMigrations } from './migrations/index.ts';
+import type { SecretTables } from './tables.ts';
+import { memoryCopies, projects, startSecretCloud } from './testing/cloud.ts';
+
+const kept = new Map<string, KeyCopy>();
+const store = memoryCopies(kept);
+let isStoreDown = false;
+const cloud = await startSecretCloud('sqlite', {
+  ...store,
+  delete: (id) =>
+    isStoreDown
+      ? Promise.reject(new Failure('unreachable', 'no-quorum', 'No quorum'))
+      : store.delete(id),
+});
+afterAll(() => cloud.close());
+
+const keys = cloud.forVolumes;
+const [project = '', other = ''] = Object.values(projects);
+const holder = { kind: 'volumes', id: 'v' };
+const wanted = (id: string, projectId = project) => ({ id, name: 'key', projectId, userId: 'u' });
+
+async function heldKey(): Promise<string> {
+  const id = crypto.randomUUID();
+  await keys.ensure(wanted(id));
+  await keys.hold(id, holder);
+  expect(kept.get(id)).toEqual({ key: await keys.find(id), projectId: project });
+  return id;
+}
+
+it('is destroyed with the last consumer, or with the secret', async () => {
+  const [released, deleted] = [await heldKey(), await heldKey()];
+  await keys.hold(released, { kind: 'backups', id: 'b' });
+  await keys.release(released, holder);
+  expect(kept.has(released)).toBe(true);
+  await keys.release(released, { kind: 'backups', id: 'b' });
+  expect((await cloud.call('admin', 'DELETE', `/secrets/${deleted}?force=true`)).status).toBe(204);
+  for (const id of [released, deleted])
+    expect([kept.has(id), await keys.find(id)]).toEqual([false, undefined]);
+});
+
+it('cannot be used after a deletion that did not reach the store, and is destroyed later', async () => {
+  const id = await heldKey();
+  isStoreDown = true;
+  await keys.release(id, holder);
+  isStoreDown = false;
+  expect([kept.has(id), await keys.find(id), await keys.recover(wanted(id))]).toEqual([
+    true,
+    undefined,
+    false,
+  ]);
+  await cloud.copying.step(new AbortController().signal);
+  expect(kept.has(id)).toBe(false);
+});
+
+it('stands in for a key that the database lacks, and goes to no other project', async () => {
+  const [id, key] = [crypto.randomUUID(), Buffer.alloc(32, 7)];
+  kept.set(id, { key, projectId: project });
+  expect(await keys.find(id)).toEqual(key);
+  await expect(keys.ensure(wanted(id, other))).rejects.toMatchObject({ code: 'key-of-others' });
+  await keys.ensure(wanted(id));
+  kept.delete(id);
+  expect(await keys.find(id)).toEqual(key);
+});
+
+it('follows a transfer', async () => {
+  const id = await heldKey();
+  await cloud.change((transaction) =>
+    keys.move(transaction, id, { projectId: other, userId: 'u' }),
+  );
+  await cloud.copying.step(new AbortController().signal);
+  expect(kept.get(id)?.projectId).toBe(other);
+});
+
+it('an expired secret is hidden, and its row stays', async () => {
+  const id = await heldKey();
+  await cloud.change(async (transaction) => {
+    await roomOf<SecretTables>(transaction)
+      .updateTable('secret')
+      .set({ expires_at_us: 1 })
+      .where('id', '=', id)
+      .execute();
+  });
+  expect([
+    (await cloud.call('admin', 'GET', `/secrets/${id}`)).status,
+    await keys.find(id),
+  ]).toEqual([404, undefined]);
+  expect((await cloud.rows()).find((row) => row.id === id)?.payload).toEqual(expect.any(String));
+});
+
+describe.each(engines)('the migration on %s', (engine) => {
+  it('queues the keys that volumes use already', async () => {
+    const database = new TestDatabase(engine);
+    const before = await database.open([
+      { ...secretMigrations, steps: secretMigrations.steps.slice(0, 1) },
+    ]);
+    const consumer = {
+      project_id: 'p',
+      kind: 'volumes',
+      target: 'v',
+      created_at_us: 1,
+      updated_at_us: 1,
+    };
+    await before.db
+      .$extendTables<SecretTables>()
+      .insertInto('secret_consumer')
+      .values([
+        { ...consumer, id: '1', owner_id: 'key', name: 'volume' },
+        { ...consumer, id: '2', owner_id: 'certificate', name: 'image' },
+      ])
+      .execute();
+    const { db } = await database.open([secretMigrations]);
+    const marks = await db
+      .$extendTables<SecretTables>()
+      .selectFrom('secret_stale_copy')
+      .select('secret_id')
+      .execute();
+    await database.remove();
+    expect(marks).toEqual([{ secret_id: 'key' }]);
+  });
+});

@@ -1,0 +1,130 @@
+/** A volume's snapshots, and the pins that its backups keep for the next incremental backup. */
+import type { Difference, Differences } from '#cloud/operations';
+import type { VolumeCore } from '../core.ts';
+import { uuidPattern } from '../fields.ts';
+import { hold, snapshotAmounts } from '../quotas.ts';
+import { adopted } from '../resources/manage/manageable-routes.ts';
+import { findRow } from '../rows.ts';
+import { follow } from '../status/usage.ts';
+import type { SnapshotRow, VolumeRow } from '../tables.ts';
+import { typeNameOf } from '../workflows/change-volume.ts';
+import { type Comparison, gibOf, missingData, named, type VolumeStore } from './comparison.ts';
+
+type StoredSnapshot = Awaited<ReturnType<VolumeStore['listSnapshots']>>[number];
+
+const uuid = new RegExp(uuidPattern);
+
+export async function* compareSnapshots(
+  { core, store, inUse }: Comparison,
+  volume: VolumeRow,
+): Differences {
+  // Rows are read on both sides of the store, so that a request in progress is not taken for a difference.
+  const before = await rowsOf(core, volume.id);
+  const stored = await store.listSnapshots(volume.id);
+  const after = await rowsOf(core, volume.id);
+  const storedIds = new Set(stored.map(({ id }) => id));
+  const isSettled = (
+    id: string,
+    rows: readonly { id: string; made: number; operation_id: string | null }[],
+  ) => rows.some((row) => row.id === id && row.made === 1 && row.operation_id === null);
+  for (const row of before.snapshots)
+    if (!storedIds.has(row.id) && row.made === 1 && isSettled(row.id, after.snapshots))
+      yield missingData(core, 'volume_snapshot', row, { snapshotId: row.id, volumeId: volume.id });
+  for (const { id, pin_id, made, snapshot_id } of before.backups)
+    if (
+      snapshot_id === null &&
+      made === 1 &&
+      !storedIds.has(pin_id) &&
+      isSettled(id, after.backups)
+    )
+      yield missingPin(core, volume, id);
+  const known = new Set(
+    [before, after].flatMap(({ snapshots, backups }) => [
+      // One that is neither made nor being made is the rest of a creation that was held and then cancelled.
+      ...snapshots.filter((row) => row.made === 1 || row.operation_id !== null).map(({ id }) => id),
+      ...backups.map(({ pin_id }) => pin_id),
+    ]),
+  );
+  const { operation_id: operationId } = (await findRow(core.db, 'volume', volume.id)) ?? {};
+  for (const snapshot of stored) {
+    if (known.has(snapshot.id) || inUse.has(snapshot.id) || snapshot.id === operationId) continue;
+    // The pin of a backup that could not be adopted yet is listed with that backup.
+    if ((await core.backupCatalog?.find(snapshot.id)) === undefined)
+      yield unknownSnapshot(core, volume, snapshot);
+  }
+}
+
+async function rowsOf({ db }: VolumeCore, volumeId: string) {
+  return {
+    snapshots: await db
+      .selectFrom('volume_snapshot')
+      .selectAll()
+      .where('volume_id', '=', volumeId)
+      .execute(),
+    backups: await db
+      .selectFrom('volume_backup')
+      .select(['id', 'pin_id', 'snapshot_id', 'made', 'operation_id'])
+      .where('volume_id', '=', volumeId)
+      .where('pin_id', '<>', '')
+      .execute(),
+  };
+}
+
+function missingPin(core: VolumeCore, volume: VolumeRow, id: string): Difference {
+  return {
+    ...{ resource: 'backup', id, projectId: volume.project_id, kind: 'changed' },
+    detail: `has lost its pin on volume ${volume.id}`,
+    repair: async () => {
+      await core.db.updateTable('volume_backup').set({ pin_id: '' }).where('id', '=', id).execute();
+      return 'no incremental backup will be based on it';
+    },
+  };
+}
+
+function unknownSnapshot(
+  core: VolumeCore,
+  volume: VolumeRow,
+  snapshot: StoredSnapshot,
+): Difference {
+  const { id } = snapshot;
+  const adopt = uuid.test(id) ? () => adoptSnapshot(core, volume, snapshot) : undefined;
+  return {
+    ...{ resource: 'snapshot', id, projectId: volume.project_id, kind: 'unknown' },
+    detail: `${named(snapshot.name)}of volume ${volume.id} is not in the database`,
+    ...{ repair: adopt, adopt },
+    delete: async () => {
+      await core.engine.deleteSnapshot(volume.id, id);
+      return 'deleted';
+    },
+  };
+}
+
+async function adoptSnapshot(
+  core: VolumeCore,
+  volume: VolumeRow,
+  snapshot: StoredSnapshot,
+): Promise<string> {
+  const row: SnapshotRow = {
+    ...{
+      id: snapshot.id,
+      volume_id: volume.id,
+      project_id: volume.project_id,
+      user_id: volume.user_id,
+    },
+    ...{ name: snapshot.name || null, description: 'Found after a restore of the control plane' },
+    ...{ size_gib: gibOf(snapshot.sizeBytes), metadata_json: '{}', group_snapshot_id: null },
+    ...adopted(core),
+    created_at_us: snapshot.createdUs,
+  };
+  await core.changeOf(row.project_id, async (transaction) => {
+    const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row.size_gib);
+    await hold(core, transaction, row.project_id, row.id, amounts);
+    await transaction
+      .insertInto('volume_snapshot')
+      .values(row)
+      .onConflict((conflict) => conflict.column('id').doUpdateSet({ made: 1, failure: null }))
+      .execute();
+    await follow(core, transaction, 'snapshot', row.id);
+  });
+  return `added to project ${row.project_id}`;
+}

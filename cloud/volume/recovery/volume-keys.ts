@@ -1,0 +1,43 @@
+/** The key and type of a volume whose encryption the database did not know. */
+import { Failure } from '#common';
+import type { VolumeCore } from '../core.ts';
+import { defaultType } from '../resources/types/types.ts';
+import type { TypeRow, VolumeRow } from '../tables.ts';
+import type { Comparison } from './comparison.ts';
+
+/** Makes the key a secret of the volume's project again, with the volume as its consumer. */
+export async function takeKey({ core, keys }: Comparison, row: VolumeRow): Promise<void> {
+  const { id, encryption_key_id: keyId, project_id: projectId, user_id: userId } = row;
+  if (keyId === null) return;
+  if (!(await keys.recover({ id: keyId, name: `volume-${id}`, projectId, userId })))
+    throw new Failure(
+      'missing',
+      'key-missing',
+      `Key ${keyId} is neither a secret nor copied in the store: it was deleted, or is an operator's key`,
+    );
+  await core.keys.hold(keyId, { kind: 'volumes', id });
+}
+
+/** The store does not record types: the project's default if its encryption fits, or else the oldest public type that fits. */
+export async function typeFor(
+  core: VolumeCore,
+  projectId: string,
+  keyId: string | null,
+): Promise<TypeRow> {
+  const types = await core.db
+    .selectFrom('volume_type')
+    .selectAll()
+    .orderBy('is_public', 'desc')
+    .orderBy('created_at_us')
+    .execute();
+  const type = [await defaultType(core, projectId), ...types].find(
+    (one) => (one.encryption_json === null) === (keyId === null),
+  );
+  if (type !== undefined) return type;
+  const wanted = keyId === null ? 'unencrypted' : 'encrypted';
+  throw new Failure(
+    'conflict',
+    'no-fitting-type',
+    `There is no ${wanted} volume type: create one first`,
+  );
+}

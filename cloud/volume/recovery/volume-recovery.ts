@@ -1,0 +1,27 @@
+/** The volume service's part in a recovery. */
+import type { Difference, Differences } from '#cloud/operations';
+import type { VolumeCore } from '../core.ts';
+import { findRow } from '../rows.ts';
+import { compareBackups } from './compare-backups.ts';
+import { compareVolumes } from './compare-volumes.ts';
+import type { ComparisonParts, StoredVolume } from './comparison.ts';
+import { findUnknownVolume } from './unknown-volumes.ts';
+
+export interface VolumeRecovery {
+  compare(parts: ComparisonParts): Differences;
+  /** For a volume of the store that is no server's disk and no image; undefined when the volume service knows it. */
+  findUnknown(parts: ComparisonParts, stored: StoredVolume): Promise<Difference | undefined>;
+  hasAttachment(id: string): Promise<boolean>;
+}
+
+export function volumeRecovery(core: VolumeCore): VolumeRecovery {
+  return {
+    // Backups first: they account for pins and old keys of volumes.
+    async *compare(parts) {
+      yield* compareBackups({ ...parts, core });
+      yield* compareVolumes({ ...parts, core });
+    },
+    findUnknown: (parts, stored) => findUnknownVolume({ ...parts, core }, stored),
+    hasAttachment: async (id) => (await findRow(core.db, 'volume_attachment', id)) !== undefined,
+  };
+}

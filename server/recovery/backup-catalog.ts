@@ -1,0 +1,7 @@
+/** The rows of volume backups, copied to the store. */
+import { type BackupCatalog, cataloguedBackup } from '#cloud/volume';
+import type { Tables } from '#cluster';
+import { ControlRecords } from './control-records.ts';
+
+export const backupCatalog = (tables: Tables): BackupCatalog =>
+  new ControlRecords(tables, 'backup', cataloguedBackup);

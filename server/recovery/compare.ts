@@ -1,0 +1,115 @@
+/** Joins the comparisons of the services. The order matters: each may repair what the next one reads. */
+import type { Identity } from '#cloud/identity';
+import type { Images } from '#cloud/image';
+import { type Differences, type Operations, orUnchecked, unlessMissing } from '#cloud/operations';
+import type { KeysForVolumes } from '#cloud/secret';
+import type { VolumeRecovery } from '#cloud/volume';
+import type { Compute } from '#compute-hooks';
+import type { ObjectService } from '#objects';
+import { accountOf } from '#proxy';
+import type { Gateway } from '../roles/gateway.ts';
+import { serviceProject } from '../roles/images/image.ts';
+import { imageContainer } from '../roles/images/image-store.ts';
+
+export interface CompareParts {
+  readonly identity: Identity;
+  readonly operations: Operations;
+  readonly gateway: Gateway;
+  readonly objects: ObjectService;
+  readonly keys: KeysForVolumes;
+  readonly images: Pick<Images, 'compare'>;
+  readonly volumes: VolumeRecovery;
+  readonly compute: Pick<Compute, 'compare' | 'isServerDisk'>;
+}
+
+export async function* compareAll(parts: CompareParts, projectIds: readonly string[]): Differences {
+  const { identity, gateway, images, volumes, compute } = parts;
+  const store = gateway.volumes;
+  const service = await serviceProject(identity);
+  const inUse = await parts.operations.restore.idsInUse();
+  const all = (resource: string, differences: Differences) =>
+    orUnchecked({ resource, id: 'all', atRisk: true }, differences);
+  yield* all('key', gateway.keys.compare());
+  yield* all('volume', volumes.compare({ store, keys: parts.keys, inUse }));
+  const attached = new Map<string, Promise<Map<string, string>>>();
+  yield* all(
+    'server',
+    compute.compare({
+      getVolume: (id) => store.get(id),
+      hasAttachment: (id) => volumes.hasAttachment(id),
+      findAttached: async (projectId, attachmentId) => {
+        const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
+        attached.set(projectId, index);
+        return (await index).get(attachmentId);
+      },
+    }),
+  );
+  const defaultOwner = (await identity.projectId('admin')) ?? null;
+  yield* all('image', images.compare({ storedIds: imageData(parts, service), defaultOwner }));
+  for (const id of new Set([...projectIds, ...(await identity.projectIds())]))
+    yield* orUnchecked(
+      { resource: 'project', id, projectId: id },
+      unknownVolumes(parts, { id, service }),
+    );
+}
+
+async function* unknownVolumes(
+  parts: CompareParts,
+  project: { readonly id: string; readonly service: string },
+): Differences {
+  const { gateway, keys, volumes, compute } = parts;
+  let inUse: ReadonlySet<string> | undefined;
+  for await (const stored of volumesOf(gateway, project.id)) {
+    if (
+      (stored.sealed && project.id === project.service) ||
+      (await compute.isServerDisk(stored.id))
+    )
+      continue;
+    inUse ??= await parts.operations.restore.idsInUse();
+    if (inUse.has(stored.id)) continue;
+    const difference = await volumes.findUnknown({ store: gateway.volumes, keys, inUse }, stored);
+    if (difference !== undefined) yield difference;
+  }
+}
+
+async function* volumesOf({ volumes }: Gateway, projectId: string) {
+  let marker: string | undefined;
+  do {
+    const page = await volumes.list(projectId, marker === undefined ? {} : { marker });
+    for (const { id } of page.entries) {
+      const volume = await unlessMissing(volumes.get(id));
+      if (volume?.project === projectId) yield volume;
+    }
+    marker = page.next;
+  } while (marker !== undefined);
+}
+
+/** Attachment id → volume id. */
+async function attachmentsOf(gateway: Gateway, projectId: string): Promise<Map<string, string>> {
+  const index = new Map<string, string>();
+  for await (const volume of volumesOf(gateway, projectId))
+    for (const { id } of await gateway.volumes.listAttachments(volume.id)) index.set(id, volume.id);
+  return index;
+}
+
+/** Image data is an object of the service project, a read-only volume of it, or both under one id. */
+async function* imageData(
+  { objects, gateway }: CompareParts,
+  service: string,
+): AsyncIterable<string> {
+  const ids = new Set<string>();
+  for await (const { id, sealed } of volumesOf(gateway, service)) if (sealed) ids.add(id);
+  const container = await unlessMissing(
+    objects.containers.open(accountOf(service), imageContainer),
+  );
+  for (let marker = '', more = true; more && container !== undefined; ) {
+    const page = await objects.containers.list(container, { limit: 1_000, marker });
+    for (const { name } of page.entries) {
+      marker = name ?? marker;
+      // `ID.1`, `ID.2` and so on are further pieces of `ID`.
+      if (name !== undefined && !name.includes('.')) ids.add(name);
+    }
+    more = page.more;
+  }
+  yield* ids;
+}

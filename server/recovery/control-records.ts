@@ -1,0 +1,96 @@
+/** What the control plane keeps in the store so that it outlives a restore of the database (docs/formats/control-record.md). */
+import type { Static, TSchema } from 'typebox';
+import { Value } from 'typebox/value';
+import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
+import { Failure } from '#common';
+
+const table = 'control-record';
+export const controlReferrers = { [table]: 'nothing' } as const;
+
+const format = 'pileus-control-record';
+const version = 1;
+const pageRows = 200;
+
+export type RecordKind = 'generation' | 'project' | 'volume-key' | 'operator-key' | 'backup';
+
+export class ControlRecords<S extends TSchema> {
+  private readonly tables: Tables;
+  private readonly kind: RecordKind;
+  private readonly schema: S;
+
+  constructor(tables: Tables, kind: RecordKind, schema: S) {
+    this.tables = tables;
+    this.kind = kind;
+    this.schema = schema;
+  }
+
+  async find(id: string): Promise<Static<S> | undefined> {
+    const row = await this.tables.get(this.refOf(id), { body: true });
+    return row === undefined ? undefined : this.decode(row);
+  }
+
+  async put(id: string, value: Static<S>): Promise<void> {
+    await this.tables.put(this.refOf(id), encode(value), { mode: 'strict' });
+  }
+
+  /** Compare-and-set; `change` returns undefined to keep what is there. It may use a full device's reserve: deletions raise the generation too. */
+  async update(
+    id: string,
+    change: (present: Static<S> | undefined) => Static<S> | undefined,
+  ): Promise<void> {
+    const next = (row: StoredRow | undefined) => {
+      const value = change(row === undefined ? undefined : this.decode(row));
+      return value === undefined ? 'keep' : encode(value);
+    };
+    await this.tables.update(this.refOf(id), next, { body: true, frees: true });
+  }
+
+  /** Leaves no tombstone where there was no record. */
+  async delete(id: string): Promise<void> {
+    const ref = this.refOf(id);
+    if ((await this.tables.get(ref)) !== undefined)
+      await this.tables.delete(ref, { mode: 'strict' });
+  }
+
+  async *ids(): AsyncIterable<string> {
+    for (let marker = '', more = true; more; ) {
+      const page = await this.tables.list({
+        table,
+        partition: this.kind,
+        limit: pageRows,
+        ...(marker === '' ? {} : { marker }),
+      });
+      const ids = page.entries.flatMap(({ row }) => row?.sort ?? []);
+      yield* ids;
+      marker = ids.at(-1) ?? marker;
+      more = page.more;
+    }
+  }
+
+  private refOf(id: string): RowRef {
+    return { table, partition: this.kind, sort: id };
+  }
+
+  private decode({ sort, meta, body }: StoredRow): Static<S> {
+    const facts = { kind: this.kind, id: sort };
+    if (!meta.equals(header))
+      throw new Failure(
+        'corrupt',
+        'control-record-version',
+        'A control record has an unknown format: a newer version may have written it',
+        { facts },
+      );
+    const value: unknown = JSON.parse(body?.toString('utf8') ?? 'null');
+    if (Value.Check(this.schema, value)) return value;
+    throw new Failure('corrupt', 'control-record-damaged', 'A control record is damaged', {
+      facts,
+    });
+  }
+}
+
+const header = Buffer.from(JSON.stringify({ format, version }));
+
+function encode(value: unknown): RowValue {
+  const body = Buffer.from(JSON.stringify(value));
+  return { meta: header, bytes: 0, body };
+}

@@ -1,0 +1,51 @@
+/**
+ * Detects a database that was set back. Database and store each hold a counter. It is raised in the database first, at every start and
+ * shortly after every change, so the store's is higher only when the database is an older copy.
+ */
+import * as fs from 'node:fs';
+import { Type } from 'typebox';
+import type { RestoreState } from '#cloud/operations';
+import type { Tables } from '#cluster';
+import { ControlRecords } from './control-records.ts';
+
+const schema = Type.Object({ generation: Type.Integer({ minimum: 0 }) });
+
+export interface GenerationParts {
+  readonly tables: Tables;
+  readonly restore: RestoreState;
+  /** The same for all controllers that share the database. */
+  readonly database: string;
+  /** The file that `pileus restore` leaves. */
+  readonly markerPath: string;
+}
+
+export class Generation {
+  private readonly parts: GenerationParts;
+  private readonly records: ControlRecords<typeof schema>;
+
+  constructor(parts: GenerationParts) {
+    this.parts = parts;
+    this.records = new ControlRecords(parts.tables, 'generation', schema);
+  }
+
+  /** Opens a recovery, and returns true, when the database was restored. */
+  async check(): Promise<boolean> {
+    const { restore, database, markerPath } = this.parts;
+    // The store first: another controller may raise both meanwhile.
+    const stored = (await this.records.find(database))?.generation ?? 0;
+    const isMarked = fs.existsSync(markerPath);
+    const isRestored = isMarked || stored > (await restore.generation());
+    if (isRestored) await restore.begin(isMarked ? 'command' : 'generation', stored);
+    if (isMarked) fs.rmSync(markerPath);
+    restore.markChecked();
+    return isRestored;
+  }
+
+  /** Only after `check`, or the difference could be erased before it is seen. */
+  async advance(): Promise<void> {
+    const generation = await this.parts.restore.advance();
+    await this.records.update(this.parts.database, (present) =>
+      (present?.generation ?? 0) >= generation ? undefined : { generation },
+    );
+  }
+}

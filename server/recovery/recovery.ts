@@ -1,0 +1,243 @@
+/** The recovery after a restore of the database: what is held, what differs from the store, and the operator's decisions. */
+import type { Events } from '#cloud/journal';
+import type { Adoption, Difference, Differences, Operation, Operations } from '#cloud/operations';
+import type { State } from '#cloud/state';
+import { Failure, isFailure, messageOf } from '#common';
+import { self } from '../command-name.ts';
+import {
+  type ActionLine,
+  type DifferenceLine,
+  type HeldLine,
+  lineOf,
+  problem,
+  problemsOf,
+  type RecoveryReport,
+} from './report.ts';
+
+export interface RecoveryParts {
+  readonly state: State;
+  readonly operations: Operations;
+  readonly events: Events;
+  compare(): Differences;
+}
+
+const repairEvent = 'recovery.repair';
+const pageRows = 1_000;
+
+export class Recovery {
+  private readonly parts: RecoveryParts;
+  /** Of the last comparison: `status` must not read the whole store. */
+  private differences: readonly DifferenceLine[] = [];
+
+  constructor(parts: RecoveryParts) {
+    this.parts = parts;
+  }
+
+  async problems(): Promise<string[]> {
+    const { restore } = this.parts.operations;
+    if (!restore.isChecked)
+      return [
+        problem(
+          'operations wait until the store can be read, to check that the database is current',
+          `${self} status`,
+        ),
+      ];
+    const recovery = await restore.recovery();
+    if (recovery !== undefined)
+      return problemsOf({
+        since: timeOf(recovery.sinceUs),
+        held: await this.held(),
+        differences: this.differences,
+      });
+    // A released operation that fails is held again, also after the recovery was finished.
+    return (await restore.countHeld()) === 0
+      ? []
+      : problemsOf({ since: null, held: await this.held(), differences: [] }).slice(1);
+  }
+
+  /** Compares again and changes nothing. */
+  async report(): Promise<RecoveryReport> {
+    const recovery = await this.parts.operations.restore.recovery();
+    return {
+      since: recovery === undefined ? null : timeOf(recovery.sinceUs),
+      cause: recovery?.cause ?? null,
+      held: await this.held(),
+      differences: await this.compare(),
+      repaired: recovery === undefined ? [] : await this.repairedSince(recovery.sinceUs),
+    };
+  }
+
+  /** Makes every repair that deletes no data. One that fails stays a difference. */
+  async repair(signal?: AbortSignal): Promise<ActionLine[]> {
+    const { state, events } = this.parts;
+    const done: ActionLine[] = [];
+    for await (const difference of this.parts.compare()) {
+      if (signal?.aborted === true) return done;
+      const { resource, id, projectId, detail, repair } = difference;
+      if (repair === undefined) continue;
+      const line = await attempt(difference, async () => `${detail}: ${await repair()}`);
+      done.push(line);
+      const event = {
+        type: repairEvent,
+        resource: { type: resource, id },
+        projectId,
+        payload: { result: line.result },
+      };
+      if (line.ok) await state.transaction((transaction) => events.emit(transaction, event));
+    }
+    await this.compare();
+    return done;
+  }
+
+  /** `ids` undefined: all that are held. */
+  async decide(
+    action: 'release' | 'cancel',
+    ids: readonly string[] | undefined,
+  ): Promise<ActionLine[]> {
+    const { operations } = this.parts;
+    const held = new Set((await this.held()).map(({ id }) => id));
+    const stranger = ids?.find((id) => !held.has(id));
+    if (stranger !== undefined)
+      throw new Failure(
+        'missing',
+        'operation-not-held',
+        `No held operation has the id ${stranger}: see ${self} recovery list`,
+      );
+    const done: ActionLine[] = [];
+    for (const id of ids ?? held) {
+      const line = await attempt({ resource: 'operation', id }, async () => {
+        // It may have gone with its parent.
+        if ((await operations.find(id))?.held === true) await operations[action](id);
+        return action === 'release' ? 'released' : 'cancelled; nothing was undone';
+      });
+      done.push(line);
+    }
+    return action === 'cancel' ? [...done, ...(await this.repair())] : done;
+  }
+
+  async adopt(ids: readonly string[], adoption: Adoption): Promise<ActionLine[]> {
+    const chosen = await this.choose('adopt', ids);
+    const done: ActionLine[] = [];
+    for (const { difference, act } of chosen)
+      done.push(await attempt(difference, () => act(adoption)));
+    // An adopted volume brings its snapshots and attachments.
+    return [...done, ...(await this.repair())];
+  }
+
+  /** `ids` undefined: every record whose data is gone. */
+  async delete(ids: readonly string[] | undefined): Promise<ActionLine[]> {
+    const done: ActionLine[] = [];
+    for (const { difference, act } of await this.choose('delete', ids))
+      done.push(await attempt(difference, act));
+    await this.compare();
+    return done;
+  }
+
+  /** Returns the differences that stay. */
+  async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceLine[]> {
+    const { restore } = this.parts.operations;
+    if ((await restore.recovery()) === undefined)
+      throw new Failure('conflict', 'no-recovery', 'No recovery is open');
+    const differences = await this.compare();
+    const atRisk = differences.filter((one) => one.at_risk);
+    const [first] = atRisk;
+    if (first !== undefined && !force)
+      throw new Failure(
+        'conflict',
+        'recovery-undecided',
+        `Finishing could delete ${first.resource} ${first.id}${atRisk.length > 1 ? ` and ${atRisk.length - 1} more` : ''}: see ${self} recovery list and decide, or add --force`,
+      );
+    await restore.finish();
+    return differences;
+  }
+
+  /** From a fresh comparison, so that the action rests on the present state. Nothing is done unless every id is found. */
+  private async choose<A extends 'adopt' | 'delete'>(
+    action: A,
+    ids: readonly string[] | undefined,
+  ) {
+    const byId = new Map<string, { difference: Difference; act: NonNullable<Difference[A]> }>();
+    for await (const difference of this.parts.compare()) {
+      const act = difference[action];
+      const isWanted =
+        ids === undefined ? difference.kind === 'missing' : ids.includes(difference.id);
+      if (isWanted && act !== undefined && !byId.has(difference.id))
+        byId.set(difference.id, { difference, act });
+    }
+    return [...new Set(ids ?? byId.keys())].map((id) => {
+      const found = byId.get(id);
+      if (found !== undefined) return found;
+      throw new Failure(
+        'missing',
+        'no-such-difference',
+        `There is nothing to ${action} with the id ${id}: see ${self} recovery list`,
+      );
+    });
+  }
+
+  private async compare(): Promise<readonly DifferenceLine[]> {
+    const lines: DifferenceLine[] = [];
+    for await (const difference of this.parts.compare()) lines.push(lineOf(difference));
+    this.differences = lines;
+    return lines;
+  }
+
+  private async held(): Promise<HeldLine[]> {
+    const held: Operation[] = [];
+    const query = new URLSearchParams({ limit: String(pageRows) });
+    for (;;) {
+      const { rows } = await this.parts.operations.list(query, {
+        projectId: undefined,
+        held: true,
+      });
+      held.push(...rows);
+      const last = rows.at(-1);
+      if (last === undefined || rows.length < pageRows) return held.map(heldLine);
+      query.set('marker', last.id);
+    }
+  }
+
+  private async repairedSince(sinceUs: number): Promise<ActionLine[]> {
+    const lines: ActionLine[] = [];
+    for (let after: string | undefined; ; ) {
+      const events = await this.parts.events.list({ type: repairEvent, after, limit: pageRows });
+      for (const { atUs, resource, payload } of events)
+        if (atUs >= sinceUs && resource !== undefined)
+          lines.push({
+            resource: resource.type,
+            id: resource.id,
+            ok: true,
+            result: String(payload?.result),
+          });
+      if (events.length < pageRows) return lines;
+      after = events.at(-1)?.cursor;
+    }
+  }
+}
+
+const timeOf = (us: number): string => new Date(us / 1000).toISOString();
+
+function heldLine(operation: Operation): HeldLine {
+  const { id, workflow, resource, projectId, step } = operation;
+  return {
+    ...{ id, workflow, resource_type: resource?.type ?? null, resource_id: resource?.id ?? null },
+    ...{
+      project_id: projectId ?? null,
+      step,
+      undoes: operation.state === 'undoing' || operation.cancelAsked,
+    },
+    created_at: timeOf(operation.createdAtUs),
+  };
+}
+
+async function attempt(
+  { resource, id }: Pick<Difference, 'resource' | 'id'>,
+  act: () => Promise<string>,
+): Promise<ActionLine> {
+  try {
+    return { resource, id, ok: true, result: await act() };
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    return { resource, id, ok: false, result: messageOf(error) };
+  }
+}

@@ -1,0 +1,97 @@
+/** A recovery as the commands show it, and as `status` and `doctor` summarise it. */
+import type { Difference } from '#cloud/operations';
+import { self } from '../command-name.ts';
+
+export type RecoveryAction = 'repair' | 'adopt' | 'delete';
+
+export interface DifferenceLine {
+  readonly resource: string;
+  readonly id: string;
+  readonly kind: Difference['kind'];
+  readonly project_id: string | null;
+  readonly detail: string;
+  /** Background work deletes it once the recovery is finished. */
+  readonly at_risk: boolean;
+  readonly actions: readonly RecoveryAction[];
+}
+
+export interface HeldLine {
+  readonly id: string;
+  readonly workflow: string;
+  readonly resource_type: string | null;
+  readonly resource_id: string | null;
+  readonly project_id: string | null;
+  readonly step: string;
+  /** Released, it runs its undo steps. */
+  readonly undoes: boolean;
+  readonly created_at: string;
+}
+
+/** What an action did to one difference or operation. */
+export interface ActionLine {
+  readonly resource: string;
+  readonly id: string;
+  readonly ok: boolean;
+  readonly result: string;
+}
+
+export interface RecoveryReport {
+  /** Both are null when no recovery is open. */
+  readonly since: string | null;
+  readonly cause: 'command' | 'generation' | null;
+  readonly held: readonly HeldLine[];
+  readonly differences: readonly DifferenceLine[];
+  readonly repaired: readonly ActionLine[];
+}
+
+export function lineOf(difference: Difference): DifferenceLine {
+  const { resource, id, kind, detail } = difference;
+  const actions = (['repair', 'adopt', 'delete'] as const).filter(
+    (one) => difference[one] !== undefined,
+  );
+  return {
+    resource,
+    id,
+    kind,
+    project_id: difference.projectId ?? null,
+    detail,
+    at_risk: difference.atRisk === true,
+    actions,
+  };
+}
+
+const shownMax = 10;
+
+/** Each line ends in what to type. */
+export function problemsOf({
+  since,
+  held,
+  differences,
+}: Omit<RecoveryReport, 'repaired' | 'cause'>): string[] {
+  const lines = [
+    ...held.map(({ id, workflow, resource_id }) =>
+      problem(
+        `operation ${id} (${workflow}${resource_id === null ? '' : ` of ${resource_id}`}) is held`,
+        `${self} recovery release|cancel ${id}`,
+      ),
+    ),
+    ...differences.map(({ resource, id, detail, actions }) => {
+      const choices = actions.filter((action) => action !== 'repair');
+      const command = choices.length > 0 ? `${choices.join('|')} ${id}` : (actions[0] ?? 'list');
+      return problem(`${resource} ${id} ${detail}`, `${self} recovery ${command}`);
+    }),
+  ];
+  const more =
+    lines.length > shownMax
+      ? [problem(`${lines.length - shownMax} more`, `${self} recovery list`)]
+      : [];
+  const opening = `the database was restored (noticed ${since}); automatic deletions and scaling are paused`;
+  return [
+    problem(opening, `${self} recovery list, then ${self} recovery finish`),
+    ...lines.slice(0, shownMax),
+    ...more,
+  ];
+}
+
+export const problem = (what: string, command: string): string =>
+  `recovery: ${what}. Remedy: ${command}`;

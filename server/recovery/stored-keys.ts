@@ -1,0 +1,69 @@
+/** Volume keys in the store, encrypted under the cluster's secret, which is in no table (docs/formats/control-record.md). */
+import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import { Type } from 'typebox';
+import type { KeyCopies, KeyCopy } from '#cloud/secret';
+import type { Tables } from '#cluster';
+import { Failure, type Random } from '#common';
+import { ControlRecords } from './control-records.ts';
+
+const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
+const nonceBytes = 12;
+const tagBytes = 16;
+
+export interface StoredKeysParts {
+  readonly tables: Tables;
+  readonly secret: Buffer;
+  readonly random: Random;
+}
+
+export class StoredKeys implements KeyCopies {
+  private readonly records: ControlRecords<typeof schema>;
+  private readonly kind: string;
+  private readonly root: Buffer;
+  private readonly random: Random;
+
+  constructor(kind: 'volume-key' | 'operator-key', { tables, secret, random }: StoredKeysParts) {
+    this.records = new ControlRecords(tables, kind, schema);
+    this.kind = kind;
+    this.root = Buffer.from(hkdfSync('sha256', secret, '', 'pileus volume keys', 32));
+    this.random = random;
+  }
+
+  async find(id: string): Promise<KeyCopy | undefined> {
+    const record = await this.records.find(id);
+    if (record === undefined) return undefined;
+    const bytes = Buffer.from(record.sealed, 'base64');
+    try {
+      const opener = createDecipheriv('aes-256-gcm', this.root, bytes.subarray(0, nonceBytes));
+      opener.setAAD(this.nameOf(id)).setAuthTag(bytes.subarray(nonceBytes, nonceBytes + tagBytes));
+      const key = Buffer.concat([
+        opener.update(bytes.subarray(nonceBytes + tagBytes)),
+        opener.final(),
+      ]);
+      return { key, projectId: record.projectId };
+    } catch (cause) {
+      const message = "A stored volume key cannot be decrypted with this cluster's secret";
+      throw new Failure('corrupt', 'stored-key-unreadable', message, { facts: { id }, cause });
+    }
+  }
+
+  async put(id: string, { key, projectId }: KeyCopy): Promise<void> {
+    const nonce = this.random.bytes(nonceBytes);
+    const cipher = createCipheriv('aes-256-gcm', this.root, nonce).setAAD(this.nameOf(id));
+    const text = Buffer.concat([cipher.update(key), cipher.final()]);
+    const sealed = Buffer.concat([nonce, cipher.getAuthTag(), text]).toString('base64');
+    await this.records.put(id, { projectId, sealed });
+  }
+
+  delete(id: string): Promise<void> {
+    return this.records.delete(id);
+  }
+
+  ids(): AsyncIterable<string> {
+    return this.records.ids();
+  }
+
+  private nameOf(id: string): Buffer {
+    return Buffer.from(`${this.kind}/${id}`);
+  }
+}

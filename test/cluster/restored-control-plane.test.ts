@@ -1,0 +1,263 @@
+/** The control plane is backed up, the cloud is used, and the backup is restored. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { dataFolder } from '#membership/data-folder';
+import type { CloudStatus } from '#server/cloud-types';
+import { call } from '#server/control/client';
+import type { ActionLine, RecoveryReport } from '#server/recovery/report';
+import { pileus, runOk, TestCloud } from '../support/cloud.ts';
+import { VolumeApi } from '../support/volume-api.ts';
+
+let cloud: TestCloud;
+let api: VolumeApi;
+const passphrase = { input: 'the way back' };
+const made = {
+  binned: '',
+  doomed: '',
+  rotated: '',
+  retyped: '',
+  grown: '',
+  deleted: '',
+  backedUp: '',
+  newer: '',
+  unwanted: '',
+  orphaned: '',
+};
+const later = { snapshot: '', full: '', incremental: '', attachment: '', lostImage: '' };
+
+const control = async <T>(name: string, args = {}) =>
+  (await call(dataFolder(cloud.data), name, args)) as T;
+const report = () => control<RecoveryReport>('recovery-list');
+const show = async (kind: string, id: string) =>
+  (await api.call('GET', `/${kind}s/${id}`)).body[kind];
+const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 60_000 });
+const reaches = (kind: string, id: string, status: string | undefined) =>
+  eventually(async () => expect((await show(kind, id))?.status).toBe(status));
+const uriOf = (id: string) => `nbd+unix:///${id}?socket=${join(cloud.data, 'run', 'nbd.sock')}`;
+const io = (id: string, command: string) =>
+  runOk('qemu-io', ['-f', 'raw', '-c', command, uriOf(id)]);
+const write = (id: string) => io(id, 'write -P 7 0 64k');
+const expectData = async (id: string) =>
+  expect(await io(id, 'read -P 7 0 64k')).toMatch(/^read 65536/);
+
+async function make(kind: string, fields: object): Promise<string> {
+  const { id } = (await api.ok('POST', `/${kind}s`, { [kind]: fields }))[kind];
+  await reaches(kind, id, 'available');
+  return id;
+}
+
+async function act(id: string, action: object): Promise<void> {
+  await api.ok('POST', `/volumes/${id}/action`, action);
+  await reaches('volume', id, 'available');
+}
+
+async function image(method: string, path: string, body?: object | Buffer): Promise<Response> {
+  const type = Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json';
+  const headers = {
+    'x-auth-token': api.token,
+    ...(body === undefined ? {} : { 'content-type': type }),
+  };
+  const sent =
+    body === undefined ? null : Buffer.isBuffer(body) ? new Uint8Array(body) : JSON.stringify(body);
+  return await fetch(`${new URL(cloud.info.endpoints.image).origin}/image/v2/images${path}`, {
+    method,
+    headers,
+    body: sent,
+  });
+}
+
+const newImage = async () =>
+  (
+    (await (await image('POST', '', { disk_format: 'raw', container_format: 'bare' })).json()) as {
+      id: string;
+    }
+  ).id;
+
+/** A volume in a project that is created for it and then deleted. */
+async function orphanedVolume(): Promise<string> {
+  const admin = api;
+  const identity = async (method: string, path: string, body?: object) => {
+    const type = body === undefined ? {} : { 'content-type': 'application/json' };
+    const request = {
+      method,
+      headers: { 'x-auth-token': admin.token, ...type },
+      body: body === undefined ? null : JSON.stringify(body),
+    };
+    const response = await fetch(`${cloud.info.endpoints.identity}${path}`, request);
+    expect(response.ok).toBe(true);
+    return JSON.parse((await response.text()) || '{}');
+  };
+  const { project } = await identity('POST', '/projects', { project: { name: 'short-lived' } });
+  const [user] = (await identity('GET', `/users?name=${cloud.info.admin.username}`)).users;
+  const [role] = (await identity('GET', '/roles?name=member')).roles;
+  await identity('PUT', `/projects/${project.id}/users/${user.id}/roles/${role.id}`);
+  api = await VolumeApi.open(cloud, project.name);
+  const id = await make('volume', { size: 1 });
+  await write(id);
+  await identity('DELETE', `/projects/${project.id}`);
+  api = await VolumeApi.open(cloud);
+  return id;
+}
+
+async function restart(): Promise<void> {
+  await cloud.restart();
+  api = await VolumeApi.open(cloud);
+}
+
+beforeAll(async () => {
+  cloud = await TestCloud.start(
+    'restored',
+    'image: { guest: false, volumes: false, sweepMs: 100 }\ncloud: { partPower: 6 }\ncompute: { hypervisor: fake, hosts: 1 }\n',
+  );
+  api = await VolumeApi.open(cloud);
+  const sealed = (await api.ok('POST', '/types', { volume_type: { name: 'sealed' } })).volume_type
+    .id;
+  await api.ok('POST', `/types/${sealed}/encryption`, {
+    encryption: { provider: 'luks', control_location: 'front-end' },
+  });
+  for (const name of ['binned', 'doomed', 'retyped', 'grown', 'deleted'] as const)
+    made[name] = await make('volume', { size: 1, name });
+  for (const name of ['rotated', 'backedUp'] as const)
+    made[name] = await make('volume', { size: 1, name, volume_type: sealed });
+  for (const id of [made.binned, made.rotated, made.retyped, made.backedUp]) await write(id);
+  for (const id of [made.binned, made.doomed])
+    await api.ok('DELETE', `/volumes/${id}?restorable=true`);
+  later.lostImage = await newImage();
+  await image('PUT', `/${later.lostImage}/file`, Buffer.alloc(4096, 1));
+  const backup = join(cloud.data, '..', 'backup');
+  await cloud.pileus(['backup', backup], passphrase);
+
+  await act(made.binned, { restore: null });
+  await act(made.rotated, { 'pileus:rotate-key': {} });
+  await act(made.retyped, { 'os-retype': { new_type: sealed, migration_policy: 'on-demand' } });
+  await act(made.grown, { 'os-extend': { new_size: 3 } });
+  await api.ok('DELETE', `/volumes/${made.deleted}`);
+  await reaches('volume', made.deleted, undefined);
+  later.snapshot = await make('snapshot', { volume_id: made.grown });
+  later.full = await make('backup', { volume_id: made.backedUp });
+  later.incremental = await make('backup', { volume_id: made.backedUp, incremental: true });
+  await act(made.backedUp, { 'pileus:rotate-key': {} });
+  const attachment = { volume_uuid: made.grown, connector: { host: 'client' } };
+  later.attachment = (await api.ok('POST', '/attachments', { attachment })).attachment.id;
+  for (const name of ['newer', 'unwanted'] as const)
+    made[name] = await make('volume', { size: 1, name, volume_type: sealed });
+  await write(made.newer);
+  made.orphaned = await orphanedVolume();
+  await control('volume-create', { name: 'operator', size: 1 << 20, encrypt: 'mine' });
+  await image('DELETE', `/${later.lostImage}`);
+  await image('PUT', `/${await newImage()}/file`, Buffer.alloc(8192, 2));
+  // Until the sweeper has deleted the image's data. Only the operator's volume is unknown then.
+  await eventually(async () => expect((await report()).differences).toHaveLength(1));
+
+  await cloud.down();
+  await cloud.pileus(['restore', backup], passphrase);
+  await restart();
+});
+
+afterAll(() => cloud.remove());
+
+test('operations are held, and status and doctor say what to type', async () => {
+  const { cause, held } = await report();
+  expect([cause, held.map(({ resource_id }) => resource_id).sort()]).toEqual([
+    'command',
+    [made.binned, made.doomed].sort(),
+  ]);
+  expect((await control<CloudStatus>('status')).healthy).toBe(true);
+  const { stdout } = await pileus(['doctor', '--data', cloud.data]);
+  expect(stdout).toContain(`recovery release|cancel ${held[0]?.id}`);
+  expect(stdout).toContain(`recovery adopt|delete ${made.newer}`);
+  await expect(control('recovery-finish', { force: true })).rejects.toMatchObject({
+    code: 'operations-held',
+  });
+});
+
+test('every key that stored data needs is there', async () => {
+  for (const id of [made.rotated, made.retyped, made.newer]) await expectData(id);
+  expect((await show('volume', made.retyped)).volume_type).toBe('sealed');
+  expect(fs.existsSync(join(cloud.data, 'secrets', 'volume-key-mine'))).toBe(true);
+  await expectData(
+    await make('volume', { size: 1, volume_type: 'sealed', backup_id: later.incremental }),
+  );
+});
+
+test('what is safe was repaired', async () => {
+  expect(await show('volume', made.grown)).toMatchObject({
+    size: 3,
+    status: 'in-use',
+    attachments: [{ attachment_id: later.attachment }],
+  });
+  expect((await show('snapshot', later.snapshot)).status).toBe('available');
+  expect((await show('backup', later.full)).has_dependent_backups).toBe(true);
+  expect((await show('volume', made.deleted)).status).toBe('error');
+  expect(await (await image('GET', `/${later.lostImage}`)).json()).toMatchObject({
+    status: 'killed',
+  });
+  expect((await report()).repaired.map(({ id }) => id)).toContain(made.grown);
+  await api.ok('DELETE', `/volumes/${made.backedUp}`);
+  await reaches('volume', made.backedUp, undefined);
+});
+
+test('a volume outlives its project, and is found although the database never knew that project', async () => {
+  const ids = [made.orphaned];
+  expect(await control('recovery-adopt', { ids })).toMatchObject([
+    { ok: false, result: expect.stringContaining('--project') },
+  ]);
+  expect(await control('recovery-adopt', { ids, project: 'admin' })).toMatchObject([{ ok: true }]);
+  expect((await show('volume', made.orphaned))['os-vol-tenant-attr:tenant_id']).toBe(api.project);
+  await expectData(made.orphaned);
+});
+
+test('the operator decides the rest', async () => {
+  const { held, differences } = await report();
+  const operationOf = (volume: string) =>
+    held.find(({ resource_id }) => resource_id === volume)?.id ?? '';
+  await control('recovery-cancel', { ids: [operationOf(made.binned)] });
+  expect((await show('volume', made.binned)).status).toBe('available');
+  await expectData(made.binned);
+  await control('recovery-release', { ids: [operationOf(made.doomed)] });
+
+  // One wrong id changes nothing.
+  await expect(control('recovery-delete', { ids: [made.newer, made.grown] })).rejects.toMatchObject(
+    { code: 'no-such-difference' },
+  );
+  const content = differences.find(({ resource }) => resource === 'image')?.id ?? '';
+  const adopted: ActionLine[] = JSON.parse(
+    await cloud.pileus(['recovery', 'adopt', made.newer, content, '--json']),
+  );
+  expect(adopted.map(({ ok }) => ok)).toEqual([true, true]);
+  expect(await show('volume', made.newer)).toMatchObject({
+    name: 'newer',
+    status: 'available',
+    encrypted: true,
+  });
+  expect(Buffer.from(await (await image('GET', `/${content}/file`)).arrayBuffer())).toEqual(
+    Buffer.alloc(8192, 2),
+  );
+  await control('recovery-delete', { ids: [made.unwanted] });
+  await control('recovery-delete', { ids: null });
+  await reaches('volume', made.deleted, undefined);
+  await expectData(made.newer);
+  expect(await control('recovery-finish', { force: false })).toMatchObject([
+    { detail: expect.stringContaining('"operator"') },
+  ]);
+  expect(
+    (await control<CloudStatus>('status')).problems.filter((one) => one.startsWith('recovery')),
+  ).toEqual([]);
+});
+
+test('an older copy of the database is noticed, and an ordinary start is not taken for one', async () => {
+  const [state, copy] = [join(cloud.data, 'state'), join(cloud.data, '..', 'state')];
+  cloud.killNine();
+  fs.cpSync(state, copy, { recursive: true });
+  await restart();
+  expect((await report()).cause).toBeNull();
+  await cloud.down();
+  fs.rmSync(state, { recursive: true });
+  fs.renameSync(copy, state);
+  await cloud.restart();
+  expect(await report()).toMatchObject({
+    cause: 'generation',
+    held: [{ resource_id: made.doomed }],
+  });
+});
