@@ -23,6 +23,18 @@ describe('rows over three devices', () => {
     expect((await tables.delete(ref('a'))).previous).toBeUndefined();
   });
 
+  it('writes under a given version, which loses against every newer one', async () => {
+    const { tables } = new World().cluster();
+    const older = (await tables.put(ref('head'), value('1'))).version;
+    const newer = (await tables.put(ref('head'), value('2'))).version;
+    expect(await tables.putAt(ref('a'), value('one'), { version: older })).toBe(true);
+    expect(await tables.putAt(ref('a'), value('one'), { version: older })).toBe(true);
+    expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('one');
+    expect(await tables.putAt(ref('a'), undefined, { version: newer })).toBe(true);
+    expect(await tables.putAt(ref('a'), value('one'), { version: older })).toBe(false);
+    expect(await tables.lookUp(ref('a'))).toEqual({ row: undefined, deletedAs: newer });
+  });
+
   it('costs one accept per device for a write and two reads of three for a read', async () => {
     const world = new World();
     const { tables } = world.cluster();

@@ -75,6 +75,15 @@ export interface UpdateOptions {
   readonly body?: boolean;
   /** As in `WriteOptions`. */
   readonly frees?: boolean;
+  /** The caller has just read the row and expects to change it, so the read that would come first is skipped. */
+  readonly wasRead?: boolean;
+  /** Called whenever the update takes a version, before the change decides what is written under it. */
+  readonly onVersion?: () => void;
+}
+
+export interface PutAt extends Pick<WriteOptions, 'allow' | 'frees'> {
+  /** Invariant: everybody who writes this row under this version writes the same value. */
+  readonly version: Version;
 }
 
 export interface WriteOutcome {
@@ -104,7 +113,7 @@ export interface ListRequest {
   readonly table: string;
   readonly partition: string;
   readonly prefix?: string;
-  /** Collapses names that share a prefix up to and including the delimiter (searched for after `prefix`). */
+  /** Collapses names that share a prefix up to and including the delimiter (searched for after `prefix`, and not after a NUL, where a name ends and its id begins). */
   readonly delimiter?: string;
   /** Exclusive start (names > marker; in reverse, names < marker). */
   readonly marker?: string;
@@ -115,6 +124,8 @@ export interface ListRequest {
   readonly reverse?: boolean;
   /** Entries (rows and collapsed prefixes together), 1 to 10,000. */
   readonly limit: number;
+  /** Rows for which this is true are treated as absent: they are not listed and open no collapsed prefix. */
+  readonly skip?: (row: StoredRow) => boolean;
   /** Instead of `partition` alone. */
   readonly spread?: Spread;
 }
@@ -165,6 +176,11 @@ export interface Tables {
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome>;
   /** Leaves a tombstone; deleting what is not there is fine. */
   delete(ref: RowRef, options?: WriteOptions): Promise<WriteOutcome>;
+  /**
+   * Writes a value, or a tombstone for undefined, under a version that was read from another row. Any process may repeat it at any time.
+   * False when the row has met a newer version or is moving: the caller then uses `update`.
+   */
+  putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean>;
   /** Linearizable compare-and-set over the primaries (always `strict`). */
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;

@@ -62,6 +62,7 @@ export class MemoryStore {
         const rows = this.partition(table, partition);
         return { rows: rows.length, bytes: rows.reduce((sum, row) => sum + row.bytes, 0) };
       }),
+    putAt: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes choose no row versions')),
     carry: () => Promise.reject(new Failure('bug', 'not-here', 'Volumes have no rows that move')),
   };
 

@@ -101,7 +101,7 @@ class ListingWalk {
       this.ended = true;
       return undefined;
     }
-    if (row.deleted) return undefined;
+    if (row.deleted || this.request.skip?.(row) === true) return undefined;
     const group = this.groupOf(row.sort);
     if (group === undefined) this.entries.push({ row });
     // The marker may be a group that the last page ended with: everything in it has been shown.
@@ -113,7 +113,8 @@ class ListingWalk {
     const { delimiter } = this.request;
     if (delimiter === undefined || delimiter === '') return undefined;
     const found = sort.indexOf(delimiter, this.prefix.length);
-    return found < 0 ? undefined : sort.slice(0, found + delimiter.length);
+    if (found < 0 || sort.lastIndexOf('\0', found) >= 0) return undefined;
+    return sort.slice(0, found + delimiter.length);
   }
 
   private past(group: string): Position {

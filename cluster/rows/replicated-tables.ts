@@ -14,6 +14,7 @@ import type {
   ListRequest,
   PartitionTotals,
   Passage,
+  PutAt,
   RowChange,
   RowRef,
   RowValue,
@@ -85,6 +86,12 @@ export class ReplicatedTables implements Tables {
     return this.write(ref, undefined, options);
   }
 
+  async putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+    if (ref.passage !== undefined) return false;
+    const key = keyOf(this.core.hasher, ref);
+    return await this.core.epochs.within(() => this.writer.writeAt(key, value, options));
+  }
+
   private write(
     ref: RowRef,
     value: RowValue | undefined,
@@ -118,15 +125,18 @@ export class ReplicatedTables implements Tables {
   private async change(
     key: RowKey,
     change: RowChange,
-    { body = false, frees }: UpdateOptions,
+    options: UpdateOptions,
   ): Promise<UpdateOutcome> {
+    const { body = false, wasRead = false } = options;
+    const write = () => this.core.epochs.within(() => this.register.update(key, change, options));
+    if (wasRead) return write();
     const present = await this.read(key, body);
     if (isMoved(present)) throw rowMoved(key);
     const previous = liveRow(present);
     const decided = decide(change, present);
     if (decided.error !== undefined) throw decided.error.thrown;
     if (decided.value === 'keep') return { version: previous?.version, changed: false, previous };
-    return this.core.epochs.within(() => this.register.update(key, change, { frees }));
+    return write();
   }
 
   /** See `Cluster.renew`. */

@@ -47,6 +47,7 @@ interface RegisterUpdate {
   /** An accept of the same change that was sent before, outside the register, and is open. */
   readonly sent?: OpenAttempt;
   readonly frees?: boolean | undefined;
+  readonly onVersion?: () => void;
 }
 
 /** What an update remembers from one attempt to the next. */
@@ -86,11 +87,12 @@ export class RowRegister {
   async update(
     key: RowKey,
     change: RowChange,
-    { sent, frees = false }: RegisterUpdate = {},
+    { sent, frees = false, onVersion }: RegisterUpdate = {},
   ): Promise<UpdateOutcome> {
     const past: Past = { open: sent === undefined ? [] : [sent], decisions: 0 };
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
+      onVersion?.();
       const promised = await this.prepare(key, frees);
       if (promised === undefined) continue;
       const attempted = await this.proceed(key, change, promised, past);

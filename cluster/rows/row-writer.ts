@@ -16,6 +16,7 @@ import { awakeFirst, gather } from '../gather.ts';
 import { handoffSpare, putAside } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
+  PutAt,
   RowChange,
   RowValue,
   StoredRow,
@@ -58,6 +59,16 @@ export class RowWriter {
     throw new Failure('unreachable', 'no-quorum', 'A write lost too often against newer ones', {
       facts: { what: 'write', table: key.table },
     });
+  }
+
+  /** See `Tables.putAt`. A copy that only a minority took does no harm: it is the value that belongs to its version. */
+  async writeAt(key: RowKey, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+    options.allow?.();
+    const write = freeing(writeOf(key, options.version, value), options.frees);
+    const { verdict, quorum } = await this.send(write, 'strict');
+    if (verdict === 'enough') return true;
+    if (quorum.newestRefusal === undefined) throw quorumFailure('write', quorum.failures);
+    return false;
   }
 
   private async send(write: RowWrite, mode: WriteMode): Promise<Sent> {

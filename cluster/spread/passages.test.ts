@@ -38,7 +38,7 @@ class Follower {
       }
     };
     const moving: Tables = {
-      ...{ list: tables.list, totals: tables.totals, carry: tables.carry },
+      ...{ list: tables.list, totals: tables.totals, carry: tables.carry, putAt: tables.putAt },
       get: (_, want) => at((here) => tables.get(here, want)),
       lookUp: (_, want) => at((here) => tables.lookUp(here, want)),
       put: (_, value, options) => at((here) => tables.put(here, value, options)),

@@ -12,6 +12,7 @@ import type {
   ListPage,
   ListRequest,
   PartitionTotals,
+  PutAt,
   RowChange,
   RowRef,
   RowValue,
@@ -56,6 +57,14 @@ export class SpreadTables implements Tables {
     this.onWrite(ref.partition);
     return this.within(ref.partition, false, (map) =>
       this.tables.put(placeRow(ref, map), value, options),
+    );
+  }
+
+  putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+    if (!isSpread(ref.table)) return this.tables.putAt(ref, value, options);
+    this.onWrite(ref.partition);
+    return this.within(ref.partition, false, (map) =>
+      this.tables.putAt(placeRow(ref, map), value, options),
     );
   }
 

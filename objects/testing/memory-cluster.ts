@@ -12,7 +12,8 @@ import type {
   StoredRow,
   Tables,
 } from '#cluster';
-import { compareUtf8, Failure, type Random, randomHex, systemRandom } from '#common';
+import { type Clock, compareUtf8, Failure, type Random, randomHex, systemRandom } from '#common';
+import { compareVersions, type Version } from '#wire';
 
 export interface MemoryCluster {
   readonly tables: Tables;
@@ -25,11 +26,12 @@ export interface MemoryCluster {
 
 type Partition = Map<string, StoredRow>;
 
-export function createMemoryCluster(random: Random = systemRandom): MemoryCluster {
+/** Row versions follow `clock`; without one they count up from a fixed time. */
+export function createMemoryCluster(random: Random = systemRandom, clock?: Clock): MemoryCluster {
   const partitions = new Map<string, Partition>();
   const stored = new Map<string, Buffer>();
   const cluster: MemoryCluster = {
-    tables: createTables(partitions, (operation, what) => cluster.fault(operation, what)),
+    tables: createTables(partitions, (operation, what) => cluster.fault(operation, what), clock),
     blobs: createBlobs(stored, random, (operation, what) => cluster.fault(operation, what)),
     rows: partitions,
     stored,
@@ -40,8 +42,12 @@ export function createMemoryCluster(random: Random = systemRandom): MemoryCluste
 
 type Fault = (operation: string, what: string) => void;
 
-function createTables(partitions: Map<string, Partition>, fault: Fault): Tables {
-  let clockUs = 1_700_000_000_000_000;
+function createTables(partitions: Map<string, Partition>, fault: Fault, clock?: Clock): Tables {
+  let clockUs = clock === undefined ? 1_700_000_000_000_000 : 0;
+  const nextVersion = (): Version => {
+    clockUs = Math.max(clockUs + 1, clock?.nowUs() ?? 0);
+    return { timeUs: clockUs, coordinator: 1 };
+  };
   const partitionOf = (table: string, partition: string): Partition => {
     const key = `${table}/${partition}`;
     let found = partitions.get(key);
@@ -56,11 +62,10 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
     const { body: _, ...rest } = row;
     return rest;
   };
-  const write = (ref: RowRef, value: RowValue): StoredRow => {
-    clockUs += 1;
+  const write = (ref: RowRef, value: RowValue, version = nextVersion()): StoredRow => {
     const row: StoredRow = {
       sort: ref.sort,
-      version: { timeUs: clockUs, coordinator: 1 },
+      version,
       meta: Buffer.from(value.meta),
       bytes: value.bytes,
       bodyLength: value.body.length,
@@ -70,10 +75,8 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
     return row;
   };
   const tombstones = new Map<string, StoredRow['version']>();
-  const remove = (ref: RowRef) => {
+  const remove = (ref: RowRef, version = nextVersion()) => {
     partitionOf(ref.table, ref.partition).delete(ref.sort);
-    clockUs += 1;
-    const version = { timeUs: clockUs, coordinator: 1 };
     tombstones.set(describe(ref), version);
     return version;
   };
@@ -107,6 +110,17 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
       fault('get', describe(asked));
       return find(arrived(asked), want);
     },
+    putAt: async (ref, value, { version, allow }) => {
+      fault(value === undefined ? 'delete' : 'put', describe(ref));
+      if (ref.passage !== undefined) return false;
+      allow?.();
+      const { row, deletedAs } = find(ref, undefined);
+      const held = row?.version ?? deletedAs;
+      const order = held === undefined ? 1 : compareVersions(version, held);
+      if (order > 0 && value === undefined) remove(ref, version);
+      if (order > 0 && value !== undefined) write(ref, value, version);
+      return order >= 0;
+    },
     put: async (asked, value) => {
       fault('put', describe(asked));
       const ref = arrived(asked);
@@ -124,6 +138,7 @@ function createTables(partitions: Map<string, Partition>, fault: Fault): Tables 
       fault('update', describe(asked));
       const ref = arrived(asked);
       const { row: present, deletedAs } = find(ref, want);
+      want?.onVersion?.();
       const next = change(present, deletedAs);
       const previous = withoutBody(present);
       if (next === 'keep') return { version: present?.version, changed: false, previous };
@@ -173,15 +188,15 @@ function listPartition(rows: Partition, request: ListRequest): ListPage {
   const entries: ListEntry[] = [];
   let last: string | undefined;
   for (const name of names) {
+    const row = rows.get(name);
+    if (row === undefined || request.skip?.(row) === true) continue;
     const cut = delimiter === undefined ? -1 : name.indexOf(delimiter, prefix.length);
-    if (cut >= 0 && delimiter !== undefined) {
+    if (cut >= 0 && delimiter !== undefined && name.lastIndexOf('\0', cut) < 0) {
       const collapsed = name.slice(0, cut + delimiter.length);
       if (collapsed !== last) entries.push({ prefix: collapsed });
       last = collapsed;
       continue;
     }
-    const row = rows.get(name);
-    if (row === undefined) continue;
     const { body: _, ...rest } = row;
     entries.push({ row: rest });
   }
