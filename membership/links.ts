@@ -13,7 +13,7 @@ import { fingerprintOf } from './certificates.ts';
 import { type ClusterMap, encodeMap } from './cluster-map.ts';
 import type { Membership, Told } from './membership.ts';
 import { PeerWork } from './peer-work.ts';
-import { version, worksWith } from './version.ts';
+import { abilities, version, worksWith } from './version.ts';
 
 export const nodeAlpn = { node: 'pileus-node/1', join: 'pileus-join/1' } as const;
 
@@ -59,16 +59,15 @@ export class Links implements Told {
   /** One of ours has connected. */
   async welcome(socket: TLSSocket): Promise<void> {
     const asking = new Asking(socket, { clock: systemClock });
-    const hello = await asking.call('hello', {});
+    const hello = await asking.call('hello', { abilities });
     if (!Value.Check(Hello, hello))
       throw new Failure('invalid', 'bad-hello', 'A node does not say what it must');
-    const { name, role } = hello;
+    const { name } = hello;
     this.check(hello, socket);
     this.refused.delete(name);
     this.links.get(name)?.asking.close();
     const sinceUs = systemClock.nowUs();
-    const { abilities = [] } = hello;
-    const link: Link = { role, version: hello.version, abilities, sinceUs, asking, epoch: 0 };
+    const link: Link = { abilities: [], ...hello, sinceUs, asking, epoch: 0 };
     this.links.set(name, link);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
     void asking.ended.then(() => {

@@ -19,6 +19,8 @@ export interface NodeLinkParts {
   takeUp(map: ClusterMap): Promise<number>;
   /** The controller is out of reach: heard at each attempt. */
   unheard?(): void;
+  /** The controller has said what its program can do; releases before `version-heads` say nothing. */
+  greeted?(abilities: readonly unknown[]): void;
 }
 
 const againMs = 1000;
@@ -35,7 +37,11 @@ export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
 async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
   const { name, role, log } = parts;
   const calls = {
-    hello: async () => ({ name, role, version, abilities }),
+    hello: async (args: unknown) => {
+      const { abilities: theirs } = args as { readonly abilities?: unknown };
+      parts.greeted?.(Array.isArray(theirs) ? theirs : []);
+      return { name, role, version, abilities };
+    },
     ...workCalls(parts.work),
     map: async (args: unknown) => {
       const { map: document } = args as { readonly map?: unknown };

@@ -17,6 +17,11 @@ function conditionFailed(condition: string): Error {
   });
 }
 
+/** The object is no longer what a rule wanted to delete: see `DeleteOptions.onlyIf`. */
+export function notJustified(): Error {
+  return conditionFailed('only-if');
+}
+
 /** Throws `condition-failed`, or `object-missing` for an If-Match on nothing. */
 export function checkConditions(
   conditions: WriteConditions,

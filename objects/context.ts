@@ -8,7 +8,7 @@ import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { KeyedLocks } from './keyed-locks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
-import type { Gravestones } from './versions/gravestones.ts';
+import type { UnfinishedChanges } from './versions/unfinished-changes.ts';
 
 export interface ObjectContext {
   readonly tables: Tables;
@@ -21,7 +21,9 @@ export interface ObjectContext {
   readonly shardMaps: ShardMaps;
   readonly garbage: BlobGarbage;
   readonly coding: CodingPolicies;
-  readonly gravestones: Gravestones;
+  readonly unfinished: UnfinishedChanges;
+  /** API nodes that cannot read what a change of versions writes. */
+  readonly withoutVersionHeads: () => readonly string[];
   readonly locks: KeyedLocks;
   /** Counts the bytes of `spareBodyBytes`. */
   readonly spareBodyMemory: Gate;

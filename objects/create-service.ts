@@ -20,8 +20,8 @@ import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { SpreadTables } from './shards/spread-tables.ts';
 import { createUploads } from './uploads/uploads.ts';
-import { finishDeletion } from './versions/delete-version.ts';
-import { Gravestones } from './versions/gravestones.ts';
+import { finishChanges } from './versions/change-versions.ts';
+import { UnfinishedChanges } from './versions/unfinished-changes.ts';
 
 export interface ObjectServiceOptions {
   readonly tables: Tables;
@@ -41,6 +41,8 @@ export interface ObjectServiceOptions {
    * Undefined where this process cannot know; nobody is, unless told otherwise.
    */
   readonly withoutShards?: () => readonly string[] | undefined;
+  /** API nodes over the same tables whose program cannot read object row version 4. While there are any, versions are not changed. */
+  readonly withoutVersionHeads?: () => readonly string[];
   /** For tests: all services over the same tables must agree on it. */
   readonly mapLifeMs?: number;
   /** For tests that turn versions on, or delete containers, while nobody else writes: see `change-container.ts`. */
@@ -65,10 +67,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const secret = options.secret ?? options.random.bytes(32);
   const keys = new KeyStore({ ...options, secret });
   const encryption = new ObjectEncryption(keys, options.random);
-  const gravestones = new Gravestones({
-    ...options,
-    finishDeletion: (ref) => finishDeletion(context, ref),
-  });
+  const unfinished = new UnfinishedChanges(options, (ref) => finishChanges(context, ref));
   const context: ObjectContext = {
     ...options,
     cache,
@@ -79,7 +78,8 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
       options.deviceCount ?? (() => 0),
       settings.classPolicies,
     ),
-    gravestones,
+    unfinished,
+    withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
     locks: new KeyedLocks(),
     spareBodyMemory: new Gate({
       name: 'bodies',
@@ -103,7 +103,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     records: createRecords(context),
     shards,
     close: async () => {
-      await Promise.all([garbage.close(), gravestones.close()]);
+      await Promise.all([garbage.close(), unfinished.close()]);
     },
   };
 }

@@ -10,6 +10,8 @@ import type { Page } from './fields.ts';
 import { encodeJsonRow, JsonRow } from './rows/json-row.ts';
 
 const dutyTable = 'object-duty';
+/** Lifecycle rules are a way to empty a full store, and these rows are few. */
+const frees = { frees: true };
 
 export interface DutyPlace {
   readonly account: string;
@@ -46,7 +48,7 @@ function rowOf(text: string): RowValue {
 export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties {
   return {
     ensure: async (kind, place) => {
-      await tables.put(dutyRef(kind, place), rowOf(''));
+      await tables.put(dutyRef(kind, place), rowOf(''), frees);
     },
     drop: async (kind, place) => {
       await tables.delete(dutyRef(kind, place));
@@ -68,7 +70,7 @@ export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties 
       return row === undefined ? undefined : new JsonRow('d', row.meta).text('text');
     },
     note: async (name, text) => {
-      await tables.put(noteRef(name), rowOf(text));
+      await tables.put(noteRef(name), rowOf(text), frees);
     },
   };
 }

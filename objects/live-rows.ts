@@ -1,10 +1,11 @@
 /** Names, and rows as what they say: an object that is there, or none, or none any more. */
 import type { StoredRow } from '#cluster';
+import type { Facts } from '#common';
 import type { ObjectContext } from './context.ts';
 import { objectFailure } from './failures.ts';
 import { noFields } from './fields.ts';
 import type { ObjectFields, ObjectInfo, ObjectKind, ObjectRef } from './object-service.ts';
-import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
+import { decodeObjectRow, holdsObject, type ObjectRow } from './rows/object-row.ts';
 
 export const defaultContentType = 'application/octet-stream';
 const nameBytesMax = 1024;
@@ -17,8 +18,8 @@ export function checkName(name: string): void {
   throw objectFailure('name-invalid', 'This cannot be the name of an object', { facts });
 }
 
-export function missing(ref: ObjectRef): Error {
-  const facts = { container: ref.container.name, object: ref.name };
+export function missing(ref: ObjectRef, more: Facts = {}): Error {
+  const facts = { container: ref.container.name, object: ref.name, ...more };
   return objectFailure('object-missing', 'There is no such object', { facts });
 }
 
@@ -26,12 +27,12 @@ export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {
   return info.deleteAtS !== undefined && info.deleteAtS * 1_000_000 <= context.clock.nowUs();
 }
 
-/** The decoded row, unless there is none or its time has come. */
+/** The decoded row, unless there is none, it is a delete marker, or its time has come. */
 export function findLive(
   context: ObjectContext,
   row: StoredRow | undefined,
 ): ObjectRow | undefined {
-  if (row === undefined) return undefined;
+  if (row === undefined || !holdsObject(row)) return undefined;
   const decoded = decodeObjectRow(row);
   return isExpired(context, decoded.info) ? undefined : decoded;
 }

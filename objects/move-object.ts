@@ -13,9 +13,9 @@ import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './objec
 import type { BodyBlob, ObjectRow } from './rows/object-row.ts';
 import { objectRef, uploadRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
-import { discard as discardVersion } from './versions/delete-version.ts';
+import { discard as discardVersion } from './versions/change-versions.ts';
 import { findVersion } from './versions/find-version.ts';
-import { toVersionRow, type VersionRow } from './versions/version-rows.ts';
+import type { VersionRow } from './versions/version-rows.ts';
 import { versioningOf } from './versions/versioning.ts';
 
 type Code = ReturnType<typeof codeOfId>;
@@ -50,12 +50,9 @@ async function findRow(
   ref: ObjectRef,
   versionId: string | undefined,
 ): Promise<ObjectRow | VersionRow> {
-  const isVersioned = versioningOf(ref.container) !== 'off';
-  if (isVersioned && versionId !== undefined)
-    return await findVersion(context, { ...ref, versionId });
-  const stored = await context.tables.get(objectRef(ref.container, ref.name));
-  const live = liveRow(context, ref, stored);
-  return isVersioned && stored !== undefined ? toVersionRow(stored) : live;
+  if (versioningOf(ref.container) !== 'off')
+    return await findVersion(context, { ...ref, versionId }, false);
+  return liveRow(context, ref, await context.tables.get(objectRef(ref.container, ref.name)));
 }
 
 function liesAs({ id, length }: BodyBlob, code: Code): boolean {

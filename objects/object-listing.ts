@@ -4,7 +4,7 @@ import { skipCollapsed } from './accounts/accounts.ts';
 import type { Container, ListObjects, ObjectListEntry } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
-import { decodeSummary } from './rows/object-row.ts';
+import { decodeSummary, holdsObject } from './rows/object-row.ts';
 import { objectTable } from './rows/tables.ts';
 
 function toEntry(entry: ListEntry): ObjectListEntry {
@@ -20,6 +20,11 @@ export async function listObjects(
     table: objectTable,
     partition: container.id,
     ...skipCollapsed(request),
+    skip: (row) => {
+      if (holdsObject(row)) return false;
+      context.unfinished.add({ container, name: row.sort });
+      return true;
+    },
   });
   return { entries: page.entries.map(toEntry), more: page.more };
 }

@@ -107,6 +107,8 @@ export interface PutObject extends ObjectRef, ObjectFields {
   readonly conditions?: WriteConditions;
   readonly mode?: WriteMode;
   readonly kind?: ObjectKind;
+  /** An empty object that records a deletion in a container without versions, so full devices accept it. */
+  readonly frees?: boolean;
   /** Encrypts the body; its fields are kept with the object. */
   readonly encryption?: WriteKey;
   /** For an object that was written elsewhere, and when: now, unless it is said. */
@@ -169,9 +171,29 @@ export interface ReadChoice extends VersionChoice {
 export interface UpdateOptions extends VersionChoice {
   /** The change is none that `modifiedUs` tells of. */
   readonly keepModified?: boolean;
+  /** The change lets the object be deleted (a time of expiry, the end of a legal hold), so full devices accept it. */
+  readonly frees?: boolean;
+}
+
+/** What is about to be deleted, in the state that the deletion is atomic with. */
+export interface DeletionFacts {
+  /** With its present settings. */
+  readonly container: Container;
+  readonly info: ObjectInfo;
+  readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
+  /** A delete marker that is the only version of its name. */
+  readonly isExpiredMarker: boolean;
+  /** Of a noncurrent version: when the next newer one was written. */
+  readonly noncurrentSinceUs: number | undefined;
+  /** How many noncurrent versions are newer, counted up to `newerCountedMax`. */
+  readonly newerNoncurrent: number;
 }
 
 export interface DeleteOptions extends VersionChoice {
+  /** For deletions by rule: fails `condition-failed` unless there is something to delete and this is true of it. May be called again. */
+  readonly onlyIf?: (facts: DeletionFacts) => boolean;
+  readonly newerCountedMax?: number;
   readonly mode?: WriteMode;
   readonly conditions?: WriteConditions;
   /** The caller may, and wants to, delete a version under governance. */
@@ -221,6 +243,8 @@ export interface ObjectOperations {
   restore(ref: ObjectRef, choice: Required<VersionChoice>): Promise<ObjectInfo>;
   /** Server-side: the bytes are read and written anew. */
   copy(request: CopyObject): Promise<PutOutcome>;
+  /** A copy that shares the source's bytes, for deletions that move an object while the store is full. False where either container is versioned. */
+  link(source: ObjectRef, target: ObjectRef): Promise<boolean>;
   /**
    * Makes the target of the sources' bytes by reference: nothing is copied, and it keeps them when the sources go. Undefined where that
    * cannot be done (small bodies, which lie in rows; a key that the client keeps). Fails `object-missing`, or `segment-changed`

@@ -7,6 +7,7 @@ import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { holdBlobs } from './blobs/hold-blobs.ts';
 import { lendBlobs } from './blobs/lend-blobs.ts';
+import { linkObject } from './blobs/link-object.ts';
 import { openStored } from './blobs/stored-object.ts';
 import { checkConditions } from './conditions.ts';
 import { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
@@ -34,10 +35,8 @@ import { replaceOnly } from './replace-only.ts';
 import { encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
-import { discard as discardVersion } from './versions/delete-version.ts';
-import { findVersion, hiddenBy, versionMissing } from './versions/find-version.ts';
-import { putVersion } from './versions/put-version.ts';
-import { restoreVersion } from './versions/restore-version.ts';
+import { findVersion, readVersions, versionMissing } from './versions/find-version.ts';
+import { putVersion, restoreVersion } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
 
 export function createObjects(context: ObjectContext): ObjectOperations {
@@ -62,6 +61,7 @@ export function createObjects(context: ObjectContext): ObjectOperations {
       );
     },
     copy: (request) => copyObject(context, request),
+    link: (source, target) => linkObject(context, source, target),
     lend: (request) => lendBlobs(context, request),
     hold: (request) => holdBlobs(context, request),
   };
@@ -82,28 +82,19 @@ async function findObject(
 ): Promise<Found> {
   checkName(ref.name);
   const versionId = choice?.versionId;
-  const isVersioned = versioningOf(ref.container) !== 'off';
-  if (isVersioned && versionId !== undefined) {
-    const row = await findVersion(context, { ...ref, versionId });
+  if (versioningOf(ref.container) !== 'off') {
+    const row = await findVersion(context, { ...ref, versionId }, body);
     // A version outlives the time at which it stops being the current one; what never was one does not.
     if (versionId === 'null' && isExpired(context, row.info))
       throw versionMissing({ ...ref, versionId });
-    return { row, body: row.stored.body };
+    return { row, body: row.body };
   }
   if (versionId !== undefined && versionId !== 'null') throw versionMissing({ ...ref, versionId });
   const want = body ? withBody : undefined;
   const stored = await context.tables.get(objectRef(ref.container, ref.name), want);
-  const live = findLive(context, stored);
-  if (live !== undefined) {
-    const row = isVersioned ? withVersionId(live) : live;
-    return { row, body: stored?.body };
-  }
-  throw isVersioned ? await hiddenBy(context, ref) : missing(ref);
-}
-
-/** A row from before versions were kept is the one called `null`. */
-function withVersionId(row: ObjectRow): ObjectRow {
-  return row.version === undefined ? { ...row, info: { ...row.info, versionId: 'null' } } : row;
+  const row = findLive(context, stored);
+  if (row === undefined) throw missing(ref);
+  return { row, body: stored?.body };
 }
 
 /** A body that will lie in its row is taken in one piece. */
@@ -161,6 +152,8 @@ async function checkEarly(
   ref: ObjectRef,
   conditions: WriteConditions,
 ): Promise<void> {
+  if (versioningOf(ref.container) !== 'off')
+    return checkConditions(conditions, (await readVersions(context, ref, false)).live);
   const row = await context.tables.get(objectRef(ref.container, ref.name));
   checkConditions(conditions, findLive(context, row)?.info);
 }
@@ -178,6 +171,8 @@ function mergeFields(fields: ObjectFields, later: ObjectFields): ObjectFields {
 
 export interface RowWriteRequest extends ObjectRef, WriteOptions {
   readonly conditions?: WriteConditions;
+  /** An earlier completion of the same upload may have taken effect. */
+  readonly isRepeat?: boolean;
 }
 
 /** Makes the object visible. On a refusal its blobs are discarded; on an unknown outcome they are left alone. */
@@ -195,7 +190,7 @@ export async function writeRow(
       return context.cache.writing(now.container, () =>
         versioningOf(now.container) === 'off'
           ? writeOnly(context, now, row, inline)
-          : writeVersion(context, now, row, inline),
+          : putVersion(context, now, row, inline),
       );
     });
   } catch (error) {
@@ -207,7 +202,7 @@ export async function writeRow(
   }
 }
 
-type RowWrite = RowWriteRequest & Pick<PresentContainer, 'isPresent'>;
+type RowWrite = RowWriteRequest & PresentContainer;
 
 /** Where versions are not kept, there is one row. */
 async function writeOnly(
@@ -218,25 +213,12 @@ async function writeOnly(
 ): Promise<PutOutcome> {
   const ref = objectRef(request.container, request.name);
   const value: RowValue = { meta: encodeObjectRow(row), bytes: row.info.size, body: inline };
-  const { previous } = await replaceOnly(context, request, ref, (live) => {
+  const write = request.conditions === undefined ? request : { ...request, isConditional: true };
+  const { previous } = await replaceOnly(context, write, ref, (live) => {
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;
   });
   return { info: row.info, replaced: dropPrevious(context, ref, previous, row) };
-}
-
-/** The same where versions are kept. */
-async function writeVersion(
-  context: ObjectContext,
-  request: RowWrite,
-  row: ObjectRow,
-  inline: Buffer,
-): Promise<PutOutcome> {
-  const put = await putVersion(context, request, row, inline);
-  // A repeated completion refers to the same blobs.
-  for (const gone of put.gone)
-    if (gone.blobs[0]?.id !== row.blobs[0]?.id) discardVersion(context, request, gone);
-  return { info: put.info, replaced: put.existed };
 }
 
 /** What is said of how the source's bytes are kept is not true of the copy's. */

@@ -1,40 +1,79 @@
 /** Replaces or deletes an object's row where versions are not kept. */
-import type { RowRef, RowValue, StoredRow, WriteOptions } from '#cluster';
+import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
+import { isFailure, messageOf } from '#common';
+import { sameVersion } from '#wire';
 import { containerChanged, type PresentContainer } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
 import { findLive } from './live-rows.ts';
-import type { ObjectRef, WriteConditions } from './object-service.ts';
+import type { ObjectRef } from './object-service.ts';
+import { decodeContainer, encodeContainer, isDeleting } from './rows/container-row.ts';
 import { decodeRowVersion, type ObjectRow } from './rows/object-row.ts';
+import { containerRef } from './rows/tables.ts';
 import { isStarting } from './versions/versioning.ts';
 
-export interface ReplaceOnly extends ObjectRef, WriteOptions, Pick<PresentContainer, 'isPresent'> {
-  readonly conditions?: WriteConditions;
+export interface ReplaceOnly extends ObjectRef, WriteOptions, PresentContainer {
+  /** The decision depends on what is there. */
+  readonly isConditional?: boolean;
 }
 
 /** `decide` sees what is there, if that matters, and throws to refuse. */
 export async function replaceOnly(
   context: ObjectContext,
-  { container, isPresent, conditions, mode, allow }: ReplaceOnly,
+  request: ReplaceOnly,
   ref: RowRef,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
+  const { container, isPresent, allow, frees = false } = request;
   const check = (): void => {
     allow?.();
     if (!isPresent()) throw containerChanged();
   };
   // One trip, whatever is there.
-  if (conditions === undefined && !isStarting(container)) {
-    const options = { allow: check, ...(mode === undefined ? {} : { mode }) };
+  if (request.isConditional !== true && !isStarting(container)) {
+    const wanted = request.mode ?? 'strict';
+    const isFirst = wanted === 'available' && container.strictOnly === true;
+    const options = {
+      allow: check,
+      frees,
+      mode: isFirst ? await allowHandoffs(context, request) : wanted,
+    };
     const value = decide(undefined);
     return value === 'delete'
       ? await context.tables.delete(ref, options)
       : await context.tables.put(ref, value, options);
   }
-  return await context.tables.update(ref, (present) => {
+  // A tombstone may hide the delete marker of a process that has already seen versioning enabled.
+  const seen = isStarting(container) ? await context.tables.lookUp(ref) : undefined;
+  if (seen?.deletedAs !== undefined) await request.renew();
+  const change = (present: StoredRow | undefined, deletedAs?: StoredRow['version']) => {
     check();
-    // Somebody has heard that versions are kept, and made one.
     if (present !== undefined && decodeRowVersion(present) !== undefined) throw containerChanged();
+    if (seen !== undefined && present === undefined && !sameVersion(seen.deletedAs, deletedAs))
+      throw containerChanged();
     const next = decide(findLive(context, present));
     return present === undefined && next === 'delete' ? 'keep' : next;
-  });
+  };
+  return await context.tables.update(ref, change, { frees });
+}
+
+/** Records in the container's row that handoff devices may acknowledge its writes. Until that succeeds, writes are `strict`. */
+async function allowHandoffs(
+  { tables, cache, log }: ObjectContext,
+  { container: { account, name, id } }: ObjectRef,
+): Promise<WriteMode> {
+  try {
+    await tables.update(containerRef(account, name), (row) => {
+      if (row === undefined) return 'keep';
+      const { strictOnly, ...rest } = decodeContainer(account, row);
+      return strictOnly === true && rest.id === id
+        ? encodeContainer(rest, isDeleting(row))
+        : 'keep';
+    });
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    log.info({ container: name, reason: messageOf(error) }, 'writing without handoff devices');
+    return 'strict';
+  }
+  cache.forget(account, name);
+  throw containerChanged();
 }

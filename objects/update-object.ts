@@ -5,12 +5,11 @@ import type { ObjectContext } from './context.ts';
 import { encryptionField, encryptionFields } from './encryption/object-encryption.ts';
 import { openMetadata } from './encryption/sealed-metadata.ts';
 import { objectFailure } from './failures.ts';
-import { checkName, infoOf, liveRow, missing } from './live-rows.ts';
+import { checkName, infoOf, isExpired, liveRow, missing } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
-import { type BodyBlob, encodeObjectRow } from './rows/object-row.ts';
+import { type BodyBlob, encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
-import { toVersionRow } from './versions/version-rows.ts';
 import { versioningOf } from './versions/versioning.ts';
 
 /** The same bytes at another place. */
@@ -23,15 +22,19 @@ export async function updateObject(
   context: ObjectContext,
   ref: ObjectRef,
   change: (present: ObjectInfo) => ObjectFields,
-  { versionId, keepModified, blobs }: UpdateOptions & { readonly blobs?: ChangedBlobs },
+  {
+    versionId,
+    keepModified,
+    blobs,
+    frees = false,
+  }: UpdateOptions & { readonly blobs?: ChangedBlobs },
 ): Promise<ObjectInfo> {
   checkName(ref.name);
   const isVersioned = versioningOf(ref.container) !== 'off';
   let info: ObjectInfo | undefined;
   let locked: ObjectInfo | undefined;
-  const decide = (present: StoredRow | undefined): RowValue => {
-    const live = liveRow(context, ref, present);
-    const old = isVersioned && present !== undefined ? toVersionRow(present) : live;
+  const decide = (old: ObjectRow): ObjectRow => {
+    if (isExpired(context, old.info)) throw missing(ref);
     if (blobs !== undefined && !sameBlobs(old.blobs, blobs.from)) throw changedMeanwhile(ref);
     const key = context.encryption.metadataKeyAtHand(old.info);
     if (key === 'not-at-hand') {
@@ -47,19 +50,26 @@ export async function updateObject(
       ...(id === undefined ? {} : { versionId: id }),
     };
     const kept = key === undefined ? info : context.encryption.seal(info, key);
-    const meta = encodeObjectRow({
+    return {
       ...old,
       info: blobs === undefined ? kept : ownBytes(kept),
       blobs: blobs?.to ?? old.blobs,
-    });
+    };
+  };
+  // If versioning was enabled meanwhile the row is a head, whose version and pending changes stay as they are.
+  const decideRow = (present: StoredRow | undefined): RowValue => {
+    const meta = encodeObjectRow(decide(liveRow(context, ref, present)));
     return { meta, bytes: present?.bytes ?? 0, body: present?.body ?? Buffer.alloc(0) };
   };
   if (versionId !== undefined && !isVersioned && versionId !== 'null')
     throw versionMissing({ ...ref, versionId });
   const write = async () => {
-    if (isVersioned && versionId !== undefined)
-      await changeVersion(context, { ...ref, versionId }, decide);
-    else await context.tables.update(objectRef(ref.container, ref.name), decide, { body: true });
+    if (isVersioned) await changeVersion(context, { ...ref, versionId, frees }, decide);
+    else
+      await context.tables.update(objectRef(ref.container, ref.name), decideRow, {
+        body: true,
+        frees,
+      });
   };
   await context.cache.writing(ref.container, () =>
     withKeyAtHand(context, write, () => {

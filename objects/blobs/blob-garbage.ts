@@ -6,7 +6,7 @@
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
 import { listAll } from '../rows/list-all.ts';
-import { type BodyBlob, decodeObjectRow } from '../rows/object-row.ts';
+import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
 import { claimLifeUs, objectTable, uploadOf, versionTable } from '../rows/tables.ts';
 import { writeAgain } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
@@ -175,6 +175,6 @@ export class BlobGarbage {
   }
 }
 
-const blobIdsOf = (row: StoredRow) => decodeObjectRow(row).blobs.map(({ id }) => id);
+const blobIdsOf = (row: StoredRow) => blobsOf(row).map(({ id }) => id);
 
 const nothing = (): void => undefined;

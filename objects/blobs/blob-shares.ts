@@ -78,11 +78,15 @@ export class BlobShares {
 
   /** A note that says nothing is none. */
   private async change(id: string, change: (present: Share) => Share): Promise<void> {
-    await this.tables.update(refOf(id), (row) => {
-      const next = change(row === undefined ? nobody : decode(row.meta));
-      if (next.borrowers.size === 0) return row === undefined ? 'keep' : 'delete';
-      return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
-    });
+    await this.tables.update(
+      refOf(id),
+      (row) => {
+        const next = change(row === undefined ? nobody : decode(row.meta));
+        if (next.borrowers.size === 0) return row === undefined ? 'keep' : 'delete';
+        return { meta: encode(next), bytes: 0, body: Buffer.alloc(0) };
+      },
+      { frees: true },
+    );
   }
 }
 

@@ -89,7 +89,7 @@ const keysOf = (system: Fields): Fields =>
   Object.fromEntries(Object.entries(system).filter(([name]) => encryptionFields.includes(name)));
 
 /** Read by a majority after the blobs were noted down: see `blob-shares.ts`. */
-async function checkSame(
+export async function checkSame(
   context: ObjectContext,
   source: ObjectRef,
   blobs: readonly BodyBlob[],

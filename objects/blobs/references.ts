@@ -4,14 +4,14 @@
  */
 import type { Referrers, ReferringRow, RowReferences, Tables } from '#cluster';
 import type { Clock } from '#common';
-import { decodeObjectRow } from '../rows/object-row.ts';
+import { blobsOf } from '../rows/object-row.ts';
 import { mapLifeMs, ShardMaps } from '../shards/shard-maps.ts';
 import { SpreadTables } from '../shards/spread-tables.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
 import { BlobShares } from './blob-shares.ts';
 
 const ofObject: RowReferences = (row, found) => {
-  for (const { id } of decodeObjectRow(storedRow(row)).blobs) found(id);
+  for (const { id } of blobsOf(storedRow(row))) found(id);
 };
 
 const ofPart: RowReferences = (row, found) => {

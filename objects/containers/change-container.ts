@@ -22,6 +22,12 @@ const stepsMax = 5;
 
 type Change = Parameters<ContainerService['update']>[2];
 
+interface Target {
+  readonly account: string;
+  readonly name: string;
+  readonly frees?: boolean;
+}
+
 interface Step {
   readonly next: Container;
   /** Versions are to be turned on, and that was only prepared. */
@@ -31,13 +37,13 @@ interface Step {
 
 export async function changeContainer(
   context: ObjectContext,
-  account: string,
-  name: string,
+  target: Target,
   change: Change,
 ): Promise<Container> {
+  const { account, name } = target;
   let wasPrepared = context.soleCoordinator === true;
   for (let steps = 0; steps < stepsMax; steps++) {
-    const step = await takeStep(context, { account, name }, change, wasPrepared);
+    const step = await takeStep(context, target, change, wasPrepared);
     context.cache.forget(account, name);
     if (step.mustSettle && context.soleCoordinator !== true)
       await context.clock.sleep(context.changeSettleMs);
@@ -51,28 +57,41 @@ export async function changeContainer(
 
 async function takeStep(
   context: ObjectContext,
-  { account, name }: { readonly account: string; readonly name: string },
+  { account, name, frees = false }: Target,
   change: Change,
   wasPrepared: boolean,
 ): Promise<Step> {
   let step: Step | undefined;
-  await context.tables.update(containerRef(account, name), (present) => {
-    if (present === undefined) throw containerMissing(account, name);
-    const container = decodeContainer(account, present);
-    const { setsVersioning = false, ...fields } = change(container);
-    const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
-    const [before, after] = [versioningOf(container), versioningOf(wanted)];
-    const isReady = wasPrepared && (context.soleCoordinator === true || isStarting(container));
-    const isPrepared = before === 'off' && after !== 'off' && !isReady;
-    step = {
-      next: isPrepared ? { ...container, system: withStarting(container.system) } : wanted,
-      isPrepared,
-      mustSettle: after !== 'off' && (before !== after || setsVersioning),
-    };
-    return encodeContainer(step.next, isDeleting(present));
-  });
+  await context.tables.update(
+    containerRef(account, name),
+    (present) => {
+      if (present === undefined) throw containerMissing(account, name);
+      const container = decodeContainer(account, present);
+      const { setsVersioning = false, ...fields } = change(container);
+      const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
+      const [before, after] = [versioningOf(container), versioningOf(wanted)];
+      const isReady = wasPrepared && (context.soleCoordinator === true || isStarting(container));
+      const isPrepared = before === 'off' && after !== 'off' && !isReady;
+      const mustSettle = after !== 'off' && (before !== after || setsVersioning);
+      const changed = mustSettle ? withVersioningSince(context, wanted) : wanted;
+      step = {
+        next: isPrepared ? { ...container, system: withStarting(container.system) } : changed,
+        isPrepared,
+        mustSettle,
+      };
+      return encodeContainer(step.next, isDeleting(present));
+    },
+    { frees },
+  );
   if (step === undefined) throw containerMissing(account, name);
   return step;
+}
+
+/** Not where handoff devices may still hold acknowledged writes from before versioning: settling a head would discard them. */
+function withVersioningSince(context: ObjectContext, next: Container): Container {
+  if (next.strictOnly !== true) return next;
+  const settleMs = context.soleCoordinator === true ? 0 : context.changeSettleMs;
+  return { ...next, versioningSinceUs: next.modifiedUs + settleMs * 1000 };
 }
 
 export function containerMissing(account: string, name: string): Error {

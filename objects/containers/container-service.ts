@@ -1,5 +1,5 @@
 /** Containers, as every dialect sees them. */
-import type { WriteMode } from '#cluster';
+import type { WriteMode, WriteOptions } from '#cluster';
 import type { Fields, Page } from '../fields.ts';
 
 /** A container as its row says; what object operations are addressed by. Obtained from `open` or `resolve`. */
@@ -18,6 +18,10 @@ export interface Container {
   readonly metadata: Fields;
   /** What a dialect keeps for itself, for example `read-acl` and `write-acl`. */
   readonly system: Fields;
+  /** No write into it was ever acknowledged by handoff devices. Absent where one may have been. */
+  readonly strictOnly?: true;
+  /** Rows written after this time were written under the present versioning state (`versions/settle-head.ts`). */
+  readonly versioningSinceUs?: number;
 }
 
 export interface ContainerUsage {
@@ -41,6 +45,8 @@ export interface CreateContainer {
   readonly globalName?: boolean;
   /** Fails `container-exists` when it is there already; otherwise the present one is returned with `created: false`. */
   readonly exclusive?: boolean;
+  /** How objects will be written into it; `strict` unless given. */
+  readonly mode?: WriteMode;
 }
 
 export interface ContainerChange {
@@ -141,6 +147,7 @@ export interface ContainerService {
     account: string,
     name: string,
     change: (present: Container) => ContainerChange,
+    options?: Pick<WriteOptions, 'frees'>,
   ): Promise<Container>;
   /** Fails `container-missing` or `container-not-empty`. */
   delete(account: string, name: string): Promise<void>;

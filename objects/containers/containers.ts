@@ -34,7 +34,8 @@ export function createContainers(context: ObjectContext): ContainerService {
     resolve: (name, account) => resolveContainer(context, names, name, account),
     usage: (container) => countContainer(context, container),
     create: (request) => createContainer(context, names, request),
-    update: (account, name, change) => changeContainer(context, account, name, change),
+    update: (account, name, change, options) =>
+      changeContainer(context, { account, name, ...options }, change),
     delete: (account, name) => deleteContainer(context, names, account, name),
     list: (container, request) => listObjects(context, container, request),
     listVersions: (container, request) => listVersions(context, container, request),
@@ -134,6 +135,7 @@ async function insertContainer(
     shards: 1,
     metadata: request.metadata ?? noFields,
     system: request.system ?? noFields,
+    ...(request.mode === 'available' ? {} : { strictOnly: true }),
   };
   ours.add(fresh.id);
   let container = fresh;

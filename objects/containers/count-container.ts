@@ -1,7 +1,10 @@
 /** How many objects and older versions a container has, and their bytes. */
 import type { PartitionTotals } from '#cluster';
 import type { ObjectContext } from '../context.ts';
+import { listAll } from '../rows/list-all.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
+import { finishChanges } from '../versions/change-versions.ts';
+import { listVersions } from '../versions/list-versions.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { Container, ContainerUsage } from './container-service.ts';
 
@@ -15,4 +18,20 @@ export async function countContainer(
   if (versioningOf(container) === 'off') return { objects, bytes };
   const { rows: versions, bytes: versionBytes } = await count(versionTable);
   return { objects, bytes, versions, versionBytes };
+}
+
+/** Rows that are counted may belong to deletions that are not finished. Those are finished here, or their blobs would outlive the container. */
+export async function isEmpty(
+  context: ObjectContext,
+  container: Container,
+  { objects, versions }: ContainerUsage,
+): Promise<boolean> {
+  if (versions === undefined || objects + versions === 0) return objects === 0;
+  if ((await listVersions(context, container, { limit: 1 })).entries.length > 0) return false;
+  for await (const { sort } of listAll(context.tables, {
+    table: objectTable,
+    partition: container.id,
+  }))
+    await finishChanges(context, { container, name: sort });
+  return true;
 }

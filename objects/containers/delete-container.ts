@@ -16,11 +16,10 @@ import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { shardMapRef } from '../shards/shard-map.ts';
 import { abortUploadsOf } from '../uploads/abort-uploads.ts';
-import { listVersions } from '../versions/list-versions.ts';
 import type { NameRegistry } from './bucket-names.ts';
 import { containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';
-import { countContainer } from './count-container.ts';
+import { countContainer, isEmpty } from './count-container.ts';
 import { believedMs, setMark } from './present-container.ts';
 
 /** Each process measures by its own clock, and these go at nearly the same rate. */
@@ -77,11 +76,9 @@ async function removeBesideOthers(context: ObjectContext, container: Container):
 }
 
 async function checkEmpty(context: ObjectContext, container: Container): Promise<void> {
-  const { objects, versions = 0 } = await countContainer(context, container);
-  // Gravestones count as rows and are none of its objects.
-  const older =
-    versions > 0 ? (await listVersions(context, container, { limit: 1 })).entries.length : 0;
-  if (objects > 0 || older > 0)
+  const usage = await countContainer(context, container);
+  const { objects } = usage;
+  if (!(await isEmpty(context, container, usage)))
     throw objectFailure('container-not-empty', 'There are objects in the container', {
       facts: { container: container.name, objects },
     });

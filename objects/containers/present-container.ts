@@ -11,7 +11,7 @@ import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
-import { isStarting } from '../versions/versioning.ts';
+import { isStarting, versioningField } from '../versions/versioning.ts';
 import type { Asked } from './container-cache.ts';
 import type { Container } from './container-service.ts';
 
@@ -23,6 +23,8 @@ export interface PresentContainer {
   readonly container: Container;
   /** False when the container may have changed since: then the write is decided anew. */
   readonly isPresent: () => boolean;
+  /** Reads the container again. If it is unchanged it is present for another `believedMs`; otherwise the write is decided anew. */
+  readonly renew: () => Promise<void>;
 }
 
 /** Ends an attempt to write; never seen outside. */
@@ -93,15 +95,22 @@ function deletedMeanwhile({ name }: Container): Error {
   });
 }
 
-function present(
-  { cache, soleCoordinator }: ObjectContext,
-  container: Container,
-  asked: Asked,
-): PresentContainer {
+function present(context: ObjectContext, container: Container, asked: Asked): PresentContainer {
+  const { cache, soleCoordinator } = context;
+  let renewed: PresentContainer | undefined;
   return {
     container,
     isPresent: () =>
-      !cache.hasChanged(container, asked) &&
-      (soleCoordinator === true || cache.ageMs(asked) <= believedMs),
+      renewed?.isPresent() ??
+      (!cache.hasChanged(container, asked) &&
+        (soleCoordinator === true || cache.ageMs(asked) <= believedMs)),
+    renew: async () => {
+      const now = await find(context, container, false);
+      const isSame =
+        now.container.modifiedUs === container.modifiedUs &&
+        now.container.system[versioningField] === container.system[versioningField];
+      if (!isSame) throw containerChanged();
+      renewed = now;
+    },
   };
 }

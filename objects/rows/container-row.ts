@@ -16,6 +16,10 @@ export function decodeContainer(account: string, row: StoredRow): Container {
     shards: values.number('shards'),
     metadata: values.fields('metadata'),
     system: values.fields('system'),
+    ...(values.has('strictOnly') ? { strictOnly: true } : {}),
+    ...(values.has('versioningSinceUs')
+      ? { versioningSinceUs: values.number('versioningSinceUs') }
+      : {}),
   };
 }
 

@@ -34,6 +34,10 @@ export class JsonRow {
     this.values = { ...parsed };
   }
 
+  has(name: string): boolean {
+    return this.values[name] !== undefined;
+  }
+
   text(name: string): string {
     const value = this.values[name];
     if (typeof value !== 'string') throw this.malformed(name);

@@ -12,6 +12,8 @@ import { ownerField } from './owner.ts';
 import { storageClassAt, storageClassCode } from './storage-class.ts';
 import {
   hasOwnerFlag,
+  isOrder,
+  kindAt,
   publicVersionId,
   type RowVersion,
   readVersionBlock,
@@ -34,6 +36,15 @@ export interface ObjectRow {
   readonly uploadId?: string;
   /** Which version of its name it is; absent where versions were never kept. */
   readonly version?: RowVersion;
+  /** Of a head: what the change that wrote it does to other versions of the name. */
+  readonly pending?: Pending | undefined;
+}
+
+export interface Pending {
+  /** Orders of the versions that are deleted. */
+  readonly deleted: readonly string[];
+  /** The encoded new fields of a noncurrent version. It has blobs only if they change, and never parts. */
+  readonly replaced?: Buffer | undefined;
 }
 
 const magic = 0x6f;
@@ -53,7 +64,7 @@ const fixedBytesV1 = 44;
 const fixedBytesV2 = fixedBytesV1 + versionBlockBytes;
 const sloBytes = 22;
 const blobBytes = 20;
-/** In version 3 ids have four bytes more: of a blob in fragments how it is coded, else zero. */
+/** From version 3 on, ids have four bytes more: of a blob in fragments how it is coded, else zero. */
 const codedBlobBytes = 24;
 const idDigits = 32;
 const codedIdDigits = 38;
@@ -65,6 +76,8 @@ interface Tail {
   readonly s?: Fields;
   readonly c?: Fields;
   readonly u?: string;
+  readonly d?: readonly string[];
+  readonly r?: string;
 }
 
 function isEmpty(fields: Fields): boolean {
@@ -76,6 +89,7 @@ function tailOf(row: ObjectRow): string {
   const { metadata, headers, system, checksums } = row.info;
   if (
     row.uploadId === undefined &&
+    row.pending === undefined &&
     isEmpty(metadata) &&
     isEmpty(headers) &&
     isEmpty(system) &&
@@ -88,6 +102,8 @@ function tailOf(row: ObjectRow): string {
     ...(isEmpty(system) ? {} : { s: system }),
     ...(isEmpty(checksums) ? {} : { c: checksums }),
     ...(row.uploadId === undefined ? {} : { u: row.uploadId }),
+    ...(row.pending === undefined ? {} : { d: row.pending.deleted }),
+    ...(row.pending?.replaced === undefined ? {} : { r: row.pending.replaced.toString('base64') }),
   };
   return JSON.stringify(tail);
 }
@@ -102,7 +118,8 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
   const tail = tailOf(row);
   const storageClass = storageClassCode(info.system);
   const isOthers = info.system[ownerField] !== undefined;
-  const isCoded = blobs.some(({ id }) => id.length > idDigits);
+  const isDecided = row.version !== undefined && row.version.legacy !== true;
+  const isCoded = isDecided || blobs.some(({ id }) => id.length > idDigits);
   const isFirst = row.version === undefined && storageClass === 0 && !isOthers && !isCoded;
   const fixedBytes = isFirst ? fixedBytesV1 : fixedBytesV2;
   const typeBytes = Buffer.byteLength(info.contentType);
@@ -118,7 +135,7 @@ export function encodeObjectRow(row: ObjectRow): Buffer {
     tailBytes;
   const meta = Buffer.allocUnsafe(total);
   meta[0] = magic;
-  meta[atVersion] = isFirst ? 1 : isCoded ? 3 : 2;
+  meta[atVersion] = isFirst ? 1 : isDecided ? 4 : isCoded ? 3 : 2;
   meta[atKind] = kinds.indexOf(info.kind);
   meta[atStorageClass] = storageClass;
   meta.writeUIntBE(info.size, atSize, 6);
@@ -172,7 +189,7 @@ function readBlob(meta: Buffer, at: number): BodyBlob {
 }
 
 function blobBytesOf(meta: Buffer): number {
-  return meta[atVersion] === 3 ? codedBlobBytes : blobBytes;
+  return (meta[atVersion] ?? 0) >= 3 ? codedBlobBytes : blobBytes;
 }
 
 function malformed(row: StoredRow, why: string): Error {
@@ -186,7 +203,7 @@ function check(row: StoredRow): Buffer {
   if (meta.length < fixedBytesV1) throw malformed(row, 'too short');
   if (meta[0] !== magic) throw malformed(row, 'magic');
   const version = meta[atVersion] ?? 0;
-  if (version < 1 || version > 3) throw malformed(row, `version ${version}`);
+  if (version < 1 || version > 4) throw malformed(row, `version ${version}`);
   if (fixedOf(meta) + meta.readUInt16BE(atContentType) + 8 > meta.length)
     throw malformed(row, 'too short');
   return meta;
@@ -305,7 +322,20 @@ export function decodeRowVersion(row: StoredRow): RowVersion | undefined {
 }
 
 function versionOfMeta(meta: Buffer): RowVersion | undefined {
-  return meta[atVersion] === 1 ? undefined : readVersionBlock(meta, fixedBytesV1);
+  if (meta[atVersion] === 1) return undefined;
+  return readVersionBlock(meta, fixedBytesV1, meta[atVersion] !== 4);
+}
+
+/** False for delete markers and other rows without bytes; decodes nothing. */
+export function holdsObject({ meta }: StoredRow): boolean {
+  return meta[atVersion] === 1 || kindAt(meta, fixedBytesV1) === 'object';
+}
+
+/** Every blob that the row refers to, those of a pending change included. */
+export function blobsOf(row: StoredRow): readonly BodyBlob[] {
+  const { blobs, pending } = decodeObjectRow(row);
+  if (pending?.replaced === undefined) return blobs;
+  return [...blobs, ...decodeObjectRow({ ...row, meta: pending.replaced }).blobs];
 }
 
 export function decodeObjectRow(row: StoredRow): ObjectRow {
@@ -352,7 +382,14 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
     blobs,
     ...(tail.u === undefined ? {} : { uploadId: tail.u }),
     ...(version === undefined ? {} : { version }),
+    ...(tail.d === undefined ? {} : { pending: pendingOf(tail.d, tail.r) }),
   };
+}
+
+function pendingOf(deleted: readonly string[], replaced: string | undefined): Pending {
+  return replaced === undefined
+    ? { deleted }
+    : { deleted, replaced: Buffer.from(replaced, 'base64') };
 }
 
 const noTail: Tail = Object.freeze({});
@@ -368,14 +405,18 @@ function parseTail(row: StoredRow, text: string): Tail {
     });
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
-  const { m, h, s, c, u }: { readonly [Name in keyof Tail]?: unknown } = tail;
+  const { m, h, s, c, u, d, r }: { readonly [Name in keyof Tail]?: unknown } = tail;
   const fields = {
     m: fieldsOf(row, m),
     h: fieldsOf(row, h),
     s: fieldsOf(row, s),
     c: fieldsOf(row, c),
   };
-  return typeof u === 'string' ? { ...fields, u } : fields;
+  const known = typeof u === 'string' ? { ...fields, u } : fields;
+  if (d === undefined) return known;
+  if (!Array.isArray(d) || !d.every((order) => typeof order === 'string' && isOrder(order)))
+    throw malformed(row, 'pending deletions');
+  return typeof r === 'string' ? { ...known, d, r } : { ...known, d };
 }
 
 function isFields(value: object): value is Fields {

@@ -5,7 +5,13 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { StoredRow } from '#cluster';
 import { JsonRow } from './json-row.ts';
-import { decodeObjectRow, decodeSummary, encodeObjectRow, type ObjectRow } from './object-row.ts';
+import {
+  blobsOf,
+  decodeObjectRow,
+  decodeSummary,
+  encodeObjectRow,
+  type ObjectRow,
+} from './object-row.ts';
 
 const golden = join(import.meta.dirname, 'golden');
 
@@ -81,19 +87,19 @@ const versions: Readonly<Record<string, ObjectRow>> = {
       order,
       isNull: false,
       kind: 'object',
-      copiedFrom: { timeUs: 1_700_000_000_000_001, coordinator: 7 },
+      legacy: true,
       nullAt: olderNull,
     },
   },
   marker: {
     info: { ...plain.info, name: 'marker', size: 0, versionId: 'null' },
     blobs: [],
-    version: { order, isNull: true, kind: 'marker' },
+    version: { order, isNull: true, kind: 'marker', legacy: true },
   },
   restored: {
     info: { ...plain.info, name: 'restored', versionId: order },
     blobs: [],
-    version: { order, isNull: false, kind: 'object', restored: true },
+    version: { order, isNull: false, kind: 'object', restored: true, legacy: true },
   },
   owned: {
     info: { ...plain.info, name: 'owned', system: { owner: 'another-project' } },
@@ -102,7 +108,7 @@ const versions: Readonly<Record<string, ObjectRow>> = {
   absence: {
     info: { ...plain.info, name: 'absence', size: 0, versionId: order },
     blobs: [],
-    version: { order, isNull: false, kind: 'absence', nullAt: olderNull },
+    version: { order, isNull: false, kind: 'absence', nullAt: olderNull, legacy: true },
   },
 };
 
@@ -114,19 +120,49 @@ const coded: ObjectRow = {
   ],
 };
 
+const noncurrent: ObjectRow = {
+  ...coded,
+  info: { ...coded.info, name: 'noncurrent', versionId: 'null' },
+  version: { order: olderNull, isNull: true, kind: 'object' },
+};
+
+const heads: Readonly<Record<string, ObjectRow>> = {
+  noncurrent,
+  head: {
+    info: { ...plain.info, name: 'head', versionId: order },
+    blobs: [{ id: '00112233445566778899aabbccddeeff', length: 5 }],
+    version: { order, isNull: false, kind: 'object', nullAt: olderNull, hasCopy: true },
+    pending: { deleted: [], replaced: encodeObjectRow(noncurrent) },
+  },
+  emptied: {
+    info: { ...plain.info, name: 'emptied', size: 0, versionId: order },
+    blobs: [],
+    version: { order, isNull: false, kind: 'none' },
+    pending: { deleted: [olderNull] },
+  },
+};
+
 describe('object rows', () => {
   const all = [
     ...Object.entries(samples).map(([name, row]) => ({ name, row, version: 1 })),
     ...Object.entries(versions).map(([name, row]) => ({ name, row, version: 2 })),
     { name: 'coded', row: coded, version: 3 },
+    ...Object.entries(heads).map(([name, row]) => ({ name, row, version: 4 })),
   ];
   for (const { name, row, version } of all) {
     test(`the golden file of a ${name} object is written and read as ever`, () => {
       const bytes = fs.readFileSync(join(golden, `object-row-v${version}-${name}.bin`));
-      expect(encodeObjectRow(row).equals(bytes)).toBe(true);
       expect(decodeObjectRow(stored(name, bytes))).toEqual(row);
+      // Versions 2 and 3 noted there which row a copy was made of; nothing reads it.
+      if (name === 'version') bytes.fill(0, 61, 73);
+      expect(encodeObjectRow(row).equals(bytes)).toBe(true);
     });
   }
+
+  test('a head refers to the blobs of its pending change as well', () => {
+    const row = stored('head', encodeObjectRow(heads.head ?? plain));
+    expect(blobsOf(row)).toEqual([...(heads.head?.blobs ?? []), ...coded.blobs]);
+  });
 
   test('an older version lies behind a NUL, and its storage class shows in listings', () => {
     const bytes = encodeObjectRow(versions.version ?? plain);

@@ -1,24 +1,25 @@
-/** The part of an object row that says which version of its name it is (docs/formats/object-row.md, row version 2). */
-import type { Version } from '#wire';
+/** The part of an object row that says which version of its name it is (docs/formats/object-row.md). */
 
 /**
- * `object`: a version with bytes. `marker`: a deletion. `gravestone`: a version that was deleted for good. `absence`: the name has no
- * current version, and no marker says so; it is no version itself.
+ * `object`: a version with bytes. `marker`: a delete marker. `absence`: the name has no current version, and no marker says so (Swift).
+ * `none`: no version at all; the head of a name whose last version was deleted, or a legacy record of a deleted version.
  */
-export type VersionKind = 'object' | 'marker' | 'gravestone' | 'absence';
+export type VersionKind = 'object' | 'marker' | 'none' | 'absence';
 
 export interface RowVersion {
   /** 32 hex digits, smaller for newer: the sort key among the versions of a name, and the version's id. */
   readonly order: string;
-  /** Written while versions were not kept: its id is `null`. */
+  /** Written while versioning was off or suspended: its id is `null`. */
   readonly isNull: boolean;
   readonly kind: VersionKind;
-  /** Of an archived version: the version of the current row that it was copied from. */
-  readonly copiedFrom?: Version;
-  /** The order of the archived version that is called `null`, if there is one. */
-  readonly nullAt?: string;
-  /** Of a current version: it was made current again, so older ones may be newer than it. */
+  /** The order of the noncurrent version that is called `null`, which may have been deleted since. */
+  readonly nullAt?: string | undefined;
+  /** Of a current version: it was made current again, so noncurrent ones may be newer. */
   readonly restored?: true;
+  /** Of an object: the table of versions has a row for it. */
+  readonly hasCopy?: true;
+  /** Written in row version 3 or earlier, when the table of versions also held undecided rows. */
+  readonly legacy?: true;
 }
 
 export const versionBlockBytes = 1 + 16 + 12 + 16;
@@ -28,7 +29,8 @@ const nullFlag = 0x01;
 const restoredFlag = 0x08;
 /** Not of the version: the object's owner is not its container's account, and lies in the tail. */
 const ownerFlag = 0x10;
-const kinds: readonly VersionKind[] = ['object', 'marker', 'gravestone', 'absence'];
+const copyFlag = 0x20;
+const kinds: readonly VersionKind[] = ['object', 'marker', 'none', 'absence'];
 const noOrder = '0'.repeat(32);
 
 /** The id that clients know a version by. */
@@ -41,12 +43,9 @@ export function writeVersionBlock(meta: Buffer, at: number, version: RowVersion 
   if (version === undefined) return;
   const nulled = version.isNull ? nullFlag : 0;
   const restored = version.restored === true ? restoredFlag : 0;
-  meta[at] = present | nulled | restored | (kinds.indexOf(version.kind) << 1);
+  const copied = version.hasCopy === true ? copyFlag : 0;
+  meta[at] = present | nulled | restored | copied | (kinds.indexOf(version.kind) << 1);
   meta.write(version.order, at + 1, 16, 'hex');
-  if (version.copiedFrom !== undefined) {
-    meta.writeDoubleBE(version.copiedFrom.timeUs, at + 17);
-    meta.writeUInt32BE(version.copiedFrom.coordinator, at + 25);
-  }
   meta.write(version.nullAt ?? noOrder, at + 29, 16, 'hex');
 }
 
@@ -54,22 +53,30 @@ export function setOwnerFlag(meta: Buffer, at: number): void {
   meta[at] = (meta[at] ?? 0) | ownerFlag;
 }
 
+export function kindAt(meta: Buffer, at: number): VersionKind {
+  return kinds[((meta[at] ?? 0) >> 1) & 3] ?? 'object';
+}
+
 export function hasOwnerFlag(meta: Buffer, at: number): boolean {
   return ((meta[at] ?? 0) & ownerFlag) !== 0;
 }
 
-export function readVersionBlock(meta: Buffer, at: number): RowVersion | undefined {
+export function readVersionBlock(
+  meta: Buffer,
+  at: number,
+  isLegacy: boolean,
+): RowVersion | undefined {
   const flags = meta[at] ?? 0;
   if ((flags & present) === 0) return undefined;
-  const timeUs = meta.readDoubleBE(at + 17);
   const nullAt = meta.toString('hex', at + 29, at + 45);
   return {
     order: meta.toString('hex', at + 1, at + 17),
     isNull: (flags & nullFlag) !== 0,
-    kind: kinds[(flags >> 1) & 3] ?? 'object',
-    ...(timeUs === 0 ? {} : { copiedFrom: { timeUs, coordinator: meta.readUInt32BE(at + 25) } }),
+    kind: kindAt(meta, at),
     ...(nullAt === noOrder ? {} : { nullAt }),
     ...((flags & restoredFlag) === 0 ? {} : { restored: true }),
+    ...((flags & copyFlag) === 0 ? {} : { hasCopy: true }),
+    ...(isLegacy ? { legacy: true } : {}),
   };
 }
 

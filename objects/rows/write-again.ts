@@ -11,11 +11,11 @@ export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow
       found = present;
       return present === undefined ? 'delete-anew' : sameAgain(present);
     },
-    { body: true },
+    { body: true, frees: true, wasRead: true },
   );
   return found;
 }
 
-export function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
+function sameAgain({ meta, bytes, body = Buffer.alloc(0) }: StoredRow): RowValue {
   return { meta, bytes, body };
 }

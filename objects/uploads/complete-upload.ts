@@ -23,8 +23,8 @@ import type { PutOutcome } from '../object-service.ts';
 import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
-import { touchTop } from '../versions/current-row.ts';
-import { versionsOfUpload } from '../versions/version-rows.ts';
+import { writeAgain } from '../rows/write-again.ts';
+import { NameVersions } from '../versions/name-versions.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
   allParts,
@@ -58,7 +58,8 @@ export async function completeUpload(
     const added = request.onParts?.(chosen.map(({ part }) => part));
     const row = objectOf(context, upload, chosen, added?.checksums ?? noFields);
     isSent = true;
-    outcome = await writeRow(context, { ...request, allow }, row, Buffer.alloc(0));
+    const isRepeat = before === 'completing';
+    outcome = await writeRow(context, { ...request, allow, isRepeat }, row, Buffer.alloc(0));
   } catch (error) {
     // What an earlier attempt left uncertain, this one does not settle.
     if (before === 'open' && (!isSent || isRefusal(error))) await reopen(context, request);
@@ -90,10 +91,10 @@ async function findCompleted(
 }
 
 async function findObject(context: ObjectContext, ref: UploadRef): Promise<ObjectRow | undefined> {
-  const row = await context.tables.get(objectRef(ref.container, ref.name));
-  const current = row === undefined ? undefined : decodeObjectRow(row);
-  if (current?.uploadId === ref.uploadId) return current;
-  return (await versionsOfUpload(context, ref, ref.uploadId))[0];
+  const versions = await NameVersions.read(context, ref, false);
+  const { head } = versions;
+  if (head?.uploadId === ref.uploadId) return decodeObjectRow(head.stored);
+  return await versions.first(({ uploadId }) => uploadId === ref.uploadId);
 }
 
 function objectOf(
@@ -171,7 +172,7 @@ export async function abortUpload(context: ObjectContext, ref: UploadRef): Promi
   const seen = await getUpload(context, ref);
   const isBusy = isClaimed(context, seen);
   if (seen.state === 'completing') {
-    if (!isBusy) await touchTop(context, ref);
+    if (!isBusy) await writeAgain(context.tables, objectRef(ref.container, ref.name));
     if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);
   }
   let isOpen = false;

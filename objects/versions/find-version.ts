@@ -1,34 +1,79 @@
-/** Finds a version of an object by its id, and changes its fields. */
-import type { RowValue, StoredRow } from '#cluster';
-import { sameVersion } from '#wire';
+/** Finds a version of an object, and changes its fields. */
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
+import { missing } from '../live-rows.ts';
 import type { ObjectRef } from '../object-service.ts';
-import { objectRef, versionRef } from '../rows/tables.ts';
-import { isCurrent, orderOfId } from './delete-version.ts';
-import { getArchived, getCurrent, newestArchived, type VersionRow } from './version-rows.ts';
+import type { ObjectRow } from '../rows/object-row.ts';
+import { changeVersions } from './change-versions.ts';
+import { NameVersions } from './name-versions.ts';
+import { isUnsettled, settleHead } from './settle-head.ts';
+import { asReplacement, type VersionRow } from './version-rows.ts';
+import { tooManyChanges } from './version-table.ts';
 
 export interface VersionedRef extends ObjectRef {
   readonly versionId: string;
 }
 
-const attemptsMax = 5;
+type ChosenRef = ObjectRef & { readonly versionId?: string | undefined };
 
-/** The version with its body; fails `version-missing`, or `delete-marker`. */
-export async function findVersion(context: ObjectContext, ref: VersionedRef): Promise<VersionRow> {
-  let current = await getCurrent(context, ref, { body: true });
+const attemptsMax = 20;
+
+/** For readers. */
+export async function readVersions(
+  context: ObjectContext,
+  ref: ObjectRef,
+  body: boolean,
+): Promise<NameVersions> {
+  const versions = await NameVersions.read(context, ref, body);
+  if (versions.head !== undefined && versions.head.version.kind !== 'object')
+    context.unfinished.add(ref);
+  if (!isUnsettled(versions)) return versions;
+  await settleHead(versions);
+  return await NameVersions.read(context, ref, body);
+}
+
+/** The current version without an id. Fails `object-missing`, `version-missing` or `delete-marker`. */
+export async function findVersion(
+  context: ObjectContext,
+  ref: ChosenRef,
+  body: boolean,
+): Promise<VersionRow> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    if (current !== undefined && isCurrent(current, ref.versionId)) return current;
-    const order = await orderOfId(context, ref, ref.versionId, current);
-    const archived = order === undefined ? undefined : await getArchived(context, ref, order);
-    if (archived?.version.kind === 'object') return archived;
-    if (archived?.version.kind === 'marker') throw isMarker(ref, archived);
-    // Neither here nor there: it may have moved between the two looks.
-    const again = await getCurrent(context, ref, { body: true });
-    if (sameVersion(again?.stored.version, current?.stored.version)) break;
-    current = again;
+    const versions = await readVersions(context, ref, body);
+    const found = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
+    // The `null` version may have been replaced by another since the head was read.
+    if (ref.versionId === 'null' && found === undefined && !(await versions.isUnchanged()))
+      continue;
+    return await objectOf(versions, ref, found);
   }
-  throw versionMissing(ref);
+  throw tooManyChanges({ ref });
+}
+
+async function objectOf(
+  versions: NameVersions,
+  ref: ChosenRef,
+  found: VersionRow | undefined,
+): Promise<VersionRow> {
+  const { versionId, name } = ref;
+  if (versionId === undefined) {
+    if (versions.head !== undefined && versions.live !== undefined) return versions.head;
+    const top = await versions.top();
+    if (versions.head === undefined && top?.version.kind === 'object')
+      versions.context.unfinished.add(ref);
+    if (top?.version.kind !== 'marker') throw missing(ref);
+    throw missing(ref, { deleteMarker: true, versionId: top.info.versionId });
+  }
+  if (found === undefined) throw versionMissing({ ...ref, versionId });
+  if (found.version.kind === 'object') return found;
+  const { info } = found;
+  throw objectFailure('delete-marker', 'The version is a delete marker', {
+    facts: {
+      object: name,
+      versionId: info.versionId,
+      deleteMarker: true,
+      modifiedUs: info.modifiedUs,
+    },
+  });
 }
 
 export function versionMissing(ref: VersionedRef): Error {
@@ -37,61 +82,18 @@ export function versionMissing(ref: VersionedRef): Error {
   });
 }
 
-function isMarker(ref: VersionedRef, marker: VersionRow): Error {
-  return objectFailure('delete-marker', 'The version is a delete marker', {
-    facts: {
-      object: ref.name,
-      versionId: marker.info.versionId,
-      deleteMarker: true,
-      modifiedUs: marker.info.modifiedUs,
-    },
-  });
-}
-
-/** The failure for an object that is not there, with the delete marker that hides it, if one does. */
-export async function hiddenBy(context: ObjectContext, ref: ObjectRef): Promise<Error> {
-  const newest = await newestArchived(context, ref);
-  const marker = newest?.version.kind === 'marker';
-  return objectFailure('object-missing', 'There is no such object', {
-    facts: {
-      container: ref.container.name,
-      object: ref.name,
-      ...(marker ? { deleteMarker: true, versionId: newest.info.versionId } : {}),
-    },
-  });
-}
-
-/** `decide` sees the version's row with its body; it may run again. */
-export async function changeVersion(
+/** `decide` may run again, and throws to refuse. */
+export function changeVersion(
   context: ObjectContext,
-  ref: VersionedRef,
-  decide: (present: StoredRow) => RowValue,
+  ref: ChosenRef & { readonly frees: boolean },
+  decide: (present: ObjectRow) => ObjectRow,
 ): Promise<void> {
-  const here = objectRef(ref.container, ref.name);
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const found = await findVersion(context, ref);
-    const { order } = found.version;
-    const isTop = found.stored.sort === ref.name;
-    const at = isTop ? here : versionRef(ref.container, ref.name, order);
-    let done = false;
-    await context.tables.update(
-      at,
-      (present) => {
-        done = present !== undefined && toKeep(found, present);
-        return done && present !== undefined ? decide(present) : 'keep';
-      },
-      { body: true },
-    );
-    if (!done) continue;
-    if (isTop) return;
-    const current = await getCurrent(context, ref, { body: false });
-    if (!isCurrent(current, ref.versionId)) return;
-  }
-  throw objectFailure('version-contended', 'Too many write to this object at once', {
-    facts: { object: ref.name },
+  return changeVersions<void>(context, ref, async (versions, top) => {
+    const chosen = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
+    const found = await objectOf(versions, ref, chosen);
+    const next = { ...decide(found), version: found.version, body: found.body };
+    const isTop = found.version.order === top?.version.order;
+    const change = isTop ? { top: next } : { top, replaced: asReplacement(found, next) };
+    return { answer: undefined, change: { ...change, frees: ref.frees } };
   });
-}
-
-function toKeep(found: VersionRow, present: StoredRow): boolean {
-  return sameVersion(present.version, found.stored.version);
 }

@@ -1,6 +1,6 @@
 /**
  * One process stands still or fails at any of its calls for rows, and another changes the same name meanwhile. What is there afterwards is what the two give
- * one after the other, in either order; of a first that failed perhaps nothing, or nothing so far.
+ * one after the other, in either order; of a first that failed perhaps nothing.
  */
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
@@ -12,7 +12,6 @@ import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { gravestoneLifeMs } from './gravestones.ts';
 import { withVersioning } from './versioning.ts';
 
 /** A number deletes the version that this step of the history made. */
@@ -21,8 +20,8 @@ const name = 'k';
 const broken = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
 
 class World {
-  private readonly cluster = createMemoryCluster(seededRandom(3));
   private readonly clock = new VirtualClock();
+  private readonly cluster = createMemoryCluster(seededRandom(3), this.clock);
   private readonly service = this.open(this.cluster.tables, 4);
   private readonly ids: string[] = [];
 
@@ -85,6 +84,7 @@ class World {
         get: (ref, want) => step(ref.table, () => tables.get(ref, want)),
         lookUp: (ref, want) => step(ref.table, () => tables.lookUp(ref, want)),
         put: (ref, value) => step(ref.table, () => tables.put(ref, value)),
+        putAt: (ref, value, at) => step(ref.table, () => tables.putAt(ref, value, at)),
         delete: (ref) => step(ref.table, () => tables.delete(ref)),
         update: (ref, decide, want) => step(ref.table, () => tables.update(ref, decide, want)),
         list: (request) => step(request.table, () => tables.list(request)),
@@ -102,8 +102,8 @@ class World {
     await this.change(this.ids.length - 1, '');
   }
 
-  async wait(gravestoneLives: number): Promise<void> {
-    await this.clock.advance(gravestoneLives * gravestoneLifeMs);
+  async wait(minutes: number): Promise<void> {
+    await this.clock.advance(minutes * 60_000);
   }
 
   /** What a reader gets, and the listing; then the listing once more, with another version on top. */
@@ -158,11 +158,9 @@ async function wrongOutcomes(history: readonly Change[], first: Change, second: 
       });
       if (!isMet) break;
       const [now, then] = await world.seen();
-      const isRight = (fails ? [...both, alone] : both).some((one) => {
-        // The deletion of a current version that failed may take effect when that is replaced.
-        const isLate = fails && typeof first === 'number' && now === alone[0];
-        return then === one[1] && (now === one[0] || isLate);
-      });
+      const isRight = (fails ? [...both, alone] : both).some(
+        (one) => now === one[0] && then === one[1],
+      );
       const how = `${first} ${fails ? 'fails' : 'waits'} at ${call}, ${second} between`;
       if (!isRight) wrong.push(`${how}: ${now}; then ${then}`);
     }
@@ -196,14 +194,14 @@ test.each(histories.map((history) => ({ history })))('after $history', async ({ 
   expect(wrong).toEqual([]);
 });
 
-test('the marker of a deletion that failed stays unseen when the gravestone below it has gone', async () => {
+test('the marker of a deletion that failed is there or not for good, after another deletion failed', async () => {
   const fail = () => Promise.reject(broken);
   const wrong: string[] = [];
   for (let one = 0, two = 0; ; ) {
     const world = await World.after(['enabled', 'put', 'put']);
     if (!(await world.interrupt(2, one, fail))) break;
     const isMet = await world.interrupt('delete', two, fail);
-    await world.wait(2);
+    await world.wait(20);
     const [now, then] = await world.seen();
     if (then.includes('marker') !== now.includes('marker'))
       wrong.push(`at ${one} and ${two}: ${now}; then ${then}`);
@@ -244,10 +242,10 @@ test('a version whose deletion was repeated is not copied back by a slow writer'
   for (let one = 0, two = 0; ; ) {
     const world = await World.after(['enabled', 'put', 'put']);
     if (!(await world.interrupt(2, one, () => Promise.reject(broken)))) break;
-    await world.wait(0.9);
+    await world.wait(9);
     const isMet = await world.interrupt('put', two, async () => {
       await world.change(2, '');
-      await world.wait(0.2);
+      await world.wait(20);
     });
     const listed = await world.listed();
     if (isMet && listed !== 'first,h1') wrong.push(`at ${one} and ${two}: ${listed}`);
@@ -271,7 +269,6 @@ test.each<{ history: readonly Change[] }>([
         const between = async () => void (await world.change(second, ''));
         const isMet = await world.interrupt(first, call, between, later);
         if (!isMet && later === 1) break;
-        await world.wait(1.1);
         const [now] = await world.seen();
         if (now.startsWith('missing: h')) wrong.push(`${first} at ${call}+${later}, ${second}`);
         [call, later] = isMet ? [call, later + 1] : [call + 1, 1];

@@ -1,241 +1,82 @@
-/**
- * The rows of one name's versions: the current one under the name, all others in the table of versions.
- *
- * Invariant: the current row decides. A version is copied into the table of versions before the current row is replaced, so that
- * a crash in between leaves a copy too many (known by its order), never one too few. A version that was deleted leaves a gravestone
- * for a while, which no late copy overwrites.
- */
+/** One version of a name as a row: its head, or a row of the table of versions (docs/formats/object-row.md). */
 import { Buffer } from 'node:buffer';
-import type { RowRef, RowValue, StoredRow } from '#cluster';
-import type { Version } from '#wire';
-import type { Container } from '../containers/container-service.ts';
-import type { ObjectContext } from '../context.ts';
+import type { RowValue, StoredRow } from '#cluster';
 import { noFields } from '../fields.ts';
-import type { ObjectInfo, ObjectRef } from '../object-service.ts';
-import { listAll } from '../rows/list-all.ts';
+import type { ObjectInfo } from '../object-service.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
-import { objectRef, versionRef, versionTable } from '../rows/tables.ts';
-import { orderOf, publicVersionId, type RowVersion } from '../rows/version-block.ts';
-import { isOutlived } from './gravestones.ts';
-import { isLocked } from './version-lock.ts';
+import { orderOf, orderTimeUs, publicVersionId, type RowVersion } from '../rows/version-block.ts';
 
-/** A row of a name whose versions are kept. */
-export interface VersionRow extends ObjectRow {
+export interface Entry extends ObjectRow {
   readonly version: RowVersion;
+  /** The inline body, where there is one and it was read. */
+  readonly body?: Buffer | undefined;
+}
+
+export interface VersionRow extends Entry {
   readonly stored: StoredRow;
 }
 
 const noBytes = Buffer.alloc(0);
 const firstRandom = '0'.repeat(19);
 
-/** A row from before versions were kept is the one called `null`; its order follows from it. */
+/** A row from before versioning was enabled is the `null` version; its order follows from its time. */
 export function toVersionRow(stored: StoredRow): VersionRow {
   const row = decodeObjectRow(stored);
-  const version = row.version ?? {
-    order: orderOf(row.info.modifiedUs, firstRandom),
-    isNull: true,
-    kind: 'object' as const,
+  const written: RowVersion = row.version ?? {
+    ...{ order: orderOf(row.info.modifiedUs, firstRandom), isNull: true },
+    ...{ kind: 'object', legacy: true },
   };
-  return { ...row, info: { ...row.info, versionId: publicVersionId(version) }, version, stored };
+  const isCopy = written.kind === 'object' && stored.sort !== row.info.name;
+  const version = isCopy ? { ...written, hasCopy: true as const } : written;
+  const info = { ...row.info, versionId: publicVersionId(version) };
+  return { ...row, info, version, stored, body: stored.body };
 }
 
-export async function getCurrent(
-  context: ObjectContext,
-  ref: ObjectRef,
-  want: { readonly body: boolean },
-): Promise<VersionRow | undefined> {
-  const stored = await context.tables.get(objectRef(ref.container, ref.name), want);
-  return stored === undefined ? undefined : toVersionRow(stored);
+/** A row of the table as the head shows it; undefined when it is no version. */
+export function underHead(head: Entry | undefined, stored: StoredRow): VersionRow | undefined {
+  const row = toVersionRow(stored);
+  const { order, kind } = row.version;
+  if (kind === 'none' || head?.pending?.deleted.includes(order) === true) return undefined;
+  const meta = head?.pending?.replaced;
+  const replaced = meta === undefined ? undefined : toVersionRow({ ...stored, meta });
+  if (replaced?.version.order !== order) return row;
+  const { parts } = row.info;
+  return {
+    ...replaced,
+    info: parts === undefined ? replaced.info : { ...replaced.info, parts },
+    blobs: replaced.blobs.length === 0 ? row.blobs : replaced.blobs,
+  };
 }
 
-export async function getArchived(
-  context: ObjectContext,
-  ref: ObjectRef,
-  order: string,
-): Promise<VersionRow | undefined> {
-  const at = versionRef(ref.container, ref.name, order);
-  const stored = await context.tables.get(at, { body: true });
-  return stored === undefined ? undefined : toVersionRow(stored);
+/** New fields of a noncurrent version as a head carries them: without what the table's row keeps. */
+export function asReplacement(before: Entry, next: Entry): Buffer {
+  const { parts: _, ...info } = next.info;
+  const blobs = next.blobs[0]?.id === before.blobs[0]?.id ? [] : next.blobs;
+  return noncurrentValue({ ...next, info, blobs }).meta;
 }
 
-/** Where a name's older versions and markers lie. */
-export function versionsOf({ container, name }: ObjectRef) {
-  return { table: versionTable, partition: container.id, prefix: `${name}\0` };
+export function rowValue(entry: Entry): RowValue {
+  return { meta: encodeObjectRow(entry), bytes: entry.info.size, body: entry.body ?? noBytes };
 }
 
-const newestPage = 20;
-
-/** The newest archived version or marker but `except`, from this order on if one is given; gravestones do not count. Without its body. */
-export async function newestArchived(
-  context: ObjectContext,
-  ref: ObjectRef,
-  { except, from }: { readonly except?: string; readonly from?: string } = {},
-): Promise<VersionRow | undefined> {
-  const start = from === undefined ? {} : { from: versionRef(ref.container, ref.name, from).sort };
-  let marker: string | undefined;
-  for (;;) {
-    const page = await context.tables.list({
-      ...versionsOf(ref),
-      limit: newestPage,
-      ...(marker === undefined ? start : { marker }),
-    });
-    for (const { row } of page.entries) {
-      if (row === undefined) continue;
-      marker = row.sort;
-      const found = toVersionRow(row);
-      if (found.version.kind !== 'gravestone' && found.version.order !== except) return found;
-    }
-    if (!page.more) return undefined;
-  }
+/** The row for the table of versions. A time of expiry applies to the current version only. */
+export function noncurrentValue(entry: Entry): RowValue {
+  const { deleteAtS: _, ...info } = entry.info;
+  const { order, isNull, kind, nullAt } = entry.version;
+  return rowValue({ ...entry, info, version: { order, isNull, kind, nullAt }, pending: undefined });
 }
 
-/** Where to look for what comes after a current version: above it there are broken deletions only, unless it was made current again. */
-export function below({ version }: VersionRow): { readonly from?: string } {
-  return version.restored === true ? {} : { from: version.order };
-}
-
-/**
- * Markers and absences above the current version. They are of deletions that have not taken it away: broken off, or about to find that somebody else was
- * first.
- */
-export async function brokenDeletions(
-  context: ObjectContext,
-  ref: ObjectRef,
-  { version }: VersionRow,
-): Promise<readonly RowRef[]> {
-  // Made current again, it may be older than a marker that counts.
-  if (version.restored === true) return [];
-  const found: RowRef[] = [];
-  const { sort: endMarker } = versionRef(ref.container, ref.name, version.order);
-  for await (const row of listAll(context.tables, { ...versionsOf(ref), endMarker })) {
-    const { kind, order } = toVersionRow(row).version;
-    if (kind === 'marker' || kind === 'absence')
-      found.push(versionRef(ref.container, ref.name, order));
-  }
-  return found;
-}
-
-/** The archived versions that a completion of this upload made: several, when it was repeated. */
-export async function versionsOfUpload(
-  context: ObjectContext,
-  ref: ObjectRef,
-  uploadId: string,
-): Promise<readonly VersionRow[]> {
-  const found: VersionRow[] = [];
-  for await (const row of listAll(context.tables, versionsOf(ref))) {
-    const version = toVersionRow(row);
-    if (version.uploadId === uploadId) found.push(version);
-  }
-  return found;
-}
-
-function isNewer(a: Version, b: Version): boolean {
-  return a.timeUs !== b.timeUs ? a.timeUs > b.timeUs : a.coordinator > b.coordinator;
-}
-
-/**
- * Copies a current row (read with its body) to the table of versions. Idempotent; a later copy of a changed row wins. A time at which
- * the object was to go is for what is current, and stays behind. Returns whether somebody had begun to replace it before.
- */
-export async function archive(
-  context: ObjectContext,
-  container: Container,
-  current: VersionRow,
-): Promise<boolean> {
-  let wasThere = false;
-  const { stored, version } = current;
-  const { deleteAtS: _, ...info } = current.info;
-  const { restored: __, ...place } = version;
-  const copied = { ...place, copiedFrom: stored.version };
-  const meta = encodeObjectRow({ ...current, info, version: copied });
-  const value = { meta, bytes: stored.bytes, body: stored.body ?? noBytes };
-  const nowUs = context.clock.nowUs();
-  const isHeld = isLocked(current.info, nowUs);
-  await context.tables.update(
-    versionRef(container, current.info.name, version.order),
-    (present) => {
-      wasThere = present !== undefined;
-      if (present === undefined) return value;
-      const there = toVersionRow(present);
-      // Its deletion is under way, and may end as if it had been first; but not that of a locked version, nor one that was broken off long ago.
-      if (there.version.kind === 'gravestone')
-        return isHeld || isOutlived(there.info, nowUs) ? value : 'keep';
-      const from = there.version.copiedFrom;
-      return from === undefined || isNewer(stored.version, from) ? value : 'keep';
-    },
-  );
-  return wasThere;
-}
-
-/** A row without bytes: a delete marker, a gravestone, an absence. */
-export function bytelessRow(name: string, version: RowVersion, modifiedUs: number): RowValue {
+/** A delete marker, an absence, or the head of a name without versions. */
+export function bytelessEntry(name: string, version: RowVersion): Entry {
   const info: ObjectInfo = {
-    name,
-    kind: 'plain',
-    size: 0,
-    etag: 'd41d8cd98f00b204e9800998ecf8427e',
-    contentType: '',
-    modifiedUs,
-    metadata: noFields,
-    headers: noFields,
-    system: noFields,
-    checksums: noFields,
+    ...{ name, kind: 'plain', size: 0, etag: 'd41d8cd98f00b204e9800998ecf8427e', contentType: '' },
+    ...{ metadata: noFields, headers: noFields, system: noFields, checksums: noFields },
+    ...{ modifiedUs: orderTimeUs(version.order), versionId: publicVersionId(version) },
   };
-  return { meta: encodeObjectRow({ info, blobs: [], version }), bytes: 0, body: noBytes };
+  return { info, blobs: [], version };
 }
 
-/**
- * Puts a gravestone where a version is, or would be copied to. `allow` sees what is there and may throw to refuse. Returns what
- * was there.
- */
-export async function bury(
-  context: ObjectContext,
-  ref: ObjectRef,
-  order: string,
-  options: {
-    /** Also where nothing is yet, and over an earlier gravestone, which may be about to go. */
-    readonly always: boolean;
-    readonly allow?: (present: VersionRow) => void;
-  },
-): Promise<VersionRow | undefined> {
-  const at = versionRef(ref.container, ref.name, order);
-  const nowUs = context.clock.nowUs();
-  let found: VersionRow | undefined;
-  const written = context.tables.update(at, (present) => {
-    found = undefined;
-    if (present === undefined && !options.always) return 'keep';
-    if (present !== undefined) {
-      const there = toVersionRow(present);
-      if (there.version.kind !== 'gravestone') {
-        options.allow?.(there);
-        found = there;
-      } else if (!options.always) return 'keep';
-    }
-    return bytelessRow(ref.name, { order, isNull: false, kind: 'gravestone' }, nowUs);
-  });
-  // After a failure it may be there too.
-  await written.finally(() =>
-    context.gravestones.add({ container: ref.container, name: ref.name, order }),
-  );
-  return found;
-}
-
-/**
- * Buries each older version that is called `null`. There is one, but for a moment; and the marker of a deletion of which nobody was told may come to
- * light only after others were written above it.
- */
-export async function buryNulls(
-  context: ObjectContext,
-  ref: ObjectRef,
-  allow?: (present: VersionRow) => void,
-): Promise<readonly VersionRow[]> {
-  const buried: VersionRow[] = [];
-  for await (const row of listAll(context.tables, versionsOf(ref))) {
-    const { isNull, kind, order } = toVersionRow(row).version;
-    if (!isNull || kind === 'gravestone') continue;
-    const options = { always: false, ...(allow === undefined ? {} : { allow }) };
-    const found = await bury(context, ref, order, options);
-    if (found !== undefined) buried.push(found);
-  }
-  return buried;
+/** The order of the name's `null` version, by its top entry. */
+export function nullOrderOf(top: Entry | undefined): string | undefined {
+  return top?.version.isNull === true ? top.version.order : top?.version.nullAt;
 }

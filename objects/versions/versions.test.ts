@@ -6,11 +6,8 @@ import type { Container, VersionListEntry } from '../containers/container-servic
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
-import { versionRef } from '../rows/tables.ts';
-import { orderOf } from '../rows/version-block.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { bytelessRow } from './version-rows.ts';
 import { withVersioning } from './versioning.ts';
 
 let service: ObjectService;
@@ -18,7 +15,7 @@ let cluster: MemoryCluster;
 let container: Container;
 
 beforeEach(async () => {
-  cluster = createMemoryCluster(seededRandom(3));
+  cluster = createMemoryCluster(seededRandom(3), systemClock);
   service = createObjectService({
     tables: cluster.tables,
     blobs: cluster.blobs,
@@ -118,38 +115,6 @@ describe('kept versions', () => {
     expect(gone).toMatchObject({ existed: true, versionId: 'null' });
     expect(await lines()).toEqual([`o:${newest}*`]);
     expect(await read('o')).toBe('newest');
-  });
-
-  /** The marker of a deletion that nobody was told of, as it comes to light from the one device that took it. */
-  async function lateMarker(name: string): Promise<void> {
-    const order = orderOf(1, '0'.repeat(19));
-    const marker = bytelessRow(name, { order, isNull: true, kind: 'marker' }, 1);
-    const ref = versionRef(container, name, order);
-    await cluster.tables.put({ ...ref, partition: `${container.id}/0` }, marker);
-  }
-
-  test('a marker that comes to light late does not count beside a newer null version', async () => {
-    await set('enabled');
-    const oldest = await put('o', 'oldest');
-    await set('suspended');
-    await put('o', 'null');
-    await set('enabled');
-    const newest = await put('o', 'newest');
-    await lateMarker('o');
-    expect(await lines()).toEqual([`o:${newest}*`, 'o:null', `o:${oldest}`]);
-    expect(await lines(1)).toEqual(await lines());
-    expect(await read('o', 'null')).toBe('null');
-    await remove('o', 'null');
-    expect(await lines()).toEqual([`o:${newest}*`, `o:${oldest}`]);
-  });
-
-  test('and can be deleted where there is no other', async () => {
-    await set('enabled');
-    const id = await put('o', 'it');
-    await lateMarker('o');
-    expect(await lines()).toEqual([`o:${id}*`, 'o:null-']);
-    expect(await remove('o', 'null')).toMatchObject({ existed: true, deleteMarker: true });
-    expect(await lines()).toEqual([`o:${id}*`]);
   });
 
   test('the version from before, made current once more, goes for good', async () => {

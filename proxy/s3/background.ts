@@ -2,7 +2,7 @@
 import { type RunningWorker, startWorker } from '#common';
 import type { ReportContext } from './inventory/report.ts';
 import { inventoryWork } from './inventory/worker.ts';
-import type { LifecycleContext } from './lifecycle/context.ts';
+import type { LifecycleParts } from './lifecycle/context.ts';
 import { lifecycleWork } from './lifecycle/worker.ts';
 
 // Requests come first: at most a quarter of the time is spent here while there is work.
@@ -10,7 +10,7 @@ const restRatio = 3;
 const inventoryIdleMs = 60_000;
 
 /** Returns how to stop. */
-export function startS3Work(context: LifecycleContext & ReportContext): () => Promise<void> {
+export function startS3Work(context: LifecycleParts & ReportContext): () => Promise<void> {
   const { clock, log, settings } = context;
   // Shortened days are for trying rules, and nobody tries for an hour.
   const restS = Math.min(settings.lifecycleRestS, Math.max(1, settings.lifecycleDayS / 2));

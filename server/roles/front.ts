@@ -87,6 +87,8 @@ export interface FrontParts {
   readonly salt: Buffer;
   /** No other process coordinates reads and writes over these devices. */
   readonly soleCoordinator: boolean;
+  /** Of an API node that follows a controller: that one runs a release without this ability. */
+  readonly controllerLacks?: (ability: string) => boolean;
   /** This process's certificate, where somebody has prepared one. */
   readonly tls?: PublicTls;
 }
@@ -140,6 +142,11 @@ export async function openFront(
     withoutShards: () =>
       // The controller alone knows what the others can do.
       membership.isFollower ? undefined : links.frontsWithout('container-shards'),
+    // The controller is upgraded last.
+    withoutVersionHeads: () =>
+      parts.controllerLacks?.('version-heads')
+        ? ['the controller']
+        : links.frontsWithout('version-heads'),
     deviceCount: () => weightedDevices(membership.view),
     ...common,
   });

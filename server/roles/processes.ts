@@ -155,10 +155,14 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
       return membership.map.epoch;
     });
     const { controller, name } = config;
+    let controllerAbilities: readonly unknown[] | undefined;
     if (controller !== undefined) {
+      const greeted = (abilities: readonly unknown[]) => {
+        controllerAbilities = abilities;
+      };
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
-      const parts = { name, role: 'front', controller, takeUp, unheard } as const;
+      const parts = { name, role: 'front', controller, takeUp, unheard, greeted } as const;
       stayLinked({ ...parts, tls: tlsOf(config), log: context.log, work: context.work }, link);
       await opening.begin(systemClock);
     }
@@ -169,6 +173,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
         membership,
         salt,
         soleCoordinator: false,
+        controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls: tlsOf(config),
       },
       context,

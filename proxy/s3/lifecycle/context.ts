@@ -4,12 +4,17 @@ import type { ObjectService } from '#objects';
 import type { Notifier } from '../notify/notifier.ts';
 import type { S3Settings } from '../settings.ts';
 
-export interface LifecycleContext {
+export interface LifecycleParts {
   readonly objects: ObjectService;
   readonly clock: Clock;
   readonly log: Logger;
   readonly notifier: Notifier;
   readonly settings: Pick<S3Settings, 'lifecycleDayS' | 'lifecycleRestS' | 'storageClasses'>;
+}
+
+export interface LifecycleContext extends LifecycleParts {
+  /** The round goes on without this object or bucket, and is reported as failing. */
+  readonly skipped: (what: string, error: unknown) => void;
 }
 
 export const pageMax = 1_000;

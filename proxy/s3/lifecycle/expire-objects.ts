@@ -1,8 +1,8 @@
 /** Current objects: expired by age, date, tag and size; or moved to another storage class. */
-import { isFailure } from '#common';
 import { type Container, type ObjectInfo, type ObjectSummary, storageClassField } from '#objects';
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
+import { expire, isOvertaken, transition } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
 import { dueMs, isAboutObject, mayMove } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
@@ -66,7 +66,7 @@ function transitionOf(
     size,
     modifiedUs,
     storageClass,
-  }: Pick<ObjectSummary, 'size' | 'modifiedUs'> & { readonly storageClass?: string },
+  }: Pick<ObjectSummary, 'size' | 'modifiedUs'> & { readonly storageClass?: string | undefined },
 ): string | undefined {
   const due = rules
     .flatMap((rule) =>
@@ -93,58 +93,19 @@ async function actOn(
   { entry, rules }: Due,
 ): Promise<void> {
   const ref = { container, name: entry.name };
-  try {
-    const info = await context.objects.objects.head(ref);
-    const fitting = rules.filter(({ filter }) => isAboutObject(filter, info));
-    if (fitting.some((rule) => isExpired(context, rule, info.modifiedUs)))
-      await expire(context, container, info);
-    else await transition(context, container, info, fitting);
-  } catch (error) {
-    // Changed or gone meanwhile: it is somebody's again, or nobody's.
-    if (!isFailure(error, 'missing') && !isFailure(error, 'conflict')) throw error;
-  }
-}
-
-async function expire(
-  { objects, notifier }: LifecycleContext,
-  container: Container,
-  info: ObjectInfo,
-): Promise<void> {
-  const ifModifiedAtS = Math.floor(info.modifiedUs / 1_000_000);
-  const done = await objects.objects.delete(
-    { container, name: info.name },
-    { mode: 'strict', conditions: { ifModifiedAtS, ifSize: info.size } },
-  );
-  const { versionId } = done;
-  notifier.tell(undefined, {
-    event:
-      done.deleteMarker === true
-        ? 'LifecycleExpiration:DeleteMarkerCreated'
-        : 'LifecycleExpiration:Delete',
-    container,
-    key: info.name,
-    ...(versionId === undefined ? {} : { versionId }),
+  const fitting = (info: ObjectInfo) => rules.filter(({ filter }) => isAboutObject(filter, info));
+  const isDue = (info: ObjectInfo) =>
+    fitting(info).some((rule) => isExpired(context, rule, info.modifiedUs));
+  const classFor = (info: ObjectInfo) =>
+    transitionOf(
+      context,
+      { container, rules: fitting(info) },
+      { ...info, storageClass: info.system[storageClassField] },
+    );
+  const info = await context.objects.objects.head(ref).catch((error: unknown) => {
+    if (!isOvertaken(error)) throw error;
   });
-}
-
-async function transition(
-  context: LifecycleContext,
-  container: Container,
-  info: ObjectInfo,
-  rules: readonly LifecycleRule[],
-): Promise<void> {
-  const storageClass = info.system[storageClassField];
-  const now = {
-    size: info.size,
-    modifiedUs: info.modifiedUs,
-    ...(storageClass === undefined ? {} : { storageClass }),
-  };
-  const to = transitionOf(context, { container, rules }, now);
-  if (to === undefined) return;
-  await context.objects.objects.move(
-    { container, name: info.name },
-    (present) => ({ ...present, system: { ...present.system, [storageClassField]: to } }),
-    { keepModified: true },
-  );
-  context.notifier.tell(undefined, { event: 'LifecycleTransition', container, key: info.name });
+  if (info === undefined) return;
+  if (isDue(info)) await expire(context, ref, (now) => !now.isDeleteMarker && isDue(now.info));
+  else if (classFor(info) !== undefined) await transition(context, ref, classFor);
 }

@@ -1,5 +1,5 @@
 /** Uploads that were begun and neither completed nor aborted. */
-import { isFailure } from '#common';
+import { hasSameRules, isOvertaken } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
 import { dueMs } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
@@ -37,9 +37,10 @@ async function abort(
   ref: Parameters<LifecycleContext['objects']['uploads']['abort']>[0],
 ): Promise<void> {
   try {
-    await objects.uploads.abort(ref);
+    const { account, name } = ref.container;
+    if (hasSameRules(ref.container, await objects.containers.open(account, name)))
+      await objects.uploads.abort(ref);
   } catch (error) {
-    // Completed or aborted meanwhile.
-    if (!isFailure(error, 'missing') && !isFailure(error, 'conflict')) throw error;
+    if (!isOvertaken(error)) throw error;
   }
 }

@@ -1,8 +1,14 @@
 /** Older versions, counted from when they were superseded; and delete markers that hide nothing any more. */
-import { isFailure } from '#common';
-import { type Container, storageClassField, type VersionSummary, versioningOf } from '#objects';
+import {
+  type Container,
+  type DeletionFacts,
+  storageClassField,
+  type VersionSummary,
+  versioningOf,
+} from '#objects';
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
+import { expire, transition } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
 import { dueMs, isAboutObject, mayMove } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
@@ -61,27 +67,44 @@ async function visit(
   container: Container,
   { entry, rules, run, isLast }: Visit,
 ): Promise<Run> {
-  const { name, modifiedUs, isLatest } = entry;
+  const { name, versionId, modifiedUs, isLatest, isDeleteMarker } = entry;
+  const nominee = { container, name, versionId };
+  // A listing has no tags.
   const fitting = rules.filter(({ filter }) =>
     isAboutObject({ ...filter, tags: [] }, { name, size: entry.size, system: {} }),
   );
+  const isJustified = (now: DeletionFacts) => rules.some((rule) => isExpired(context, rule, now));
   if (isLatest) {
-    if (
-      entry.isDeleteMarker &&
-      isLast &&
-      fitting.some((rule) => endsMarker(context, rule, modifiedUs))
-    )
-      await remove(context, container, entry);
+    if (isDeleteMarker && isLast && fitting.some((rule) => endsMarker(context, rule, modifiedUs)))
+      await expire(context, nominee, isJustified);
     return { name, supersededUs: modifiedUs, older: 0 };
   }
   const before = run?.name === name ? run : { name, supersededUs: modifiedUs, older: 0 };
   const age = { sinceMs: before.supersededUs / 1000, newer: before.older };
-  const due = fitting.filter((rule) => isDue(context, rule, age));
-  if (due.length > 0 && (await hasTags(context, container, { entry, rules: due })))
-    await remove(context, container, entry);
-  else if (!entry.isDeleteMarker)
-    await transition(context, container, { entry, rules: fitting, ...age });
+  const newerMax = Math.max(0, ...rules.map((rule) => rule.newerNoncurrent ?? 0));
+  const isGone =
+    fitting.some((rule) => isDue(context, rule, age)) &&
+    (await expire(context, nominee, isJustified, newerMax));
+  const listed = { container, rules: fitting, ...age };
+  if (!isGone && !isDeleteMarker && classOf(context, listed, entry) !== undefined)
+    await transition(context, nominee, (info) => {
+      // The id `null` may belong to a newer version by now.
+      if (info.modifiedUs !== modifiedUs) return undefined;
+      const tagged = rules.filter(({ filter }) => isAboutObject(filter, info));
+      const storageClass = info.system[storageClassField];
+      return classOf(context, { ...listed, rules: tagged }, { size: info.size, storageClass });
+    });
   return { name, supersededUs: modifiedUs, older: before.older + 1 };
+}
+
+function isExpired(context: LifecycleContext, rule: LifecycleRule, now: DeletionFacts): boolean {
+  const { info, noncurrentSinceUs, newerNoncurrent: newer } = now;
+  if (!isAboutObject(rule.filter, info)) return false;
+  if (now.isLatest) return now.isExpiredMarker && endsMarker(context, rule, info.modifiedUs);
+  return (
+    noncurrentSinceUs !== undefined &&
+    isDue(context, rule, { sinceMs: noncurrentSinceUs / 1000, newer })
+  );
 }
 
 function endsMarker(context: LifecycleContext, rule: LifecycleRule, modifiedUs: number): boolean {
@@ -101,69 +124,30 @@ function isDue(
   return dueMs({ days: noncurrentDays }, sinceMs, dayMsOf(context)) <= nowMsOf(context);
 }
 
-interface Due {
-  readonly entry: VersionSummary;
-  readonly rules: readonly LifecycleRule[];
+interface Noncurrent extends Pick<PhasePage, 'container' | 'rules'> {
+  readonly sinceMs: number;
+  readonly newer: number;
 }
 
-async function hasTags(
+/** The class that the latest due transition leads to, if the version is not in it. */
+function classOf(
   context: LifecycleContext,
-  container: Container,
-  { entry, rules }: Due,
-): Promise<boolean> {
-  if (rules.some(({ filter }) => filter.tags.length === 0)) return true;
-  if (entry.isDeleteMarker) return false;
-  const { name, versionId } = entry;
-  const info = await context.objects.objects.head({ container, name }, { versionId });
-  return rules.some(({ filter }) => isAboutObject(filter, info));
-}
-
-async function remove(
-  { objects, notifier }: LifecycleContext,
-  container: Container,
-  { name, versionId }: VersionSummary,
-): Promise<void> {
-  try {
-    await objects.objects.delete({ container, name }, { mode: 'strict', versionId });
-    notifier.tell(undefined, {
-      event: 'LifecycleExpiration:Delete',
-      container,
-      key: name,
-      versionId,
-    });
-  } catch (error) {
-    // A lock outlives every rule.
-    if (!isFailure(error, 'denied') && !isFailure(error, 'missing')) throw error;
-  }
-}
-
-async function transition(
-  context: LifecycleContext,
-  container: Container,
-  { entry, rules, sinceMs, newer }: Due & { readonly sinceMs: number; readonly newer: number },
-): Promise<void> {
+  { container, rules, sinceMs, newer }: Noncurrent,
+  {
+    size,
+    storageClass = standardClass,
+  }: { readonly size: number; readonly storageClass?: string | undefined },
+): string | undefined {
   const due = rules
     .flatMap((rule) =>
       rule.noncurrentTransitions.filter(
         (each) =>
-          newer >= (each.newer ?? 0) &&
-          mayMove(container, rule, { size: entry.size, to: each.storageClass }),
+          newer >= (each.newer ?? 0) && mayMove(container, rule, { size, to: each.storageClass }),
       ),
     )
     .map(({ days, storageClass: to }) => ({ to, ms: dueMs({ days }, sinceMs, dayMsOf(context)) }))
     .filter(({ ms }) => ms <= nowMsOf(context))
     .sort((a, b) => b.ms - a.ms);
   const to = due[0]?.to;
-  if (to === undefined || to === (entry.storageClass ?? standardClass)) return;
-  const { name, versionId } = entry;
-  try {
-    await context.objects.objects.move(
-      { container, name },
-      (present) => ({ ...present, system: { ...present.system, [storageClassField]: to } }),
-      { keepModified: true, versionId },
-    );
-  } catch (error) {
-    // Changed or gone meanwhile: the next look finds it as it is then.
-    if (!isFailure(error, 'missing') && !isFailure(error, 'conflict')) throw error;
-  }
+  return to === storageClass ? undefined : to;
 }

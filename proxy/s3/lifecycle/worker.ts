@@ -4,11 +4,11 @@
  *
  * A round: for each bucket with rules its current objects, then older versions and markers, then unfinished uploads.
  */
-import { type BackgroundWork, isFailure, type StepOutcome } from '#common';
+import { type BackgroundWork, isFailure, messageOf, type StepOutcome } from '#common';
 import type { Container, DutyPlace } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
-import type { LifecycleContext } from './context.ts';
+import type { LifecycleContext, LifecycleParts } from './context.ts';
 import { expireObjects } from './expire-objects.ts';
 import { expireUploads } from './expire-uploads.ts';
 import { expireVersions } from './expire-versions.ts';
@@ -26,10 +26,26 @@ interface Position {
   readonly marker: readonly string[];
 }
 
-export function lifecycleWork(context: LifecycleContext): BackgroundWork {
+export function lifecycleWork(parts: LifecycleParts): BackgroundWork {
+  let inRound: Error | undefined;
+  let lastError: Error | undefined;
+  const skipped = (what: string, error: unknown): void => {
+    if (inRound !== undefined) return;
+    parts.log.warn({ what, reason: messageOf(error) }, 'a lifecycle rule could not be applied');
+    inRound = new Error(`${what}: ${messageOf(error)}`);
+    lastError = inRound;
+  };
+  const context = { ...parts, skipped };
   return {
     name: 'lifecycle',
-    step: async () => await step(context),
+    get lastError() {
+      return lastError;
+    },
+    step: async () => {
+      const outcome = await step(context);
+      if (outcome === 'idle') [lastError, inRound] = [inRound, undefined];
+      return outcome;
+    },
   };
 }
 
@@ -55,7 +71,14 @@ async function advance(
     return await nextPlace(context, place);
   }
   const active = rules.filter(({ enabled }) => enabled);
-  const more = await runPhase(context, { container, rules: active, marker }, phase);
+  const more = await runPhase(context, { container, rules: active, marker }, phase).catch(
+    (error: unknown) => {
+      // One bucket that cannot be read must not hold up the rules of all others.
+      if (!isFailure(error, 'corrupt')) throw error;
+      context.skipped(container.name, error);
+      return undefined;
+    },
+  );
   if (more !== undefined) return { place, phase, marker: more };
   const following = phases[phases.indexOf(phase) + 1];
   if (following !== undefined) return { place, phase: following, marker: [] };

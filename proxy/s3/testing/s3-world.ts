@@ -86,6 +86,8 @@ export interface S3World {
 export interface WorldOptions {
   readonly s3?: Partial<S3Settings>;
   readonly proxy?: Partial<ProxySettings>;
+  /** Instead of `S3World.cluster`. */
+  readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
   readonly log?: Logger;
   /** How long a change of versioning waits for other fronts; not at all unless given. */
@@ -97,12 +99,13 @@ export interface WorldOptions {
 export async function startS3World(options: WorldOptions = {}): Promise<S3World> {
   const random = options.random ?? seededRandom(7);
   const settings: ProxySettings = { ...defaultsOf(proxySettings), ...options.proxy };
-  const cluster = createMemoryCluster(seededRandom(1));
+  const cluster = createMemoryCluster(seededRandom(1), systemClock);
   const shared = { clock: systemClock, log: options.log ?? silentLogger, random };
   const authenticator = { ...testAuthenticator, ...options.authenticator };
+  const { tables, blobs } = options.store ?? cluster;
   const objects = createObjectService({
-    tables: cluster.tables,
-    blobs: cluster.blobs,
+    tables,
+    blobs,
     settings,
     changeSettleMs: options.changeSettleMs ?? 0,
     ...shared,

@@ -120,6 +120,7 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
     metadata,
     system,
     policy: policy ?? services.policies.byDefault.name,
+    mode: 'available',
   });
   if (made.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
   if (policy !== undefined && policy !== made.container.policy) throw refusal('conflict');

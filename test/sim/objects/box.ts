@@ -29,13 +29,18 @@ export class Box {
   }
 }
 
+/** So that objects are moved while everything goes wrong, and grow old within an episode. */
+export const lifecycleDayMs = 2 * 60_000;
+
 const rule = (name: string, prefix: string, action: string): string =>
   `<Rule><ID>${name}</ID><Status>Enabled</Status><Filter><Prefix>${prefix}</Prefix></Filter>${action}</Rule>`;
 
 const move = '<Transition><Days>1</Days><StorageClass>GLACIER_IR</StorageClass></Transition>';
 const moveOlder =
   '<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays><StorageClass>GLACIER_IR</StorageClass></NoncurrentVersionTransition>';
-const expire = '<Expiration><Days>20</Days></Expiration>';
+const expire = '<Expiration><Days>1</Days></Expiration>';
+const expireOlder =
+  '<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>';
 
 const names = ['a', 'b', '長い名前'.repeat(12)];
 
@@ -49,4 +54,8 @@ export const boxPlans: readonly BoxPlan[] = [
     rules: rule('moves', '', move + moveOlder),
   },
   { name: 'moody', mode: 'on', names, changes: 'now-and-then' },
+  {
+    ...{ name: 'ruled', mode: 'on', names: ['a', 'b', 'old/a', 'old/b'], changes: 'now-and-then' },
+    rules: rule('tidies', '', expireOlder) + rule('expires', 'old/', expire),
+  },
 ];

@@ -1,13 +1,26 @@
 /** The bytes of every write: each has its own, and they say whose they are. */
 import { Buffer } from 'node:buffer';
+import type { Clock } from '#common';
 
 export class Contents {
   private readonly lengths: number[] = [];
+  private readonly times: number[] = [];
+  private readonly time: Pick<Clock, 'monotonicMs'>;
+
+  constructor(time: Pick<Clock, 'monotonicMs'>) {
+    this.time = time;
+  }
+
+  /** No version of this write is older. Zero for a marker of which nobody was told. */
+  madeMs(write: number | undefined): number {
+    return this.times[write ?? -1] ?? 0;
+  }
 
   /** Of a new write, so many bytes or a few more. */
   make(length: number): { readonly write: number; readonly bytes: Buffer } {
     const write = this.lengths.length;
     this.lengths.push(Math.max(length, 20));
+    this.times.push(this.time.monotonicMs());
     return { write, bytes: this.bytesOf(write) };
   }
 

@@ -4,7 +4,8 @@ import { type Container, type ObjectService, type VersionSummary, versioningOf }
 import { Verdicts } from '../simulation/verdicts.ts';
 import type { Box } from './box.ts';
 import type { Contents } from './contents.ts';
-import { account, listAll } from './object-clients.ts';
+import { listAll, versionsIn } from './listings.ts';
+import { account } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
 import { readObject } from './read-object.ts';
 import type { ServiceFront } from './service-front.ts';
@@ -21,6 +22,8 @@ const modes = { off: 'off', enabled: 'on', suspended: 'suspended' } as const;
 const pageMax = 7;
 /** Longer than a completion that was begun is waited for. */
 const claimMs = 40_000;
+/** A deletion whose process died counts as an object until a listing has had it finished. */
+const finishMs = 10_000;
 
 export class ObjectChecks {
   readonly verdicts = new Verdicts();
@@ -55,7 +58,7 @@ export class ObjectChecks {
     const mode: Mode = modes[versioningOf(container)];
     if (mode !== box.mode) report(`${box.name} keeps versions ${mode}, not ${box.mode}`);
     await this.endUploads(service, container);
-    const versions = await this.versionsIn(service, container);
+    const versions = await versionsIn(service, container, { limit: pageMax });
     for (const name of names) {
       const entries = await this.entriesOf(service, container, name, versions);
       const violation = name.settle(time.monotonicMs(), entries, this.verdicts);
@@ -64,24 +67,6 @@ export class ObjectChecks {
     }
     if (versions.size > 0) report(`${box.name} lists ${[...versions.keys()]}, which nobody wrote`);
     await this.checkCurrent(service, container, names);
-  }
-
-  /** Newest first, by name. */
-  private async versionsIn(
-    { containers }: ObjectService,
-    container: Container,
-  ): Promise<Map<string, VersionSummary[]>> {
-    const found = new Map<string, VersionSummary[]>();
-    let after = {};
-    for (;;) {
-      const page = await containers.listVersions(container, { limit: pageMax, ...after });
-      for (const entry of page.entries) {
-        if (entry.prefix !== undefined) continue;
-        found.set(entry.name, [...(found.get(entry.name) ?? []), entry]);
-        after = { nameMarker: entry.name, versionMarker: entry.position };
-      }
-      if (!page.more) return found;
-    }
   }
 
   private async entriesOf(
@@ -128,9 +113,16 @@ export class ObjectChecks {
     const listed = await listAll(service, container, pageMax);
     if ([...listed].join() !== [...present].sort().join())
       report(`${container.name} lists ${[...listed]}, and has ${[...present]}`);
-    const { objects } = await service.containers.usage(container);
-    if (objects !== present.size)
-      report(`${container.name} counts ${objects} objects, and has ${present.size}`);
+    await this.parts.time.sleep(finishMs);
+    const { objects, bytes } = await service.containers.usage(container);
+    const has = names.reduce(
+      (sum, { settled }) => sum + contents.bytesOf(currentOf(settled) ?? -1).length,
+      0,
+    );
+    if (objects !== present.size || bytes !== has)
+      report(
+        `${container.name} counts ${objects} objects of ${bytes} bytes, and has ${present.size} of ${has}`,
+      );
   }
 
   /** Whatever became of them, they can be called off. */

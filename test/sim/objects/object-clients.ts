@@ -8,6 +8,7 @@ import type { Doubts } from '../simulation/doubts.ts';
 import { outcomeOf, type RecordedSteps, record } from '../simulation/record.ts';
 import type { Box } from './box.ts';
 import type { Contents } from './contents.ts';
+import { listAll, versionsIn } from './listings.ts';
 import type { ObjectName } from './object-name.ts';
 import { type Found, readObject } from './read-object.ts';
 import { quietly, refusedBy } from './refused-by.ts';
@@ -116,7 +117,8 @@ export class ObjectClient {
     else if (kind === 12) await this.create(name);
     else if (kind < 15) await completeUpload(this, name);
     else if (kind === 15) await this.readVersion(name);
-    else if (kind < 18) await this.removeVersion(name);
+    else if (kind < 18) await this.removeVersion(name, kind === 17);
+    else if (kind === 18) await this.listVersion(name);
     else await this.list(name.box);
   }
 
@@ -176,7 +178,6 @@ export class ObjectClient {
 
   async record<T>(name: ObjectName, what: string, steps: RecordedSteps<T>): Promise<T | undefined> {
     const { time, onDoubt } = this.parts;
-    if (steps.maybe !== undefined) name.begunUnder.set(steps.maybe, name.box.mode);
     return await record(time, name, what, steps, () => onDoubt(name));
   }
 
@@ -263,7 +264,7 @@ export class ObjectClient {
       apply: () => deletes(write),
       maybe: deletes(write),
     });
-    name.noteId(outcome?.versionId, write);
+    name.noteMarker(outcome?.versionId, write);
   }
 
   async read(name: ObjectName): Promise<void> {
@@ -312,11 +313,11 @@ export class ObjectClient {
         this.ask(name, (service, ref) =>
           readObject(service, this.parts.contents, ref, { versionId }),
         ),
-      // A marker has no bytes, and is there or not.
+      // A marker has no bytes, whether it is there or not.
       apply: (seen) =>
-        'write' in seen && seen.write !== undefined
-          ? readsVersion(write, true)
-          : (state) => ({ next: state }),
+        'write' in seen && !name.markers.has(write)
+          ? readsVersion(write, seen.write !== undefined)
+          : (state) => ({ next: state, isRead: true }),
       say: (seen) => ('wrong' in seen ? seen.wrong : String(seen.write)),
     });
     this.check(name, versionId, found);
@@ -325,13 +326,37 @@ export class ObjectClient {
         this.parts.report(`${name.name}: version ${versionId} is ${found.write}, not ${write}`);
   }
 
-  private async removeVersion(name: ObjectName): Promise<void> {
+  /** A listing in short pages shows a version once, unless it was deleted. */
+  async listVersion(name: ObjectName): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes]);
+    const limit = 1 + this.parts.random.below(8);
+    const count = await this.record<number>(name, `list version ${write}`, {
+      run: () =>
+        this.ask(name, async (service, { container }) => {
+          const versions = await versionsIn(service, container, { limit, prefix: name.name });
+          return (versions.get(name.name) ?? []).filter((one) => one.versionId === versionId)
+            .length;
+        }),
+      apply: (seen) => readsVersion(write, seen > 0),
+      say: String,
+    });
+    if (count !== undefined && count > 1)
+      this.parts.report(`${name.name}: version ${write} is listed twice`);
+  }
+
+  /** At once: writes the name again, or takes its newest version away. */
+  disturb(name: ObjectName): Promise<void> {
+    if (this.parts.random.below(2) === 0) return this.write(name);
+    return name.isFull ? Promise.resolve() : this.busy(() => this.removeVersion(name, true));
+  }
+
+  private async removeVersion(name: ObjectName, isNewest = false): Promise<void> {
+    if (name.writes.size === 0) return;
+    const [versionId, write] = this.some([...name.writes].slice(isNewest ? -1 : 0));
     const lockedUntilMs = (name.box.locks.get(write) ?? 0) * 1000;
     const isLocked = lockedUntilMs > this.parts.time.nowUs() / 1000 + skewMs;
     const maybe = deletesVersion(write);
-    name.lingering.add(maybe);
     const outcome = await this.record(name, `delete version ${write}`, {
       run: () =>
         this.change(name, (service, ref) =>
@@ -351,7 +376,7 @@ export class ObjectClient {
 
   /** Whatever was settled before it began and did not change until it ended must be in it, or not. */
   private async list(box: Box): Promise<void> {
-    const of = this.parts.names().filter((one) => one.box === box && !one.mayExpire);
+    const of = this.parts.names().filter((one) => one.box === box);
     const quiet = of.filter((one) => one.inFlight === 0 && one.openChanges === 0);
     const before = quiet.map((one) => ({ one, changes: one.changes, may: outcomeOf(one) }));
     const [first] = of;
@@ -372,23 +397,6 @@ export class ObjectClient {
     } catch (error) {
       if (!isFailure(error)) throw error;
     }
-  }
-}
-
-export async function listAll(
-  { containers }: ObjectService,
-  container: ObjectRef['container'],
-  limit: number,
-): Promise<ReadonlySet<string>> {
-  const names = new Set<string>();
-  for (let marker = ''; ; ) {
-    const page = await containers.list(container, { limit, ...(marker ? { marker } : {}) });
-    for (const { name } of page.entries)
-      if (name !== undefined) {
-        names.add(name);
-        marker = name;
-      }
-    if (!page.more) return names;
   }
 }
 

@@ -13,7 +13,6 @@ import {
   createMemoryCluster,
   type MemoryCluster,
 } from '../../../objects/testing/memory-cluster.ts';
-import { gravestoneLifeMs } from '../../../objects/versions/gravestones.ts';
 import { withVersioning } from '../../../objects/versions/versioning.ts';
 import { drive } from '../simulation/drive.ts';
 import { record } from '../simulation/record.ts';
@@ -27,6 +26,8 @@ import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 
 const rounds = 8;
+/** Long enough for what was left to the background. */
+const restMs = 1_200_000;
 const noAnswer = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
 
 interface Process {
@@ -44,14 +45,14 @@ class World {
   private readonly processes: readonly [Process, Process];
   private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
   private readonly name = new ObjectName(this.box, 'k');
-  private readonly contents = new Contents();
+  private readonly contents = new Contents(this.time);
   /** Many uploads, and pauses that are longer than a claim lasts, or the bytes of a deleted object. */
   private readonly isSlow: boolean;
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
     this.isSlow = seed % 2 === 0;
-    this.cluster = createMemoryCluster(this.random);
+    this.cluster = createMemoryCluster(this.random, this.time);
     this.processes = [this.start(), this.start()];
   }
 
@@ -67,7 +68,7 @@ class World {
     for (let round = 0; round < rounds && this.violations.length === 0; round++) {
       if (random.below(box.mode === 'off' ? 2 : 3) === 0) await this.changeMode();
       await Promise.all(processes.map((one) => this.changes(one)));
-      await time.sleep(2 * gravestoneLifeMs);
+      await time.sleep(restMs);
       await checks.look(box, [name]);
     }
     await Promise.all(processes.map((one) => one.service.close()));
@@ -95,6 +96,7 @@ class World {
       get: (...args) => around(args[0].table, () => plain.get(...args)),
       lookUp: (...args) => around(args[0].table, () => plain.lookUp(...args)),
       put: (...args) => around(args[0].table, () => plain.put(...args)),
+      putAt: (...args) => around(args[0].table, () => plain.putAt(...args)),
       update: (...args) => around(args[0].table, () => plain.update(...args)),
       delete: (...args) => around(args[0].table, () => plain.delete(...args)),
       list: (...args) => around(args[0].table, () => plain.list(...args)),
@@ -143,6 +145,7 @@ class World {
           () => client.move(name),
           () => client.read(name),
           () => client.readVersion(name),
+          () => client.listVersion(name),
           () => completeUpload(client, name),
         ])();
       process.steps.left = -1;
@@ -174,7 +177,7 @@ class World {
     const outcome = await this.change(process, `delete ${write}`, deletes(write), (ref) =>
       process.service.objects.delete(ref),
     );
-    this.name.noteId(outcome?.versionId, write);
+    this.name.noteMarker(outcome?.versionId, write);
   }
 
   /** One of the last three: they decide what is current. */

@@ -8,10 +8,10 @@ import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { Front, type FrontParts } from '../simulation/front.ts';
 import { paces } from '../simulation/tempo.ts';
+import { lifecycleDayMs } from './box.ts';
+import type { LifecycleDeletions } from './lifecycle-deletions.ts';
 
 const secret = Buffer.alloc(32, 9);
-/** So that objects are moved while everything goes wrong, and grow old within an episode. */
-const lifecycleDayMs = 2 * 60_000;
 
 const { storageClasses } = defaultsOf(s3Settings);
 export const settings = {
@@ -26,9 +26,14 @@ export class ServiceFront {
   readonly front: Front;
   private readonly random: Random;
   private readonly fail: (error: unknown) => void;
+  private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
   private service: ObjectService;
 
-  constructor(parts: Omit<FrontParts, 'referrers' | 'stillNeeded'>) {
+  constructor(
+    parts: Omit<FrontParts, 'referrers' | 'stillNeeded'>,
+    deletions: Pick<LifecycleDeletions, 'delete'>,
+  ) {
+    this.deletions = deletions;
     this.random = parts.random;
     this.fail = (error) => parts.network.fail(error);
     this.front = new Front({ ...parts, referrers: objectReferrers, stillNeeded: lentBlobs });
@@ -61,8 +66,16 @@ export class ServiceFront {
       ...{ tables: cluster.tables, blobs: cluster.blobs, clock, random: this.random },
       ...{ log: silentLogger, settings, secret, deviceCount: () => devices().length },
     });
+    const remove: ObjectService['objects']['delete'] = (ref, options = {}) =>
+      this.deletions.delete(ref, options, async () =>
+        // The process may have died while the deletion was held back.
+        service === this.service
+          ? await this.ask(() => service.objects.delete(ref, options))
+          : 'died',
+      );
+    const objects = { ...service, objects: { ...service.objects, delete: remove } };
     const lifecycle = lifecycleWork({
-      ...{ objects: service, clock, log: silentLogger, notifier: silentNotifier },
+      ...{ objects, clock, log: silentLogger, notifier: silentNotifier },
       settings: { lifecycleDayS: lifecycleDayMs / 1000, lifecycleRestS: 60, storageClasses },
     });
     const { signal } = new AbortController();

@@ -21,6 +21,7 @@ import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
 import { BriefBoxes } from './brief-boxes.ts';
 import { Contents } from './contents.ts';
+import { LifecycleDeletions } from './lifecycle-deletions.ts';
 import { changeMode, type ModeChangesParts } from './mode-changes.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
@@ -61,6 +62,7 @@ class ObjectSimulation {
   private readonly ready: readonly ObjectClient[];
   /** They keep their own account of what must be there. */
   private readonly others: readonly (Borrowers | BriefBoxes)[];
+  private readonly deletions: LifecycleDeletions;
   private readonly faults: Faults;
   private readonly checks: ObjectChecks;
   private readonly moments: Random;
@@ -86,11 +88,17 @@ class ObjectSimulation {
         const { id, zone } = device;
         machines.set(id, new Machine({ name: `m${id}`, zone, time, random: random() }));
       }
+    const contents = new Contents(time);
+    this.deletions = new LifecycleDeletions({
+      ...{ time, contents, random: random(), names: () => this.names },
+      disturb: async (name) =>
+        await this.ready[this.moments.below(this.ready.length)]?.disturb(name),
+    });
     this.fronts = ['f1', 'f2'].map(
-      (name) => new ServiceFront({ name, time, random: random(), network, map, machines }),
+      (name) =>
+        new ServiceFront({ name, time, random: random(), network, map, machines }, this.deletions),
     );
     const { fronts } = this;
-    const contents = new Contents();
     const looks = random();
     const onDoubt = (name: ObjectName) => {
       const looker = this.clients[looks.below(this.clients.length)];
@@ -261,7 +269,7 @@ class ObjectSimulation {
 
   private async settled(changes: readonly Promise<void>[]): Promise<void> {
     const { time, faults, checks } = this;
-    const clients = [...this.clients, ...this.ready];
+    const clients = [...this.clients, ...this.ready, this.deletions];
     for (const client of clients) client.isPaused = true;
     await faults.heal();
     await Promise.all(changes);

@@ -90,6 +90,31 @@ export function deletesVersion(write: number): Apply {
   return change(({ entries }) => entries.filter((one) => one.write !== write));
 }
 
+type IsOld = (write: number | undefined) => boolean;
+
+/** By a lifecycle rule: only a current object that is old enough. */
+export function expires(write: number, isOld: IsOld): Apply {
+  const apply = deletes(write);
+  return (text) => {
+    const current = currentOf(text);
+    return current !== undefined && isOld(current) ? apply(text) : 'impossible';
+  };
+}
+
+/** By a lifecycle rule: only a version that has been noncurrent for long enough, or a delete marker that is all there is. */
+export function expiresVersion(version: number | 'null', isOld: IsOld): Apply {
+  return change(({ entries }) => {
+    const at = entries.findIndex((one) =>
+      version === 'null' ? isNull(one) : one.write === version,
+    );
+    const [found, successor] = [entries[at], entries[at - 1]];
+    if (found === undefined) return 'impossible';
+    const isDue =
+      successor === undefined ? !isObject(found) && entries.length === 1 : isOld(successor.write);
+    return isDue ? entries.toSpliced(at, 1) : 'impossible';
+  });
+}
+
 export function reads(found: number | undefined): Apply {
   return (text) => (currentOf(text) === found ? { next: text, isRead: true } : 'impossible');
 }
@@ -98,40 +123,6 @@ export function readsVersion(write: number, isThere: boolean): Apply {
   return (text) => {
     const has = parseState(text).entries.some((one) => one.write === write);
     return has === isThere ? { next: text, isRead: true } : 'impossible';
-  };
-}
-
-/** A change that one device alone took comes to light as it was written, though versions are kept otherwise by then. It never empties a name of its versions. */
-export function writtenUnder(mode: Mode, apply: Apply): Apply {
-  return (text) => {
-    const state = parseState(text);
-    const outcome = apply(stateText({ ...state, mode: mode === 'off' ? 'suspended' : mode }));
-    if (outcome === 'impossible') return outcome;
-    return { next: stateText({ ...parseState(outcome.next), mode: state.mode }) };
-  };
-}
-
-/** The same for a deletion that was written before versions were kept, of a name that has got none since: the `null` version goes and no marker stands for it. */
-export function writtenWithoutVersions(apply: Apply): Apply {
-  return (text) => {
-    const { mode, entries } = parseState(text);
-    if (entries.some(({ kind }) => kind !== 'n')) return 'impossible';
-    const outcome = apply(stateText({ mode: 'off', entries }));
-    if (outcome === 'impossible') return outcome;
-    return { next: stateText({ ...parseState(outcome.next), mode }) };
-  };
-}
-
-/** A deletion of a name that was hidden already may fail halfway: the `null` version is gone, and no marker stands for it. */
-export function withoutMarker(apply: Apply): Apply {
-  return (text) => {
-    const outcome = apply(text);
-    if (outcome === 'impossible' || currentOf(text) !== undefined) return outcome;
-    const { mode, entries } = parseState(outcome.next);
-    const [top, ...rest] = entries;
-    const isNew = top?.kind === 'z' && top.write !== parseState(text).entries[0]?.write;
-    const next = stateText({ mode, entries: rest });
-    return isNew && currentOf(next) === undefined ? { next } : outcome;
   };
 }
 

@@ -1,0 +1,54 @@
+/** A copy of an object that shares its blobs (`blob-shares.ts`). It takes the space of one row, so full devices accept it. */
+import { Buffer } from 'node:buffer';
+import { byPresentContainer } from '../containers/present-container.ts';
+import type { ObjectContext } from '../context.ts';
+import { dropPrevious } from '../drop-previous.ts';
+import { checkName, liveRow } from '../live-rows.ts';
+import type { ObjectRef } from '../object-service.ts';
+import { replaceOnly } from '../replace-only.ts';
+import { encodeObjectRow } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
+import { versioningOf } from '../versions/versioning.ts';
+import { BlobShares, borrowedField } from './blob-shares.ts';
+import { checkSame } from './lend-blobs.ts';
+
+export async function linkObject(
+  context: ObjectContext,
+  source: ObjectRef,
+  target: ObjectRef,
+): Promise<boolean> {
+  checkName(target.name);
+  if ([source, target].some(({ container }) => versioningOf(container) !== 'off')) return false;
+  const stored = await context.tables.get(objectRef(source.container, source.name), { body: true });
+  const {
+    blobs,
+    info: { deleteAtS: _, ...info },
+  } = liveRow(context, source, stored);
+  const system = blobs.length === 0 ? info.system : { ...info.system, [borrowedField]: '1' };
+  const row = {
+    blobs,
+    info: { ...info, system, name: target.name, modifiedUs: context.clock.nowUs() },
+  };
+  const value = {
+    meta: encodeObjectRow(row),
+    bytes: info.size,
+    body: stored?.body ?? Buffer.alloc(0),
+  };
+  const ref = objectRef(target.container, target.name);
+  const release = context.garbage.hold(blobs);
+  try {
+    // The note comes first: the target may hold an object, which must not be replaced by one whose blobs can still go.
+    await new BlobShares(context.tables).note(blobs, ref);
+    await checkSame(context, source, blobs);
+    return await byPresentContainer(context, target, async (present) => {
+      if (versioningOf(present.container) !== 'off') return false;
+      const { previous } = await context.cache.writing(present.container, () =>
+        replaceOnly(context, { ...target, ...present, frees: true }, ref, () => value),
+      );
+      dropPrevious(context, ref, previous, row);
+      return true;
+    });
+  } finally {
+    release();
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * Every change of a name in a versioned container, of a noncurrent version too (docs/decisions/0026-version-heads.md):
+ *
+ * 1. Read the head, and from the table of versions what the decision needs.
+ * 2. Write to the table what the head says and the next head will not: its `pending`, and its entry if that becomes noncurrent.
+ * 3. Compare-and-set the head. This is the only moment at which anything happens. If it loses, begin again; nothing has to be undone.
+ * 4. Finish: write the new `pending`. A head without an object is then written to the table as well, and becomes a tombstone.
+ *
+ * Invariant: the table holds only what a head decided, and a head is replaced only when the table holds all that it says.
+ */
+import type { RowValue, UpdateOutcome } from '#cluster';
+import { isFailure, messageOf } from '#common';
+import { sameVersion } from '#wire';
+import { containerChanged, type PresentContainer } from '../containers/present-container.ts';
+import type { ObjectContext } from '../context.ts';
+import { isRefusal, objectFailure } from '../failures.ts';
+import type { ObjectRef } from '../object-service.ts';
+import { objectRef, versionRef } from '../rows/tables.ts';
+import { deleteLeftovers, migrate } from './legacy-versions.ts';
+import { NameVersions } from './name-versions.ts';
+import { isUnsettled, settleHead } from './settle-head.ts';
+import {
+  bytelessEntry,
+  type Entry,
+  nullOrderOf,
+  rowValue,
+  type VersionRow,
+} from './version-rows.ts';
+import {
+  archive,
+  checkRecent,
+  refreshCopy,
+  tooManyChanges,
+  writePending,
+} from './version-table.ts';
+
+export interface Change {
+  /** The next top entry; undefined when no version is left. */
+  readonly top: Entry | undefined;
+  readonly deleted?: readonly Entry[];
+  /** See `asReplacement`. */
+  readonly replaced?: Buffer;
+  /** It is part of a deletion, so full devices accept it. */
+  readonly frees?: boolean;
+  /** Of a change that adds a version: the container whose versioning state it follows, and a last check that throws to refuse. */
+  readonly under?: PresentContainer & { readonly allow?: () => void };
+}
+
+/** What the caller is told, and the change that makes it true, if any. */
+export interface Decision<T> {
+  readonly answer: T;
+  readonly change?: Change;
+}
+
+/** Throws to refuse. Returns undefined when it found that the name has changed meanwhile. */
+type Decide<T> = (
+  versions: NameVersions,
+  top: VersionRow | undefined,
+) => Promise<Decision<T> | undefined>;
+
+const attemptsMax = 100;
+
+export async function changeVersions<T>(
+  context: ObjectContext,
+  ref: ObjectRef,
+  decide: Decide<T>,
+): Promise<T> {
+  checkUpgraded(context, ref);
+  return await context.locks.run(`${ref.container.id}/${ref.name}`, async () => {
+    let isSettled = false;
+    // An answer that changes nothing is a read, and must have been true at one moment.
+    const holds = async (versions: NameVersions): Promise<boolean> => {
+      if (isSettled || !isUnsettled(versions))
+        return !versions.hasReadTable || (await versions.isUnchanged());
+      await settleHead(versions);
+      isSettled = true;
+      return false;
+    };
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const versions = await NameVersions.read(context, ref, true);
+      const top = await migrate(versions);
+      const decision = await decide(versions, top).catch(async (error: unknown) => {
+        if (!isRefusal(error) || (await holds(versions))) throw error;
+        return undefined;
+      });
+      if (decision === undefined) continue;
+      const { answer, change } = decision;
+      if (await (change === undefined ? holds(versions) : commit(versions, top, change)))
+        return answer;
+    }
+    throw tooManyChanges({ ref });
+  });
+}
+
+/** Finishes what a failed request or an earlier release left of a name. */
+export async function finishChanges(context: ObjectContext, ref: ObjectRef): Promise<void> {
+  await changeVersions(context, ref, async (versions, top) => {
+    await deleteLeftovers(versions);
+    await finish(versions);
+    const isUncovered = versions.head === undefined && top?.version.kind === 'object';
+    return isUncovered
+      ? { answer: undefined, change: { top, frees: true } }
+      : { answer: undefined };
+  });
+}
+
+function checkUpgraded(context: ObjectContext, ref: ObjectRef): void {
+  const older = context.withoutVersionHeads();
+  if (older.length === 0) return;
+  const message = `Objects in versioned containers cannot be changed here while an earlier release runs on ${older.join(', ')}; finish the upgrade`;
+  throw objectFailure('version-contended', message, { facts: { container: ref.container.name } });
+}
+
+/** Steps 2 to 4. False when the head is no longer the one that was read. */
+async function commit(
+  versions: NameVersions,
+  top: VersionRow | undefined,
+  change: Change,
+): Promise<boolean> {
+  const { context, ref } = versions;
+  const { replaced, frees = false, under } = change;
+  const leaving = top?.version.order === change.top?.version.order ? undefined : top;
+  const deleted = [
+    ...(change.deleted ?? []),
+    ...(leaving?.version.kind === 'absence' ? [leaving] : []),
+  ];
+  const orders = deleted.map(({ version }) => version.order);
+  const isKept = leaving !== undefined && !orders.includes(leaving.version.order);
+  const next =
+    change.top ??
+    bytelessEntry(ref.name, { order: await versions.nextOrder(), isNull: false, kind: 'none' });
+  const { legacy: _, ...version } = next.version;
+  const value = rowValue({
+    ...next,
+    version: { ...version, nullAt: version.isNull ? undefined : nullOrderOf(top) },
+    pending:
+      orders.length > 0 || replaced !== undefined ? { deleted: orders, replaced } : undefined,
+  });
+  await Promise.all([
+    writePending(versions),
+    isKept && versions.head !== undefined && archive(versions, leaving, frees),
+  ]);
+  // Another process may have written the top entry under a newer versioning state than this one knows.
+  const mayBeBehind = top !== undefined && top.version.isNull !== version.isNull;
+  if (under !== undefined && (mayBeBehind || !under.isPresent())) await under.renew();
+  const { changed, version: written } = await swapHead(versions, value, change).catch(
+    (error: unknown) => {
+      if (isFailure(error) && !isRefusal(error)) context.unfinished.add(ref);
+      throw error;
+    },
+  );
+  if (!changed || written === undefined) return false;
+  const row = { ...value, sort: ref.name, version: written, bodyLength: value.body.length };
+  await finish(
+    new NameVersions(context, ref, { row, deletedAs: undefined }, versions.readMs),
+  ).catch((error: unknown) => {
+    if (!isFailure(error)) throw error;
+    context.log.info(
+      { object: ref.name, reason: messageOf(error) },
+      'a change will be finished later',
+    );
+    context.unfinished.add(ref);
+  });
+  for (const gone of deleted) discard(context, ref, gone);
+  return true;
+}
+
+/** Step 4. */
+async function finish(versions: NameVersions): Promise<void> {
+  const { head } = versions;
+  if (head === undefined) return;
+  const { kind } = head.version;
+  await Promise.all([
+    writePending(versions),
+    kind === 'object' ? refreshCopy(versions) : kind !== 'none' && archive(versions, head, true),
+  ]);
+  if (kind === 'object') return;
+  const { changed } = await swapHead(versions, 'delete', { frees: true });
+  // A repair may have given the same head another row version.
+  if (!changed) versions.context.unfinished.add(versions.ref);
+}
+
+/** Replaces the head if it is still the one that was read. */
+function swapHead(
+  versions: NameVersions,
+  next: RowValue | 'delete',
+  { frees = false, under }: Pick<Change, 'frees' | 'under'>,
+): Promise<UpdateOutcome> {
+  const { context, ref, stamp } = versions;
+  let isPresent = true;
+  const onVersion = () => {
+    isPresent = under?.isPresent() ?? true;
+  };
+  return context.tables.update(
+    objectRef(ref.container, ref.name),
+    (present, deletedAs) => {
+      if (!sameVersion(present?.version ?? deletedAs, stamp)) return 'keep';
+      checkRecent(versions);
+      under?.allow?.();
+      if (!isPresent) throw containerChanged();
+      return next;
+    },
+    { frees, wasRead: true, onVersion },
+  );
+}
+
+/** The blobs of a version go once no row of the name refers to them. */
+export function discard(context: ObjectContext, ref: ObjectRef, gone: Entry): void {
+  const rows = [
+    objectRef(ref.container, ref.name),
+    versionRef(ref.container, ref.name, gone.version.order),
+  ];
+  const { blobs, uploadId } = gone;
+  context.garbage.add(rows, blobs, { own: uploadId === undefined, uploadId });
+}

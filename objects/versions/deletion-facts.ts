@@ -1,0 +1,32 @@
+/** Checks a deletion that a rule asks for against the state that the compare-and-set confirms. */
+import { notJustified } from '../conditions.ts';
+import type { DeleteOptions } from '../object-service.ts';
+import type { NameVersions } from './name-versions.ts';
+import type { Entry } from './version-rows.ts';
+
+export async function checkJustified(
+  versions: NameVersions,
+  { onlyIf, newerCountedMax = 0 }: Pick<DeleteOptions, 'onlyIf' | 'newerCountedMax'>,
+  { found, top }: { readonly found: Entry | undefined; readonly top: Entry | undefined },
+): Promise<void> {
+  if (onlyIf === undefined) return;
+  if (found === undefined || found.version.kind === 'absence') throw notJustified();
+  const { order, kind } = found.version;
+  const isLatest = order === top?.version.order;
+  const isDeleteMarker = kind === 'marker';
+  let noncurrentSinceUs: number | undefined;
+  let newerNoncurrent = 0;
+  if (!isLatest)
+    for await (const { info, version } of versions.all(order)) {
+      noncurrentSinceUs ??= info.modifiedUs;
+      if (newerNoncurrent === newerCountedMax) break;
+      if (version.order !== top?.version.order) newerNoncurrent += 1;
+    }
+  const isExpiredMarker =
+    isLatest &&
+    isDeleteMarker &&
+    (await versions.first(({ version }) => version.order !== order)) === undefined;
+  const { container } = versions.ref;
+  const facts = { container, info: found.info, isLatest, isDeleteMarker, isExpiredMarker };
+  if (!onlyIf({ ...facts, noncurrentSinceUs, newerNoncurrent })) throw notJustified();
+}

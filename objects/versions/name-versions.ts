@@ -1,0 +1,130 @@
+/**
+ * The versions of one name, as its head shows them. The head is the name's row in the table of objects: its top entry, and what the last change
+ * does to other versions (`pending`). A name whose top entry is no object has a head only until that change is finished.
+ *
+ * Invariant: the head is read before the table of versions and laid over it. In the other order a version that moves from the head to the table
+ * between the two reads would be missed.
+ */
+import type { FoundRow } from '#cluster';
+import { randomHex } from '#common';
+import { sameVersion, type Version } from '#wire';
+import type { ObjectContext } from '../context.ts';
+import { isExpired } from '../live-rows.ts';
+import type { ObjectInfo, ObjectRef } from '../object-service.ts';
+import { listAll } from '../rows/list-all.ts';
+import { objectRef, versionRef, versionTable } from '../rows/tables.ts';
+import { isOrder, orderOf, orderTimeUs } from '../rows/version-block.ts';
+import { nullOrderOf, toVersionRow, underHead, type VersionRow } from './version-rows.ts';
+
+export class NameVersions {
+  readonly context: ObjectContext;
+  readonly ref: ObjectRef;
+  readonly head: VersionRow | undefined;
+  /** The row version of the head or of its tombstone. It rises with each change of the name. */
+  readonly stamp: Version | undefined;
+  readonly readMs: number;
+  /** The table was read, which may show later changes than the head does. */
+  hasReadTable = false;
+  private newestRow: Promise<VersionRow | undefined> | undefined;
+
+  constructor(context: ObjectContext, ref: ObjectRef, found: FoundRow, readMs: number) {
+    this.context = context;
+    this.ref = ref;
+    this.head = found.row && toVersionRow(found.row);
+    this.stamp = found.row?.version ?? found.deletedAs;
+    this.readMs = readMs;
+  }
+
+  static async read(context: ObjectContext, ref: ObjectRef, body: boolean): Promise<NameVersions> {
+    const readMs = context.clock.monotonicMs();
+    const found = await context.tables.lookUp(objectRef(ref.container, ref.name), { body });
+    return new NameVersions(context, ref, found, readMs);
+  }
+
+  /** False when the name has been changed since the head was read. */
+  async isUnchanged(): Promise<boolean> {
+    return sameVersion((await NameVersions.read(this.context, this.ref, false)).stamp, this.stamp);
+  }
+
+  /** The current object, unless it has expired. */
+  get live(): ObjectInfo | undefined {
+    const { head } = this;
+    return head?.version.kind === 'object' && !isExpired(this.context, head.info)
+      ? head.info
+      : undefined;
+  }
+
+  /** The current object, or the delete marker or absence in its place. */
+  async top(): Promise<VersionRow | undefined> {
+    if (this.head === undefined) return await this.newest();
+    return this.head.version.kind === 'none' ? undefined : this.head;
+  }
+
+  /** The top entry, unless an older version was made current again. */
+  newest(): Promise<VersionRow | undefined> {
+    if (this.head !== undefined && this.head.version.restored !== true) return this.top();
+    this.newestRow ??= this.first(() => true);
+    return this.newestRow;
+  }
+
+  /** With its body, if the head was read with its own. */
+  async at(order: string): Promise<VersionRow | undefined> {
+    if (this.head?.version.order === order) return await this.top();
+    this.hasReadTable = true;
+    const row = versionRef(this.ref.container, this.ref.name, order);
+    const stored = await this.context.tables.get(row, { body: true });
+    return stored && underHead(this.head, stored);
+  }
+
+  /** Undefined when the version has been deleted since it was listed. */
+  async withBody(row: VersionRow): Promise<VersionRow | undefined> {
+    return row.stored.bodyLength > 0 ? await this.at(row.version.order) : row;
+  }
+
+  /** An object or a delete marker, by the id that clients know. */
+  async find(versionId: string): Promise<VersionRow | undefined> {
+    const order = versionId === 'null' ? nullOrderOf(await this.top()) : versionId;
+    const found = order !== undefined && isOrder(order) ? await this.at(order) : undefined;
+    return found?.version.kind === 'absence' ? undefined : found;
+  }
+
+  async first(isWanted: (row: VersionRow) => boolean): Promise<VersionRow | undefined> {
+    for await (const row of this.all()) if (isWanted(row)) return row;
+    return undefined;
+  }
+
+  /** All entries, newest first; or those newer than an order, nearest first. Rows of the table come without their bodies. */
+  async *all(newerThan?: string): AsyncIterable<VersionRow> {
+    const { context, ref, head } = this;
+    const isBefore = (a: string, b: string) => (newerThan === undefined ? a < b : a > b);
+    const isWanted = ({ version }: VersionRow) =>
+      version.kind !== 'none' && (newerThan === undefined || version.order < newerThan);
+    let waiting = head !== undefined && isWanted(head) ? head : undefined;
+    const from = newerThan && { from: `${ref.name}\0${newerThan}`, reverse: true };
+    this.hasReadTable = true;
+    for await (const stored of listAll(context.tables, { ...tableOf(ref), ...from })) {
+      const row = underHead(head, stored);
+      if (row === undefined || !isWanted(row) || row.version.order === head?.version.order)
+        continue;
+      if (waiting !== undefined && isBefore(waiting.version.order, row.version.order)) {
+        yield waiting;
+        waiting = undefined;
+      }
+      yield row;
+    }
+    if (waiting !== undefined) yield waiting;
+  }
+
+  /** The order of an entry that is made now: newer than all others, whatever the clock says. */
+  async nextOrder(): Promise<string> {
+    const { clock, random } = this.context;
+    const newest = await this.newest();
+    const afterUs = newest === undefined ? 0 : orderTimeUs(newest.version.order) + 1;
+    return orderOf(Math.max(clock.nowUs(), afterUs), randomHex(random, 10).slice(1));
+  }
+}
+
+/** The name's rows in the table of versions. */
+export function tableOf({ container, name }: ObjectRef) {
+  return { table: versionTable, partition: container.id, prefix: `${name}\0` };
+}

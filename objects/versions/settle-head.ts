@@ -1,0 +1,29 @@
+/**
+ * A write that failed may be held by one device and take effect later. After a change of the versioning state it must not: it would replace a
+ * version that a reader has seen and that the new state keeps. So for an hour after the change, which is ample for repair, the first read of a
+ * name writes its head again. The failed write is then either in the head or outvoted for good.
+ */
+import { isFailure } from '#common';
+import { believedMs } from '../containers/present-container.ts';
+import { objectRef } from '../rows/tables.ts';
+import { untilKnown } from '../rows/until-known.ts';
+import { writeAgain } from '../rows/write-again.ts';
+import type { NameVersions } from './name-versions.ts';
+
+const settlingUs = 3_600_000_000;
+
+export function isUnsettled({ context, ref, stamp }: NameVersions): boolean {
+  const sinceUs = ref.container.versioningSinceUs;
+  if (sinceUs === undefined || (stamp?.timeUs ?? 0) > sinceUs) return false;
+  const ageUs = context.clock.nowUs() - sinceUs;
+  return ageUs >= -believedMs * 1000 && ageUs < settlingUs;
+}
+
+export async function settleHead({ context, ref }: NameVersions): Promise<void> {
+  try {
+    await untilKnown(() => writeAgain(context.tables, objectRef(ref.container, ref.name)));
+  } catch (error) {
+    // Devices without any space left still answer reads.
+    if (!isFailure(error) || error.code !== 'device-full') throw error;
+  }
+}

@@ -1,0 +1,41 @@
+/** Names whose last change may not be finished: a request failed, or a reader met what a dead process left. They are finished in the background. */
+import { type Clock, type Logger, messageOf } from '#common';
+import { DelayQueue } from '../blobs/delay-queue.ts';
+import type { ObjectRef } from '../object-service.ts';
+
+/** Most of these changes are still under way in another process, which needs no competition. */
+const delayMs = 5_000;
+const triesMax = 12;
+const waitingMax = 100_000;
+
+export class UnfinishedChanges {
+  private readonly queue: DelayQueue<{ readonly ref: ObjectRef; readonly tries: number }>;
+  private readonly waiting = new Set<string>();
+
+  constructor(
+    { clock, log }: { readonly clock: Clock; readonly log: Logger },
+    finish: (ref: ObjectRef) => Promise<void>,
+  ) {
+    this.queue = new DelayQueue(clock, delayMs, async ({ ref, tries }) => {
+      this.waiting.delete(keyOf(ref));
+      await finish(ref).catch((error: unknown) => {
+        if (tries < triesMax) return this.add(ref, tries + 1);
+        const facts = { object: ref.name, reason: messageOf(error) };
+        log.warn(facts, 'a change of an object stays unfinished until it is read or listed');
+      });
+    });
+  }
+
+  add({ container, name }: ObjectRef, tries = 1): void {
+    const ref = { container, name };
+    if (this.waiting.has(keyOf(ref)) || this.waiting.size >= waitingMax) return;
+    this.waiting.add(keyOf(ref));
+    this.queue.add({ ref, tries });
+  }
+
+  close(): Promise<void> {
+    return this.queue.close();
+  }
+}
+
+const keyOf = ({ container, name }: ObjectRef): string => `${container.id}/${name}`;

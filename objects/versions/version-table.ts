@@ -1,0 +1,94 @@
+/**
+ * Writes what a head has decided to the table of versions. Any process may do so, any number of times and however late.
+ *
+ * A row is written under the head's stamp, in one round trip, and so loses against the writes of every later head. Where the row has a newer
+ * version for another reason (repair, a shard move, forgotten tombstones), it is written by compare-and-set instead.
+ */
+import type { RowValue } from '#cluster';
+import { sameVersion, type Version } from '#wire';
+import { objectFailure } from '../failures.ts';
+import { versionRef } from '../rows/tables.ts';
+import type { NameVersions } from './name-versions.ts';
+import { type Entry, noncurrentValue, toVersionRow } from './version-rows.ts';
+
+/** Tombstones keep late writes out for an hour at least (`shard-mover.ts`), so nothing is written by a head that was read longer ago than this. */
+const headLifeMs = 1_800_000;
+const attemptsMax = 20;
+
+export function checkRecent({ context, ref, readMs }: NameVersions): void {
+  if (context.clock.monotonicMs() - readMs <= headLifeMs) return;
+  throw objectFailure('version-contended', 'The change of the object took too long; try it again', {
+    facts: { object: ref.name },
+  });
+}
+
+export async function writePending(versions: NameVersions): Promise<void> {
+  const { head } = versions;
+  if (head?.pending === undefined) return;
+  const { deleted, replaced } = head.pending;
+  const replace = async (meta: Buffer) => {
+    const { order } = toVersionRow({ ...head.stored, meta }).version;
+    const row = await versions.at(order);
+    if (row !== undefined) await store(versions, order, noncurrentValue(row), { frees: true });
+  };
+  await Promise.all([
+    ...deleted.map((order) => store(versions, order, undefined, { frees: true })),
+    replaced && replace(replaced),
+  ]);
+}
+
+/** Copies the head's entry to the table, before the head is replaced. */
+export async function archive(versions: NameVersions, entry: Entry, frees: boolean): Promise<void> {
+  // `refreshCopy` may have used this stamp for another value.
+  const isStampUsed = entry.version.hasCopy === true;
+  await store(versions, entry.version.order, noncurrentValue(entry), { frees, isStampUsed });
+}
+
+/**
+ * A version that became current again keeps its row in the table, where a listing that read an earlier head looks for it. That row must not
+ * count its bytes a second time, nor keep blobs that the version has left.
+ */
+export async function refreshCopy({ context, ref, head, stamp }: NameVersions): Promise<void> {
+  if (head?.version.hasCopy !== true || stamp === undefined) return;
+  const row = versionRef(ref.container, ref.name, head.version.order);
+  const value = { ...noncurrentValue(head), bytes: 0 };
+  await context.tables.putAt(row, value, { version: stamp, frees: true });
+}
+
+async function store(
+  versions: NameVersions,
+  order: string,
+  value: RowValue | undefined,
+  { frees, isStampUsed = false }: { readonly frees: boolean; readonly isStampUsed?: boolean },
+): Promise<void> {
+  const { context, ref, stamp } = versions;
+  const row = versionRef(ref.container, ref.name, order);
+  const allow = () => checkRecent(versions);
+  if (stamp !== undefined && !isStampUsed)
+    if (await context.tables.putAt(row, value, { version: stamp, frees, allow })) return;
+  // Where there is neither a row nor a tombstone, no later head has written anything.
+  let expected: Version | undefined;
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    let found: Version | undefined;
+    const change = (present: { readonly version: Version } | undefined, deletedAs?: Version) => {
+      allow();
+      found = present?.version ?? deletedAs;
+      return sameVersion(found, expected) ? (value ?? 'delete-anew') : 'keep';
+    };
+    const { changed } = await context.tables.update(row, change, { frees, wasRead: true });
+    // A head is replaced only after all that it decided is in the table.
+    if (changed || !(await versions.isUnchanged())) return;
+    expected = found;
+  }
+  throw tooManyChanges(versions);
+}
+
+export function tooManyChanges({ ref }: Pick<NameVersions, 'ref'>): Error {
+  return objectFailure(
+    'version-contended',
+    'Too many requests change the object at once; try again',
+    {
+      facts: { object: ref.name },
+    },
+  );
+}

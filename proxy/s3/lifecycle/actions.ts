@@ -1,0 +1,86 @@
+/**
+ * What lifecycle rules do to one object or version. A listing only nominates it: each action is decided again, atomically, by the object and the
+ * rules as they are then.
+ */
+import { isFailure } from '#common';
+import {
+  type Container,
+  type DeletionFacts,
+  notJustified,
+  type ObjectInfo,
+  storageClassField,
+} from '#objects';
+import { lifecycleDocument } from '../config/lifecycle.ts';
+import type { LifecycleContext } from './context.ts';
+
+export interface Nominee {
+  /** As it was when its rules were read. */
+  readonly container: Container;
+  readonly name: string;
+  /** Absent for the current version. */
+  readonly versionId?: string;
+}
+
+export function hasSameRules(read: Container, now: Container): boolean {
+  const { field } = lifecycleDocument;
+  return read.id === now.id && read.system[field] === now.system[field];
+}
+
+/** Changed, gone or locked meanwhile: the next round finds it as it is then. A lock outlives every rule. */
+export function isOvertaken(error: unknown): boolean {
+  return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
+}
+
+/** False when it is no longer due. */
+export async function expire(
+  { objects, notifier }: LifecycleContext,
+  { container, name, ...version }: Nominee,
+  isDue: (facts: DeletionFacts) => boolean,
+  newerCountedMax = 0,
+): Promise<boolean> {
+  const onlyIf = (facts: DeletionFacts) => hasSameRules(container, facts.container) && isDue(facts);
+  try {
+    const done = await objects.objects.delete(
+      { container, name },
+      { mode: 'strict', onlyIf, newerCountedMax, ...version },
+    );
+    const madeMarker = done.deleteMarker === true && version.versionId === undefined;
+    notifier.tell(undefined, {
+      event: madeMarker ? 'LifecycleExpiration:DeleteMarkerCreated' : 'LifecycleExpiration:Delete',
+      ...{
+        container,
+        key: name,
+        ...(done.versionId === undefined ? {} : { versionId: done.versionId }),
+      },
+    });
+    return true;
+  } catch (error) {
+    if (!isOvertaken(error)) throw error;
+    return false;
+  }
+}
+
+/** `classFor` says where the object belongs, if it is to move. A move needs space, so one that fails must not hold up the deletions behind it. */
+export async function transition(
+  context: LifecycleContext,
+  { container, name, ...version }: Nominee,
+  classFor: (info: ObjectInfo) => string | undefined,
+): Promise<void> {
+  const change = (present: ObjectInfo) => {
+    const to = classFor(present);
+    if (to === undefined) throw notJustified();
+    return { ...present, system: { ...present.system, [storageClassField]: to } };
+  };
+  try {
+    await context.objects.objects.move({ container, name }, change, {
+      keepModified: true,
+      ...version,
+    });
+    if (version.versionId === undefined)
+      context.notifier.tell(undefined, { event: 'LifecycleTransition', container, key: name });
+  } catch (error) {
+    if (!isFailure(error) || error.kind === 'closed' || error.kind === 'bug') throw error;
+    if (!isOvertaken(error) || error.code === 'policy-unavailable' || error.code === 'blob-missing')
+      context.skipped(`${container.name}/${name}`, error);
+  }
+}

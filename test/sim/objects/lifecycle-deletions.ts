@@ -1,0 +1,86 @@
+/** Deletions by lifecycle rules, as part of each name's history: the model allows one only in a state that justifies it. */
+import { isFailure, type Random, type VirtualClock } from '#common';
+import { type DeleteOptions, type DeleteOutcome, notJustified, type ObjectRef } from '#objects';
+import { record } from '../simulation/record.ts';
+import { lifecycleDayMs } from './box.ts';
+import type { Contents } from './contents.ts';
+import type { ObjectName } from './object-name.ts';
+import { expires, expiresVersion } from './versions-model.ts';
+
+export interface LifecycleDeletionsParts {
+  readonly time: VirtualClock;
+  readonly random: Random;
+  readonly contents: Contents;
+  readonly names: () => readonly ObjectName[];
+  /** Has a client do something to the name. */
+  readonly disturb: (name: ObjectName) => Promise<void>;
+}
+
+/** Clocks of API nodes may be off by so much. */
+const skewMs = 5_000;
+
+export class LifecycleDeletions {
+  isPaused = false;
+  private inFlight = 0;
+  private readonly parts: LifecycleDeletionsParts;
+
+  constructor(parts: LifecycleDeletionsParts) {
+    this.parts = parts;
+  }
+
+  get isIdle(): boolean {
+    return this.inFlight === 0;
+  }
+
+  /** Stands between the worker and the object service. What cannot be recorded now waits for the next round. */
+  async delete(
+    ref: ObjectRef,
+    { versionId }: DeleteOptions,
+    run: () => Promise<DeleteOutcome | 'died'>,
+  ): Promise<DeleteOutcome> {
+    const { time, random, contents, names, disturb } = this.parts;
+    const name = names().find(
+      (one) => one.box.name === ref.container.name && one.name === ref.name,
+    );
+    if (name === undefined) throw new Error(`a rule deletes ${ref.name}, which nobody wrote`);
+    // In a long page much happens between the listing and a deletion.
+    if (random.below(2) === 0) await disturb(name);
+    const version = versionId === 'null' ? versionId : name.writes.get(versionId ?? '');
+    if (this.isPaused || name.isFull || (versionId !== undefined && version === undefined))
+      throw notJustified();
+    const { write } = contents.make(0);
+    let endMs = Number.POSITIVE_INFINITY;
+    const isOld = (one: number | undefined) =>
+      contents.madeMs(one) + lifecycleDayMs <= endMs + skewMs;
+    const apply = version === undefined ? expires(write, isOld) : expiresVersion(version, isOld);
+    this.inFlight += 1;
+    const steps = {
+      run: () =>
+        run()
+          .catch((error: unknown) => {
+            if (!isFailure(error) || error.code !== 'condition-failed') throw error;
+            return 'refused' as const;
+          })
+          .finally(() => {
+            endMs = time.monotonicMs();
+          }),
+      apply: (done: DeleteOutcome | 'refused') =>
+        done === 'refused' ? (state: string | undefined) => ({ next: state, isRead: true }) : apply,
+      maybe: apply,
+      say: (done: DeleteOutcome | 'refused') =>
+        done === 'refused' ? done : (done.versionId ?? ''),
+    };
+    const done = await record(
+      time,
+      name,
+      `rule deletes ${version ?? `as ${write}`}`,
+      steps,
+      () => undefined,
+    );
+    this.inFlight -= 1;
+    if (done === undefined || done === 'refused') throw notJustified();
+    if (versionId === undefined) name.noteMarker(done.versionId, write);
+    else name.writes.delete(versionId);
+    return done;
+  }
+}
