@@ -7,18 +7,20 @@ import type { Wanted } from './find-object.ts';
 export interface ChangeTarget {
   readonly container: Container;
   readonly wanted: Wanted;
+  /** The change may have to come before a deletion, so full devices accept it. */
+  readonly frees?: boolean;
 }
 
 /** `change` may run again, and may throw to refuse. */
 export async function changeObject(
   services: S3Services,
-  { container, wanted }: ChangeTarget,
+  { container, wanted, frees = false }: ChangeTarget,
   change: (present: ObjectInfo) => Readonly<Record<string, string | undefined>>,
 ): Promise<ObjectInfo> {
   const { key, versionId } = wanted;
   return await services.objects.objects.update(
     { container, name: key },
     (present) => ({ ...present, system: withChanges(present.system, change(present)) }),
-    { keepModified: true, ...(versionId === undefined ? {} : { versionId }) },
+    { keepModified: true, frees, ...(versionId === undefined ? {} : { versionId }) },
   );
 }

@@ -43,6 +43,8 @@ export interface BucketDocument<T> {
   readonly check?: (value: T, around: Surroundings) => Promise<void> | void;
   /** Background work that must know of the bucket while it has such a document. */
   readonly duty?: string;
+  /** It is a way to delete objects, so full devices accept it. */
+  readonly frees?: boolean;
   readonly header?: DocumentHeader;
   /** A field that is stored with the document. Earlier versions, which skipped unknown elements, stored none. */
   readonly checkedField?: string;
@@ -88,11 +90,13 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
     const value = document.parse(parseXml(bytes, document.schema));
     await document.check?.(value, { container, request, services });
     const word = headerFields(document, request);
-    const { system } = await changeSystem(container, services, {
+    const fields = {
       [document.field]: document.render(value),
       ...word,
       ...(document.checkedField === undefined ? {} : { [document.checkedField]: 'true' }),
-    });
+    };
+    const frees = document.frees === true;
+    const { system } = await changeSystem(container, services, fields, { frees });
     // Only now: the work drops what it finds without rules.
     if (document.duty !== undefined)
       await services.objects.duties.ensure(document.duty, placeOf(container));
@@ -130,11 +134,13 @@ export async function changeSystem(
   container: Container,
   services: S3Services,
   changes: Readonly<Record<string, string | undefined>>,
+  options?: { readonly frees: boolean },
 ): Promise<Container> {
   return await services.objects.containers.update(
     container.account,
     container.name,
     (present): ContainerChange => ({ system: withChanges(present.system, changes) }),
+    options,
   );
 }
 

@@ -68,6 +68,7 @@ export const lifecycleCheckedField = 's3-lifecycle-checked';
 export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   field: 's3-lifecycle',
   checkedField: lifecycleCheckedField,
+  frees: true,
   duty: 'lifecycle',
   header: transitionMinimum,
   schema: xmlSchemas.lifecycle,

@@ -44,6 +44,7 @@ export const postObject: Operation<ObjectRequest> = async (request, services) =>
         ...(deleteAtS === undefined ? {} : { deleteAtS }),
       };
     },
+    { frees: deleteAtS !== undefined },
   );
   const target = linkTarget(info.system, path.account);
   if (target === undefined) return page(202);

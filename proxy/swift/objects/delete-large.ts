@@ -88,10 +88,14 @@ async function deleteLater(
           const ref = { container: holder, name: object };
           await noteExpiry(services, { account, container: name, object }, nowS, { frees: true });
           await services.objects.objects
-            .update(ref, (present) => {
-              checkConditions({ ifMatch }, present);
-              return { ...present, deleteAtS: nowS };
-            })
+            .update(
+              ref,
+              (present) => {
+                checkConditions({ ifMatch }, present);
+                return { ...present, deleteAtS: nowS };
+              },
+              { frees: true },
+            )
             .catch((error: unknown) => {
               const isReplaced = isFailure(error) && error.code === 'condition-failed';
               if (!isReplaced && !isFailure(error, 'missing')) throw error;

@@ -5,7 +5,7 @@
 
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
-import type { Container, ObjectSummary } from '#objects';
+import type { Container, ObjectRef, ObjectSummary } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
@@ -46,8 +46,9 @@ export function createVersionedWrites(services: SwiftServices): SwiftStage {
     }
     await keeper.checkMatch();
     if (location.mode === 'stack') return await keeper.pop();
-    await keeper.laterThan(await keeper.archive());
-    await keeper.mark();
+    const archivedUs = await keeper.archive();
+    await keeper.laterThan(archivedUs);
+    await keeper.mark(archivedUs > 0);
     return await next(request);
   };
   return (request, next) => {
@@ -93,7 +94,11 @@ class VersionKeeper {
     if (current.status === 404) return 0;
     check(current);
     const at = String(current.headers['X-Timestamp'] ?? '0');
-    check(await this.write(this.versionPath(`${this.prefix}${at.padStart(16, '0')}`), current));
+    await this.copy(
+      current,
+      request.path,
+      this.versionPath(`${this.prefix}${at.padStart(16, '0')}`),
+    );
     return Math.round(Number(at) * 1_000_000);
   }
 
@@ -107,11 +112,16 @@ class VersionKeeper {
   }
 
   /** Says in the history that it was deleted now. What is written next is later. */
-  async mark(): Promise<void> {
+  async mark(hadObject: boolean): Promise<void> {
     const atUs = this.options.services.clock.nowUs();
     const name = `${this.prefix}${timestamp(atUs).padStart(16, '0')}`;
     const headers = { 'content-type': deleteMarkerType };
-    check(await this.ask({ method: 'PUT', path: this.versionPath(name), headers }));
+    const path = this.versionPath(name);
+    const reply = await this.ask({ method: 'PUT', path, headers });
+    if (reply.status === 503 && hadObject) {
+      const marker = { body: Buffer.alloc(0), contentType: deleteMarkerType, frees: true };
+      await this.options.services.objects.objects.put({ ...(await this.refOf(path)), ...marker });
+    } else check(reply);
     await this.laterThan(atUs);
   }
 
@@ -149,8 +159,26 @@ class VersionKeeper {
     const found = await this.read(this.versionPath(name));
     if (found.status === 404) return false;
     check(found);
-    check(await this.write(this.options.request.path, found));
+    await this.copy(found, this.versionPath(name), this.options.request.path);
     return true;
+  }
+
+  /** A full store has no space for a copy. A DELETE must work there too, so its copy then shares the bytes of the original. */
+  private async copy(found: Reply, from: SwiftPath, to: SwiftPath): Promise<void> {
+    const { request, services } = this.options;
+    const reply = await this.write(to, found);
+    const mayLink = reply.status === 503 && request.exchange.method === 'DELETE';
+    if (
+      mayLink &&
+      (await services.objects.objects.link(await this.refOf(from), await this.refOf(to)))
+    )
+      return;
+    check(reply);
+  }
+
+  private async refOf({ account, container = '', object = '' }: SwiftPath): Promise<ObjectRef> {
+    const { containers } = this.options.services.objects;
+    return { container: await containers.open(account, container), name: object };
   }
 
   private async *newestFirst(marker?: string): AsyncIterable<ObjectSummary> {

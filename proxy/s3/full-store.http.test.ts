@@ -1,0 +1,154 @@
+/** Every way to delete an object works, and frees its blobs, while all devices are full. */
+import { createHash } from 'node:crypto';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
+import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import { createMemoryDevice } from '#storage-node';
+import { type S3World, startS3World } from './testing/s3-world.ts';
+import { send, texts } from './testing/signed-client.ts';
+
+const devices = [0, 1, 2].map(() => createMemoryDevice());
+const large = 'x'.repeat(50_000);
+let world: S3World;
+
+beforeAll(async () => {
+  const store = createCluster({
+    ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: createMetrics() },
+    ...{ ring: fixedPlacement([0, 1, 2]), salt: Buffer.alloc(16), coordinator: 1 },
+    ...{ devices: new Map(devices.entries()), settings: defaultsOf(clusterSettings) },
+  });
+  world = await startS3World({
+    store,
+    s3: { lifecycleDayS: 1, lifecycleRestS: 1 },
+    proxy: { blobDeleteDelayMs: 0 },
+  });
+});
+afterAll(() => world.close());
+beforeEach(() => {
+  for (const device of devices) device.setState('ok');
+});
+
+async function s3(method: string, path: string, body = '', more = {}) {
+  const headers = { 'content-md5': createHash('md5').update(body).digest('base64'), ...more };
+  const answer = await send(world, { method, path, body, headers });
+  expect(answer.status, `${method} ${path}: ${answer.text}`).toBeLessThan(300);
+  return answer;
+}
+
+async function swift(method: string, path: string, headers = {}, body?: string) {
+  const answer = await fetch(`${world.swift}/AUTH_blue${path}`, {
+    ...{ method, body: body ?? null },
+    headers: { 'x-auth-token': 'token-blue', ...headers },
+  });
+  const text = await answer.text();
+  expect(answer.status, `${method} ${path}: ${text}`).toBeLessThan(300);
+  return { text, headers: answer.headers };
+}
+
+const setVersioning = (bucket: string, status: string) =>
+  s3(
+    'PUT',
+    `${bucket}?versioning`,
+    `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`,
+  );
+const versionIds = async (bucket: string) =>
+  texts(await s3('GET', `${bucket}?versions`), 'VersionId');
+const blobCount = async () => (await devices[0]?.listBlobs({ limit: 1_000 }))?.length ?? -1;
+
+async function fill(bucket: string) {
+  for (const device of devices) device.setState('full');
+  expect((await send(world, { method: 'PUT', path: `${bucket}/more`, body: large })).status).toBe(
+    503,
+  );
+}
+
+test.each(['Enabled', 'Suspended'])(
+  'a bucket is emptied and deleted, with versioning %s',
+  async (status) => {
+    const bucket = `/versioning-${status.toLowerCase()}`;
+    const before = await blobCount();
+    await s3('PUT', bucket);
+    await s3('PUT', `${bucket}/a`, large);
+    await setVersioning(bucket, 'Enabled');
+    for (const key of ['a', 'b', 'b', 'c']) await s3('PUT', `${bucket}/${key}`, large);
+    await setVersioning(bucket, status);
+    await fill(bucket);
+    await s3('DELETE', `${bucket}/a`);
+    await swift('DELETE', `${bucket}/b`);
+    for (const key of ['a', 'b', 'c'])
+      for (const id of texts(await s3('GET', `${bucket}?versions&prefix=${key}`), 'VersionId'))
+        await s3('DELETE', `${bucket}/${key}?versionId=${id}`);
+    expect(await versionIds(bucket)).toEqual([]);
+    await s3('DELETE', bucket);
+    await expect.poll(blobCount).toBe(before);
+  },
+);
+
+test('a legal hold is lifted from a noncurrent version, which is then deleted', async () => {
+  await s3('PUT', '/held', '', { 'x-amz-bucket-object-lock-enabled': 'true' });
+  await s3('PUT', '/held/k', 'old', { 'x-amz-object-lock-legal-hold': 'ON' });
+  await s3('PUT', '/held/k', 'new');
+  const [kept, id] = await versionIds('/held');
+  await fill('/held');
+  await s3(
+    'PUT',
+    `/held/k?legal-hold&versionId=${id}`,
+    '<LegalHold><Status>OFF</Status></LegalHold>',
+  );
+  await s3('DELETE', `/held/k?versionId=${id}`);
+  expect(await versionIds('/held')).toEqual([kept]);
+});
+
+test('a lifecycle rule is set, and empties a versioned bucket', async () => {
+  await s3('PUT', '/ruled');
+  await setVersioning('/ruled', 'Enabled');
+  await s3('PUT', '/ruled/k', 'text');
+  await fill('/ruled');
+  const actions =
+    '<Expiration><Days>1</Days></Expiration><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>';
+  const rule = `<Rule><ID>r</ID><Status>Enabled</Status><Filter/>${actions}</Rule>`;
+  await s3('PUT', '/ruled?lifecycle', `<LifecycleConfiguration>${rule}</LifecycleConfiguration>`);
+  await expect.poll(() => versionIds('/ruled')).toEqual([]);
+});
+
+test('X-Delete-After is set', async () => {
+  await swift('PUT', '/timed');
+  await swift('PUT', '/timed/k', {}, 'text');
+  await fill('/timed');
+  await swift('POST', '/timed/k', { 'x-delete-after': '60', 'x-object-meta-why': 'y'.repeat(200) });
+  expect((await swift('HEAD', '/timed/k')).headers.get('x-delete-at')).toMatch(/^\d+$/);
+});
+
+test('X-Versions-Location brings back each earlier version, and frees the one before', async () => {
+  const before = await blobCount();
+  await swift('PUT', '/stack-old');
+  await swift('PUT', '/stack', { 'x-versions-location': 'stack-old' });
+  for (const text of ['1', `2${large}`, `3${large}`])
+    await swift('PUT', '/stack/k', { 'x-object-meta-n': text.slice(0, 1) }, text);
+  await expect.poll(blobCount).toBe(before + 2);
+  await fill('/stack');
+  await swift('DELETE', '/stack/k');
+  await expect.poll(blobCount).toBe(before + 1);
+  const second = await swift('GET', '/stack/k');
+  expect([second.text, second.headers.get('x-object-meta-n')]).toEqual([`2${large}`, '2']);
+  await swift('DELETE', '/stack/k');
+  expect((await swift('GET', '/stack/k')).text).toBe('1');
+  await swift('DELETE', '/stack/k');
+  await expect.poll(blobCount).toBe(before);
+});
+
+test('X-History-Location keeps what is deleted, until that is deleted too', async () => {
+  const before = await blobCount();
+  await swift('PUT', '/history-old');
+  await swift('PUT', '/history', { 'x-history-location': 'history-old' });
+  await swift('PUT', '/history/k', {}, large);
+  await fill('/history');
+  await swift('DELETE', '/history/k');
+  const [kept, marker] = (await swift('GET', '/history-old')).text.trim().split('\n');
+  expect((await swift('GET', `/history-old/${kept}`)).text).toBe(large);
+  expect((await swift('HEAD', `/history-old/${marker}`)).headers.get('content-type')).toContain(
+    'deleted',
+  );
+  await swift('DELETE', `/history-old/${kept}`);
+  await expect.poll(blobCount).toBe(before);
+});
