@@ -13,6 +13,11 @@ export const sourceOfBody = (body: object): string | undefined => sources.get(bo
 export function acceptJson(scope: FastifyInstance, { failures }: Dialect): void {
   const json = scope.getDefaultJsonParser('error', 'error');
   const parse = (request: FastifyRequest, bytes: Buffer, done: Done): void => {
+    // OpenStack's clients name a media type on requests without a body too.
+    if (bytes.length === 0) {
+      done(null, undefined);
+      return;
+    }
     let text: string;
     try {
       text = decodeText(bytes, 'it');
