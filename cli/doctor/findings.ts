@@ -26,10 +26,15 @@ const freeBytesWanted = 2 * 1024 * 1024 * 1024;
 
 export async function findings(folder: DataFolder): Promise<Finding[]> {
   const machine = await machineFindings(folder);
-  const own = folderFindings(folder);
+  const isRunning = findRunning(folder) !== undefined;
+  // An API node of a prepared cluster has a settings file instead of `pileus.json`.
+  const isApiNode =
+    isRunning &&
+    !fs.existsSync(folder.path('pileus.json')) &&
+    fs.existsSync(folder.path('run', 'control.sock'));
+  const own = isApiNode ? [] : folderFindings(folder);
   // Nothing can run on a folder that is not right.
   if (own.length > 0) return [...machine, ...own];
-  const isRunning = findRunning(folder) !== undefined;
   return [...machine, ...(isRunning ? await runningFindings(folder) : await startFindings(folder))];
 }
 

@@ -1,10 +1,12 @@
 /** One storage process is killed, another time frozen, under load: nothing acknowledged is lost, clients see no error. */
+import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
+import { pileus } from '../support/cloud.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 import { until } from '../support/until.ts';
 import { ObjectLoad } from './object-load.ts';
@@ -14,7 +16,7 @@ let cloud: SplitCloud;
 beforeAll(async () => {
   cloud = await SplitCloud.start('lost-device');
   const { url, token } = await cloud.session();
-  for (const container of ['killed', 'frozen']) {
+  for (const container of ['killed', 'frozen', 'emptied']) {
     expect(
       (await fetch(`${url}/${container}`, { method: 'PUT', headers: { 'x-auth-token': token } }))
         .status,
@@ -76,5 +78,25 @@ test('frozen, then thawed', async () => {
       await sleep(1000);
     },
   });
+  expect(await load.check(await cloud.session())).toEqual([]);
+});
+
+test('its log is deleted: doctor names the device, and a restart refills it', async () => {
+  const front = dataFolder(join(cloud.folder, 'front'));
+  const untilHealthy = () =>
+    until(
+      async () => (await call(front, 'status')) as CloudStatus,
+      ({ healthy }) => healthy,
+    );
+  await untilHealthy();
+  const log = join(cloud.folder, 'storage-1/devices/d1/log');
+  const load = await under('emptied', 3, { begin: async () => fs.renameSync(log, `${log}.gone`) });
+  const { stdout } = await pileus(['doctor', '--data', front.root]);
+  expect(stdout).toMatch(
+    /device d1 is failed: .*d1\/log.* was deleted.*\n +→ mount the disk again/,
+  );
+  await cloud.killNine('storage-1');
+  await cloud.startProcess('storage-1', ['storage']);
+  expect((await untilHealthy()).devices[0]?.rows).toBeGreaterThan(0);
   expect(await load.check(await cloud.session())).toEqual([]);
 });
