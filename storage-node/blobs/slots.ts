@@ -80,6 +80,10 @@ export class Slots {
 
   /** Somebody may have removed the file of a free slot. It is written to next, and so opened already. */
   private async isThere(slot: number): Promise<boolean> {
+    if (this.opened.has(slot) && this.options.disk.identify(this.pathOf(slot)) === undefined) {
+      await this.unlink(slot);
+      return false;
+    }
     try {
       return await this.use(slot, async () => true);
     } catch (error) {

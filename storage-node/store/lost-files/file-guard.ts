@@ -5,9 +5,10 @@
  * 1. After each sync of a log or blob file, its path must still name that file. Otherwise the write fails and is not acknowledged.
  * 2. `check` looks at the device's fixed paths and, in rotation, at the files that are open, which covers an idle device.
  *
- * The first loss is final until the device is opened again.
+ * A loss is final until the device is opened again. The exception is a single deleted blob file: reads of it fail, so repair replaces that blob.
  */
-import { type Disk, type DiskFile, Failure, joinPath, type OpenMode } from '#common';
+import { dirname } from 'node:path';
+import { type Disk, type DiskFile, Failure, isFailure, joinPath, type OpenMode } from '#common';
 
 export interface FileGuardOptions {
   readonly disk: Disk;
@@ -19,6 +20,8 @@ export interface FileGuardOptions {
 interface Watched {
   readonly path: string;
   readonly id: string | undefined;
+  /** A blob file that was deleted while the others stayed. */
+  isDeleted?: boolean;
 }
 
 /** Open files that one `check` looks at. */
@@ -55,7 +58,9 @@ export class FileGuard {
   }
 
   private async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    const file = await this.options.disk.open(path, mode);
+    const file = await this.options.disk.open(path, mode).catch((error: unknown) => {
+      throw mode === 'create' && isFailure(error, 'missing') ? this.lose(dirname(path)) : error;
+    });
     if (mode === 'read') return file;
     try {
       return this.guarded(file, { path, id: this.options.disk.identify(path) });
@@ -100,7 +105,12 @@ export class FileGuard {
     this.files.set(watched.path, watched);
     const synced = <T>(result: T): T => {
       this.verify(watched);
+      if (watched.isDeleted === true) throw deleted('unreachable', watched);
       return result;
+    };
+    const readable = (): DiskFile => {
+      if (watched.isDeleted === true) throw deleted('missing', watched);
+      return file;
     };
     return {
       path: file.path,
@@ -108,11 +118,11 @@ export class FileGuard {
       writeSynced: (chunks, position) => file.writeSynced(chunks, position).then(synced),
       writeDirect: (chunks, position, how) => file.writeDirect(chunks, position, how).then(synced),
       sync: () => file.sync().then(synced),
-      read: (target, position) => file.read(target, position),
-      readNow: (target, position) => file.readNow(target, position),
-      readCached: (target, position) => file.readCached(target, position),
+      read: async (target, position) => readable().read(target, position),
+      readNow: (target, position) => readable().readNow(target, position),
+      readCached: (target, position) => readable().readCached(target, position),
       truncate: (size) => file.truncate(size),
-      size: () => file.size(),
+      size: async () => readable().size(),
       close: () => {
         if (this.files.get(watched.path) === watched) this.files.delete(watched.path);
         return file.close();
@@ -126,10 +136,26 @@ export class FileGuard {
 
   private verify(watched: Watched): void {
     if (this.loss !== undefined) throw this.loss;
-    if (!this.isInPlace(watched)) throw this.lose(watched.path);
+    if (watched.isDeleted === true || this.isInPlace(watched)) return;
+    if (!this.isLoneDeletedBlob(watched)) throw this.lose(watched.path);
+    watched.isDeleted = true;
+  }
+
+  private isLoneDeletedBlob(watched: Watched): boolean {
+    const { disk, folder } = this.options;
+    const { path } = watched;
+    return (
+      path.startsWith(`${joinPath(folder, 'blobs')}/`) &&
+      disk.identify(path) === undefined &&
+      disk.identify(dirname(path)) !== undefined &&
+      [...this.files.values()].every(
+        (other) => other === watched || other.isDeleted === true || this.isInPlace(other),
+      )
+    );
   }
 
   private lose(path: string): Failure {
+    if (this.loss !== undefined) return this.loss;
     this.loss = new Failure(
       'unreachable',
       'device-files-lost',
@@ -139,6 +165,9 @@ export class FileGuard {
     return this.loss;
   }
 }
+
+const deleted = (kind: 'missing' | 'unreachable', { path }: Watched): Failure =>
+  new Failure(kind, 'file-missing', 'The file was deleted while it was open', { facts: { path } });
 
 function firstOf<T>(items: Iterable<T>, count: number): T[] {
   const first: T[] = [];

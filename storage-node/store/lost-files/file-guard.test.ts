@@ -11,9 +11,9 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
-import { storageNodeSettings } from '../settings.ts';
-import type { DeviceStore } from './device-store.ts';
-import { openDevice } from './open-device.ts';
+import { storageNodeSettings } from '../../settings.ts';
+import type { DeviceStore } from '../device-store.ts';
+import { openDevice } from '../open-device.ts';
 
 const settings = {
   ...defaultsOf(storageNodeSettings),
@@ -99,6 +99,16 @@ test.each([
   expect([status.state, status.refilling]).toEqual(['ok', refilling]);
   await device.putBlob(keyOf(0), [large], {});
   expect(await device.readBlob(keyOf(0), 0, large.length)).toEqual(large);
+});
+
+test('a single deleted blob file is a corrupt blob, and the device serves on', async () => {
+  const files = fs.globSync('blobs/*/*', { cwd: folder });
+  remove(...files.filter((path) => fs.statSync(join(folder, path)).size > 0));
+  expect((await device.status()).state).toBe('ok');
+  await expect(device.readBlob(keyOf(0), 0, 10)).rejects.toMatchObject({ code: 'blob-corrupt' });
+  for (const at of [0, 50]) await device.putBlob(keyOf(at), [large], {});
+  await restart();
+  for (const at of [0, 50]) expect(await device.readBlob(keyOf(at), 0, 1e6)).toEqual(large);
 });
 
 test('a loss is found although nobody asks for the status', async () => {

@@ -1,9 +1,9 @@
 /** A device whose log is gone or was set back has forgotten writes that it acknowledged. It must not answer readers until it is refilled. */
 import { type Disk, Failure, type Logger } from '#common';
-import type { Log } from '../log/log.ts';
-import { type DeviceIdentity, hasIdentity } from './identity.ts';
-import type { OpenedIndex } from './open-index.ts';
-import { RefillMark } from './refill-mark.ts';
+import type { Log } from '../../log/log.ts';
+import { type DeviceIdentity, hasIdentity } from '../identity.ts';
+import type { OpenedIndex } from '../open-index.ts';
+import { RefillMark } from '../refill-mark.ts';
 
 interface Found {
   readonly opened: OpenedIndex;
