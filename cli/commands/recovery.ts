@@ -127,7 +127,7 @@ function renderHeld(held: readonly HeldLine[]): string {
     ...[`${one.undoes ? 'undoes' : 'runs'} ${one.step}`, one.created_at],
   ]);
   const table = renderTable(['id', 'workflow', 'resource', 'if released', 'started'], rows);
-  return `Held operations (${self} recovery release|cancel ID):\n${table}`;
+  return `Held operations (${self} recovery cancel ID, or release ID):\n${table}`;
 }
 
 function renderDifferences(differences: readonly DifferenceLine[]): string {
@@ -137,5 +137,5 @@ function renderDifferences(differences: readonly DifferenceLine[]): string {
     ...[one.actions.join(', '), one.detail],
   ]);
   const table = renderTable(['resource', 'id', 'kind', 'actions', 'detail'], rows);
-  return `Differences (${self} recovery adopt|delete ID, or repair):\n${table}`;
+  return `Differences (${self} recovery ACTION ID):\n${table}`;
 }

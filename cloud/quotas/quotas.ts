@@ -40,6 +40,8 @@ export interface Quotas {
    * many create at once.
    */
   reserve(transaction: AnyTransaction, holder: QuotaHolder, amounts: QuotaAmounts): Promise<void>;
+  /** Replaces the holder's reservations, for a resource that exists already: the scope may end up above its limit. */
+  record(transaction: AnyTransaction, holder: QuotaHolder, amounts: QuotaAmounts): Promise<void>;
   /** Takes back everything that was reserved for this holder. */
   release(transaction: AnyTransaction, holder: string): Promise<void>;
   /**
@@ -103,6 +105,20 @@ class QuotaRoom implements Quotas {
     // In one order everywhere, so that two transactions never wait for each other in a circle.
     for (const resource of Object.keys(amounts).sort())
       await this.reserveOne(tx, holder, resource, amounts[resource] ?? 0);
+  }
+
+  async record(
+    transaction: AnyTransaction,
+    { scope, holder }: QuotaHolder,
+    amounts: QuotaAmounts,
+  ): Promise<void> {
+    const tx = roomOf<QuotaTables>(transaction);
+    await this.release(tx, holder);
+    for (const resource of Object.keys(amounts).sort()) {
+      const amount = amounts[resource] ?? 0;
+      this.check(resource, amount);
+      await count(tx, { holder, resource, scope, amount }, amount);
+    }
   }
 
   private async reserveOne(

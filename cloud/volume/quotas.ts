@@ -63,11 +63,20 @@ export async function hold(
   holder: string,
   amounts: Amounts,
 ): Promise<void> {
+  await worded(
+    core.quotas.reserve(transaction, { scope: projectId, holder }, declared(core, amounts)),
+  );
+}
+
+/** The same for what exists already, also beyond the limit. */
+export const countExisting: typeof hold = (core, transaction, projectId, holder, amounts) =>
+  core.quotas.record(transaction, { scope: projectId, holder }, declared(core, amounts));
+
+function declared(core: VolumeCore, amounts: Amounts): Amounts {
   for (const name of Object.keys(amounts)) core.declareQuota(name);
-  const named = Object.fromEntries(
+  return Object.fromEntries(
     Object.entries(amounts).map(([name, amount]) => [resourceOf(name), amount]),
   );
-  await worded(core.quotas.reserve(transaction, { scope: projectId, holder }, named));
 }
 
 /** Counts a retired volume again. */

@@ -47,6 +47,7 @@ async function differences(attached = new Map<string, string>()): Promise<Map<st
       throw new Failure('missing', 'volume-missing', 'There is no such volume');
     },
     hasAttachment: async () => false,
+    foundAttachments: async () => [],
     findAttached: async (_project, attachment) => attached.get(attachment),
   });
   for await (const difference of comparing) found.set(difference.id, difference);

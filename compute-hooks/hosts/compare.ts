@@ -1,31 +1,17 @@
 /** Servers against the store and the hosts, after a restore of the database. */
-import {
-  type Difference,
-  type Differences,
-  inPages,
-  orUnchecked,
-  unlessMissing,
-} from '#cloud/operations';
-import { Failure, isFailure, messageOf } from '#common';
-import type { ComputeCore, Tx } from '../core.ts';
+import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/operations';
+import { isFailure, messageOf } from '#common';
+import type { ComputeCore } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
 import { holdAgain } from '../quotas.ts';
 import { beginDelete } from '../resources/servers/servers.ts';
-import { attachmentOf, disksOf, findServer } from '../rows.ts';
+import { disksOf } from '../rows.ts';
 import { claim } from '../scheduler.ts';
 import { changeServers } from '../server-rows.ts';
 import { isBroken } from '../status.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 import { quotaHoldersOf } from '../workflows/changes/retire.ts';
-
-export interface ServerComparison {
-  /** Fails `missing`. */
-  getVolume(id: string): Promise<{ readonly state: string }>;
-  /** Whether the volume service has this attachment. */
-  hasAttachment(id: string): Promise<boolean>;
-  /** The volume of a project that has this attachment in the store. */
-  findAttached(projectId: string, attachmentId: string): Promise<string | undefined>;
-}
+import { attachedSince, diskChange, type ServerComparison, whileIdle } from './compare-disks.ts';
 
 interface Guest {
   readonly id: string;
@@ -108,9 +94,9 @@ async function* compareServer(
     ...aboutServer(server),
     detail: `${JSON.stringify(server.name)} ${detail}`,
   });
-  const remove = () => deleteServer(core, server);
   const running = guests.filter(({ power }) => power !== 'off');
   const lostDisks: DiskRow[] = [];
+  const remove = () => deleteServer(core, server, lostDisks);
   const disks = server.made === 1 ? await disksOf(core.db, server.id) : [];
   for (const disk of disks) {
     const change = await diskChange(core, comparison, server, disk);
@@ -118,6 +104,9 @@ async function* compareServer(
     else if (change !== undefined)
       yield { ...about(change.detail), kind: 'changed', repair: change.repair };
   }
+  if (server.made === 1)
+    for (const { detail, repair } of await attachedSince(core, comparison, server))
+      yield { ...about(detail), kind: 'changed', repair };
   if (lostDisks.length > 0) {
     const isGone =
       running.length === 0 && (await disksOf(core.db, server.id)).length === lostDisks.length;
@@ -155,51 +144,9 @@ async function* compareServer(
       repair: () =>
         follow(core, server, guest).then(() => `it is now ${guest.power} on host ${guest.host}`),
     };
-  for (const other of running) if (other !== guest) yield unknownGuest(core, other);
-}
-
-type DiskChange = 'lost' | { readonly detail: string; repair(): Promise<string> } | undefined;
-
-async function diskChange(
-  core: ComputeCore,
-  comparison: ServerComparison,
-  server: ServerRow,
-  disk: DiskRow,
-): Promise<DiskChange> {
-  const exists = (await unlessMissing(comparison.getVolume(disk.volume_id)))?.state === 'ready';
-  if (disk.kind === 'volume' || disk.kind === 'rescue') {
-    // A retired server has given up its attachments.
-    const needsNone = disk.kind === 'rescue' || server.retired_until_us !== null;
-    if (exists && (needsNone || (await comparison.hasAttachment(attachmentOf(disk)))))
-      return undefined;
-    if (disk.kind === 'volume' && disk.boot_index === 0) return 'lost';
-    // With the row, deleting the server could delete a volume that is used elsewhere by now.
-    const repair = () =>
-      whileIdle(core, server, async (transaction) => {
-        await transaction.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
-        if (disk.kind === 'rescue')
-          await changeServers(
-            core,
-            transaction,
-            (row) => [row.and({ id: server.id, mode: 'rescued' })],
-            { mode: 'normal' },
-          );
-      }).then(() => 'the volume is no longer listed on the server');
-    return { detail: `no longer has volume ${disk.volume_id}`, repair };
-  }
-  if (exists) return undefined;
-  // A rebuild makes a new volume and attaches it under the id of the disk.
-  const volumeId = await comparison.findAttached(server.project_id, disk.id);
-  if (volumeId === undefined) return 'lost';
-  const repair = () =>
-    whileIdle(core, server, async (transaction) => {
-      await transaction
-        .updateTable('compute_disk')
-        .set({ volume_id: volumeId })
-        .where('id', '=', disk.id)
-        .execute();
-    }).then(() => `its disk ${disk.device} is now volume ${volumeId}`);
-  return { detail: 'was rebuilt', repair };
+  // Under an id of its own, so that deleting it cannot be taken for deleting the server.
+  for (const other of running)
+    if (other !== guest) yield { ...unknownGuest(core, other), id: `${other.id}@${other.host}` };
 }
 
 const dayUs = 86_400_000_000;
@@ -259,31 +206,26 @@ const amend = (core: ComputeCore, server: ServerRow, set: Partial<ServerRow>): P
     await changeServers(core, transaction, (row) => [row('id', '=', server.id)], set);
   });
 
-async function deleteServer(core: ComputeCore, server: ServerRow): Promise<string> {
+async function deleteServer(
+  core: ComputeCore,
+  server: ServerRow,
+  lostDisks: readonly DiskRow[],
+): Promise<string> {
   const asker = {
     caller: { userId: server.user_id, projectId: server.project_id },
     requestId: `req-${core.newId()}`,
   };
-  await whileIdle(core, server, (transaction) => beginDelete(core, transaction, asker, server));
-  return 'it is being deleted, with its remaining disks';
-}
-
-/** Refused when the server has had another operation since it was compared. */
-function whileIdle(
-  core: ComputeCore,
-  server: ServerRow,
-  work: (transaction: Tx) => Promise<void>,
-): Promise<void> {
-  return core.change(async (transaction) => {
-    const now = await findServer(transaction, server.id);
-    if (now?.operation_id !== null || now.updated_at_us !== server.updated_at_us)
-      throw new Failure(
-        'conflict',
-        'server-busy',
-        `Server ${server.id} is being changed: try again`,
-      );
-    await work(transaction);
+  await whileIdle(core, server, async (transaction) => {
+    // A boot volume that the server no longer holds may be in use elsewhere.
+    for (const { id } of lostDisks)
+      await transaction
+        .updateTable('compute_disk')
+        .set({ delete_on_termination: 0 })
+        .where('id', '=', id)
+        .execute();
+    await beginDelete(core, transaction, asker, server);
   });
+  return 'it is being deleted, with its remaining disks';
 }
 
 function unknownGuest(core: ComputeCore, { id, host, power }: Guest): Difference {

@@ -37,6 +37,7 @@ export async function* compareAll(parts: CompareParts, projectIds: readonly stri
     compute.compare({
       getVolume: (id) => store.get(id),
       hasAttachment: (id) => volumes.hasAttachment(id),
+      foundAttachments: (server) => volumes.foundAttachments(server),
       findAttached: async (projectId, attachmentId) => {
         const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
         attached.set(projectId, index);

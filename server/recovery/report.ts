@@ -72,13 +72,17 @@ export function problemsOf({
     ...held.map(({ id, workflow, resource_id }) =>
       problem(
         `operation ${id} (${workflow}${resource_id === null ? '' : ` of ${resource_id}`}) is held`,
-        `${self} recovery release|cancel ${id}`,
+        `${self} recovery cancel ${id}, or ${self} recovery release ${id}`,
       ),
     ),
     ...differences.map(({ resource, id, detail, actions }) => {
       const choices = actions.filter((action) => action !== 'repair');
-      const command = choices.length > 0 ? `${choices.join('|')} ${id}` : (actions[0] ?? 'list');
-      return problem(`${resource} ${id} ${detail}`, `${self} recovery ${command}`);
+      const commands =
+        choices.length > 0 ? choices.map((action) => `${action} ${id}`) : [actions[0] ?? 'list'];
+      return problem(
+        `${resource} ${id} ${detail}`,
+        commands.map((command) => `${self} recovery ${command}`).join(', or '),
+      );
     }),
   ];
   const more =

@@ -23,8 +23,16 @@ const made = {
   newer: '',
   unwanted: '',
   orphaned: '',
+  attached: '',
 };
-const later = { snapshot: '', full: '', incremental: '', attachment: '', lostImage: '' };
+const later = {
+  snapshot: '',
+  full: '',
+  incremental: '',
+  attachment: '',
+  lostImage: '',
+  server: '',
+};
 
 const control = async <T>(name: string, args = {}) =>
   (await call(dataFolder(cloud.data), name, args)) as T;
@@ -100,6 +108,22 @@ async function orphanedVolume(): Promise<string> {
   return id;
 }
 
+async function compute(method: string, path: string, body?: object) {
+  const headers = {
+    'x-auth-token': api.token,
+    'openstack-api-version': 'compute 2.60',
+    'content-type': 'application/json',
+  };
+  const request = { method, headers, body: body === undefined ? null : JSON.stringify(body) };
+  const response = await fetch(
+    `${new URL(cloud.info.endpoints.volume).origin}/compute/v2.1${path}`,
+    request,
+  );
+  const text = await response.text();
+  expect(response.ok, text).toBe(true);
+  return JSON.parse(text);
+}
+
 async function restart(): Promise<void> {
   await cloud.restart();
   api = await VolumeApi.open(cloud);
@@ -116,18 +140,32 @@ beforeAll(async () => {
   await api.ok('POST', `/types/${sealed}/encryption`, {
     encryption: { provider: 'luks', control_location: 'front-end' },
   });
-  for (const name of ['binned', 'doomed', 'retyped', 'grown', 'deleted'] as const)
+  for (const name of ['binned', 'doomed', 'retyped', 'grown', 'deleted', 'attached'] as const)
     made[name] = await make('volume', { size: 1, name });
   for (const name of ['rotated', 'backedUp'] as const)
     made[name] = await make('volume', { size: 1, name, volume_type: sealed });
   for (const id of [made.binned, made.rotated, made.retyped, made.backedUp]) await write(id);
   for (const id of [made.binned, made.doomed])
     await api.ok('DELETE', `/volumes/${id}?restorable=true`);
+  const bootable = await make('volume', { size: 1 });
+  await act(bootable, { 'os-set_bootable': { bootable: true } });
+  const disk = { uuid: bootable, source_type: 'volume', destination_type: 'volume', boot_index: 0 };
+  const server = { name: 'web', flavorRef: '1', networks: 'none', block_device_mapping_v2: [disk] };
+  later.server = (await compute('POST', '/servers', { server })).server.id;
+  await eventually(async () =>
+    expect((await compute('GET', `/servers/${later.server}`)).server.status).toBe('ACTIVE'),
+  );
+  const quota = (gigabytes: number) =>
+    api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes } });
+  await quota(9);
   later.lostImage = await newImage();
   await image('PUT', `/${later.lostImage}/file`, Buffer.alloc(4096, 1));
   const backup = join(cloud.data, '..', 'backup');
   await cloud.pileus(['backup', backup], passphrase);
 
+  await quota(100);
+  const volumeAttachment = { volumeId: made.attached };
+  await compute('POST', `/servers/${later.server}/os-volume_attachments`, { volumeAttachment });
   await act(made.binned, { restore: null });
   await act(made.rotated, { 'pileus:rotate-key': {} });
   await act(made.retyped, { 'os-retype': { new_type: sealed, migration_policy: 'on-demand' } });
@@ -165,14 +203,15 @@ test('operations are held, and status and doctor say what to type', async () => 
   ]);
   expect((await control<CloudStatus>('status')).healthy).toBe(true);
   const { stdout } = await pileus(['doctor', '--data', cloud.data]);
-  expect(stdout).toContain(`recovery release|cancel ${held[0]?.id}`);
-  expect(stdout).toContain(`recovery adopt|delete ${made.newer}`);
+  expect(stdout).toContain(`recovery cancel ${held[0]?.id}`);
+  expect(stdout).toContain(`recovery adopt ${made.newer}`);
   await expect(control('recovery-finish', { force: true })).rejects.toMatchObject({
     code: 'operations-held',
   });
 });
 
 test('every key that stored data needs is there', async () => {
+  await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 100 } });
   for (const id of [made.rotated, made.retyped, made.newer]) await expectData(id);
   expect((await show('volume', made.retyped)).volume_type).toBe('sealed');
   expect(fs.existsSync(join(cloud.data, 'secrets', 'volume-key-mine'))).toBe(true);
@@ -187,6 +226,13 @@ test('what is safe was repaired', async () => {
     status: 'in-use',
     attachments: [{ attachment_id: later.attachment }],
   });
+  const { volumeAttachments } = await compute(
+    'GET',
+    `/servers/${later.server}/os-volume_attachments`,
+  );
+  expect(volumeAttachments).toContainEqual(
+    expect.objectContaining({ volumeId: made.attached, device: '/dev/vdb' }),
+  );
   expect((await show('snapshot', later.snapshot)).status).toBe('available');
   expect((await show('backup', later.full)).has_dependent_backups).toBe(true);
   expect((await show('volume', made.deleted)).status).toBe('error');

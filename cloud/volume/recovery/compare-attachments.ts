@@ -4,6 +4,9 @@ import { uuidPattern } from '../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
 
+/** Marks an attachment that was found in the store, until its server connects it again. */
+export const foundConnector = JSON.stringify({ 'pileus:recovered': true });
+
 const uuid = new RegExp(uuidPattern);
 
 export async function* compareAttachments(
@@ -58,7 +61,7 @@ function rowOf(volume: VolumeRow, { id, mode, note, createdUs }: StoredAttachmen
   return {
     ...{ id, mode, volume_id: volume.id, project_id: volume.project_id, server_id: serverId },
     host: (serverId === null ? note : second) || null,
-    ...{ mountpoint: null, stage: 'attached', connector_json: '{}', connected: 1 },
+    ...{ mountpoint: null, stage: 'attached', connector_json: foundConnector, connected: 1 },
     ...{ created_at_us: createdUs, attached_at_us: createdUs },
   };
 }

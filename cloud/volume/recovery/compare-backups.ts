@@ -9,7 +9,7 @@ import {
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { holdKey } from '../key-holders.ts';
-import { backupAmounts, hold } from '../quotas.ts';
+import { backupAmounts, countExisting } from '../quotas.ts';
 import { findRow } from '../rows.ts';
 import { follow } from '../status/usage.ts';
 import type { BackupRow } from '../tables.ts';
@@ -96,7 +96,7 @@ async function adoptBackup(
     });
   await holdKey(core, keyId, { kind: 'backups', id });
   await core.changeOf(projectId, async (transaction) => {
-    await hold(core, transaction, projectId, id, backupAmounts(row.size_gib));
+    await countExisting(core, transaction, projectId, id, backupAmounts(row.size_gib));
     // There is a row already when its creation was held and then cancelled.
     await transaction
       .insertInto('volume_backup')

@@ -2,7 +2,7 @@
 import type { Difference, Differences } from '#cloud/operations';
 import type { VolumeCore } from '../core.ts';
 import { uuidPattern } from '../fields.ts';
-import { hold, snapshotAmounts } from '../quotas.ts';
+import { countExisting, snapshotAmounts } from '../quotas.ts';
 import { adopted } from '../resources/manage/manageable-routes.ts';
 import { findRow } from '../rows.ts';
 import { follow } from '../status/usage.ts';
@@ -118,7 +118,7 @@ async function adoptSnapshot(
   };
   await core.changeOf(row.project_id, async (transaction) => {
     const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), row.size_gib);
-    await hold(core, transaction, row.project_id, row.id, amounts);
+    await countExisting(core, transaction, row.project_id, row.id, amounts);
     await transaction
       .insertInto('volume_snapshot')
       .values(row)

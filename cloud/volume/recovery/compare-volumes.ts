@@ -8,7 +8,7 @@ import {
 } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
-import { hold, snapshotAmounts, volumeAmounts } from '../quotas.ts';
+import { countExisting, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { findRow } from '../rows.ts';
 import { volumeStatus } from '../status/status.ts';
 import { follow } from '../status/usage.ts';
@@ -149,8 +149,7 @@ async function transfer(
       .returning(['id', 'size_gib'])
       .execute();
     for (const { id, size_gib } of snapshots) {
-      await core.quotas.release(transaction, id);
-      await hold(core, transaction, to.projectId, id, snapshotAmounts(typeName, size_gib));
+      await countExisting(core, transaction, to.projectId, id, snapshotAmounts(typeName, size_gib));
       await follow(core, transaction, 'snapshot', id);
     }
     await transaction
@@ -189,10 +188,8 @@ async function amendIn(
       'volume-busy',
       `An operation is changing volume ${id}: try again when it has ended`,
     );
-  if (change.type_id !== undefined || change.project_id !== undefined)
-    await core.quotas.release(transaction, id);
   const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
-  await hold(core, transaction, row.project_id, id, amounts);
+  await countExisting(core, transaction, row.project_id, id, amounts);
   await follow(core, transaction, 'volume', id);
   return row;
 }

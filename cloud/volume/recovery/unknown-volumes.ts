@@ -1,7 +1,7 @@
 /** A volume of the store that no service knows. It may be a server's disk or an operator's, so it is never adopted automatically. */
 import type { Adoption, Difference } from '#cloud/operations';
 import { Failure } from '#common';
-import { hold, volumeAmounts } from '../quotas.ts';
+import { countExisting, volumeAmounts } from '../quotas.ts';
 import { adopted } from '../resources/manage/manageable-routes.ts';
 import { findRow } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
@@ -63,7 +63,7 @@ async function adoptVolume(
   };
   await takeKey(comparison, row);
   await core.changeOf(projectId, async (transaction) => {
-    await hold(core, transaction, projectId, id, volumeAmounts(type.name, row.size_gib));
+    await countExisting(core, transaction, projectId, id, volumeAmounts(type.name, row.size_gib));
     await transaction.insertInto('volume').values(row).execute();
     await follow(core, transaction, 'volume', id);
   });

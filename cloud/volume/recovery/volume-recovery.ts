@@ -2,6 +2,7 @@
 import type { Difference, Differences } from '#cloud/operations';
 import type { VolumeCore } from '../core.ts';
 import { findRow } from '../rows.ts';
+import { foundConnector } from './compare-attachments.ts';
 import { compareBackups } from './compare-backups.ts';
 import { compareVolumes } from './compare-volumes.ts';
 import type { ComparisonParts, StoredVolume } from './comparison.ts';
@@ -12,6 +13,13 @@ export interface VolumeRecovery {
   /** For a volume of the store that is no server's disk and no image; undefined when the volume service knows it. */
   findUnknown(parts: ComparisonParts, stored: StoredVolume): Promise<Difference | undefined>;
   hasAttachment(id: string): Promise<boolean>;
+  /** The attachments of a server that a repair has added. */
+  foundAttachments(server: {
+    readonly id: string;
+    readonly project_id: string;
+  }): Promise<
+    readonly { readonly id: string; readonly volume_id: string; readonly size_gib: number }[]
+  >;
 }
 
 export function volumeRecovery(core: VolumeCore): VolumeRecovery {
@@ -22,6 +30,15 @@ export function volumeRecovery(core: VolumeCore): VolumeRecovery {
       yield* compareVolumes({ ...parts, core });
     },
     findUnknown: (parts, stored) => findUnknownVolume({ ...parts, core }, stored),
+    foundAttachments: (server) =>
+      core.db
+        .selectFrom('volume_attachment as attachment')
+        .innerJoin('volume', 'volume.id', 'attachment.volume_id')
+        .select(['attachment.id', 'attachment.volume_id', 'volume.size_gib'])
+        .where('attachment.server_id', '=', server.id)
+        .where('volume.project_id', '=', server.project_id)
+        .where('attachment.connector_json', '=', foundConnector)
+        .execute(),
     hasAttachment: async (id) => (await findRow(core.db, 'volume_attachment', id)) !== undefined,
   };
 }
