@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { hmac } from '../../dashboard/api/files/hmac.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
-import { draftOf, noDraft } from '../../dashboard/pages/stacks/draft.ts';
+import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts';
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';
 import { yamlOf } from '../../dashboard/pages/stacks/yaml.ts';
 import { sumOf } from '../../dashboard/pages/usage/sums.ts';
@@ -88,6 +88,15 @@ test('knows the template among files that come together', () => {
     ...{ template: main.text, environments: ['env.yaml'], values: {} },
     files: { 'lib/one.yaml': inner.text, 'run.sh': 'parameters', 'env.yaml': others[1]?.text },
   });
+});
+
+test('reads a dropped file as UTF-8 or UTF-16, and substitutes no character', () => {
+  const saved = [
+    Buffer.from('Café'),
+    Buffer.from('\ufeffCafé', 'utf16le'),
+    Buffer.from('Café', 'latin1'),
+  ];
+  expect(saved.map(textIn)).toEqual(['Café', 'Café', undefined]);
 });
 
 test('draws each resource to the right of what it needs, and none upon another', () => {

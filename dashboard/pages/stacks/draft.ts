@@ -36,6 +36,17 @@ interface Text {
   readonly text: string;
 }
 
+/** UTF-8, or UTF-16 with its byte order mark. Undefined for anything else: decoding it would substitute characters. */
+export function textIn(bytes: Uint8Array): string | undefined {
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (error) {
+    if (error instanceof TypeError) return undefined;
+    throw error;
+  }
+}
+
 const isTemplate = ({ text }: Text): boolean => /^\s*"?heat_template_version"?\s*:/m.test(text);
 const isEnvironment = ({ text }: Text): boolean =>
   /^"?(parameters|parameter_defaults|resource_registry)"?\s*:/m.test(text);

@@ -6,7 +6,7 @@ import { chosenIn, type Dropped, droppedIn } from '../../parts/dropped.ts';
 import { Field } from '../../parts/form.tsx';
 import { report, textOf } from '../../parts/notes.tsx';
 import { p } from '../../words/pages.ts';
-import { type Draft, draftOf } from './draft.ts';
+import { type Draft, draftOf, textIn } from './draft.ts';
 import { ParameterField } from './parameter-field.tsx';
 
 interface TemplateProps {
@@ -25,10 +25,16 @@ export function TemplateFields({ draft, parameters, refusal, present = {} }: Tem
   const { template, files, values } = draft.value;
   const read = async (dropped: readonly Dropped[]) => {
     const small = dropped.filter(({ file }) => file.size <= bytesMax);
-    const texts = await Promise.all(
-      small.map(async ({ file, path }) => ({ path, text: await file.text() })),
+    const all = await Promise.all(
+      small.map(async ({ file, path }) => ({
+        path,
+        text: textIn(new Uint8Array(await file.arrayBuffer())),
+      })),
     );
+    const texts = all.flatMap(({ path, text }) => (text === undefined ? [] : [{ path, text }]));
     draft.value = draftOf(texts, draft.value);
+    const left = all.filter(({ text }) => text === undefined).map(({ path }) => path);
+    if (left.length > 0) throw new Error(p.stacks.notText(left.join(', ')));
   };
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: the field inside does the same for who drops nothing.

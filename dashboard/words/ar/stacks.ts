@@ -35,6 +35,7 @@ export const stacks: PageWords['stacks'] = {
   events: 'ما حدث',
   template: 'القالب: الصقه هنا، أو أفلته مع الملفات التي يقرؤها',
   files: 'أو اخترها',
+  notText: (name) => `الملف ${name} ليس نصًا بترميز UTF-8 أو UTF-16. احفظه بترميز UTF-8.`,
   effects: {
     create: 'جديد:',
     update: 'يتغيّر في مكانه:',

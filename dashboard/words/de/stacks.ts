@@ -39,6 +39,7 @@ export const stacks: PageWords['stacks'] = {
   events: 'Was geschehen ist',
   template: 'Vorlage: hier einfügen, oder mit den Dateien ablegen, die sie liest',
   files: 'oder auswählen',
+  notText: (name) => `${name} ist kein Text in UTF-8 oder UTF-16. Bitte als UTF-8 speichern.`,
   effects: {
     create: 'neu:',
     update: 'ändert sich:',

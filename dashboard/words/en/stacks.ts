@@ -37,6 +37,7 @@ export const stacks = {
   events: 'What has happened',
   template: 'Template: paste it here, or drop it with the files that it reads',
   files: 'or choose them',
+  notText: (name: string) => `${name} is not UTF-8 or UTF-16 text. Save it as UTF-8.`,
   effects: {
     create: 'new:',
     update: 'changes in place:',
