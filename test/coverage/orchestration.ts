@@ -5,13 +5,14 @@ import { resourceTypes } from '../../cloud/orchestration/types/all.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /stacks':
-    '`template_url` of the object store, and of hosts that `orchestration.templateHosts` names; templates of CloudFormation without what only Amazon has, such as `Fn::Sub`',
+    '`template_url` of the object store, and of hosts that `orchestration.templateHosts` names; templates of CloudFormation without what only Amazon has, such as `Fn::Sub`; `event_sinks`, and YAQL’s dates and `random`, are refused (400)',
   'POST /stacks/:stack_name/:stack_id/snapshots':
     'images of servers that boot from one, backups of volumes; those of stacks within, too',
   'GET /template':
     'not upstream’s: a template of what the project has and no stack looks after, in the form that `openstack stack adopt` takes',
   'GET /services': 'none: any controller goes on with a stack',
-  'GET /resource_types': 'those below; `name` is a part of the name',
+  'GET /resource_types':
+    'those below; `name` is a pattern, or a part of the name; `version` is refused (400)',
 };
 
 const typeNotes: Readonly<Record<string, string>> = {
