@@ -185,9 +185,12 @@ function inRange(setting: { readonly min: number; readonly max: number }, value:
 
 /** ` (did you mean …?)` when one known name is a slip away. */
 export function suggest(name: string, known: readonly string[]): string {
-  const near = known.find(
-    (other) => other.toLowerCase() === name.toLowerCase() || differences(other, name) <= 2,
-  );
+  // Names come from requests too, and the distance costs the product of the lengths.
+  const isComparable = (other: string) =>
+    name.length <= 64 && Math.abs(other.length - name.length) <= 2;
+  const near = known
+    .filter(isComparable)
+    .find((other) => other.toLowerCase() === name.toLowerCase() || differences(other, name) <= 2);
   return near === undefined ? '' : ` (did you mean ${near}?)`;
 }
 

@@ -35,6 +35,6 @@ function documentOf(text: string, path: string, { code, hasSecrets }: YamlFile<u
     if (parsing?.code === 'MULTIPLE_DOCS')
       throw refused('holds several documents: leave one, and no line `---` between its sections');
     if (hasSecrets === true) throw refused('is not YAML', parsing?.linePos?.[0].line);
-    throw refused(`is not YAML: ${messageOf(error)}`);
+    throw refused(`is not YAML: ${messageOf(error).trimEnd()}`);
   }
 }

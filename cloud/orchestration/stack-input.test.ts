@@ -136,6 +136,13 @@ describe('a request is refused', () => {
   test.each([
     [{ paramters: { a: 1 } }, 'Unknown field "paramters" (did you mean parameters?)'],
     [{ resource_registry: {} }, 'belongs within "environment"'],
+    [{ files: { e: '' }, environment_files: ['e'] }, 'The environment file "e" is empty'],
+    [
+      {
+        template: `${head}resources: {a: {type: OS::Heat::Stack, properties: {template: ${JSON.stringify(resource('metadata: a'))}}}}`,
+      },
+      'resources.a.properties.template: resources.a: Resource a metadata type must be object',
+    ],
     [{ converge: true }, 'only supported in stack update'],
     [{ template: value('{get_file: logo.png}'), files_container: 'c' }, 'logo.png is not UTF-8'],
     [

@@ -1,6 +1,8 @@
 /** What a request may not bring into a stack, and whether it brings anything new at all. */
+
 import { isFailure } from '#common';
 import { checkTemplate } from '../template/checks/check-template.ts';
+import { resourcesMax } from '../template/definition.ts';
 import { typeFor } from '../template/environment.ts';
 import { lined, placed, problem } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
@@ -25,7 +27,7 @@ export function checkTemplates(content: Content): void {
 
 /** A type that is a template may read its `update_policy` with `resource_facade`. */
 function refuseUnusedPolicies({ resources }: Template, registry: ValueMap): void {
-  for (const [name, given] of Object.entries(resources)) {
+  for (const [name, given] of Object.entries(resources).slice(0, resourcesMax)) {
     if (!isMap(given)) continue;
     const policy = at(given, 'update_policy');
     const [first] = Object.keys(isMap(policy) ? policy : {});

@@ -134,6 +134,7 @@ function parameterTypes(content: Content): ReadonlyMap<string, ParameterType> {
 
 function fileOf(files: Files, name: string): string {
   const text = Object.hasOwn(files, name) ? files[name] : undefined;
-  if (text !== undefined) return text;
-  throw badRequest(`The environment file "${name}" is not among the files`);
+  if (text !== undefined && text.trim() !== '') return text;
+  const why = text === undefined ? 'is not among the files' : 'is empty';
+  throw badRequest(`The environment file "${name}" ${why}`);
 }

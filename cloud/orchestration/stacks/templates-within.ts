@@ -1,5 +1,7 @@
 /** The templates of a stack: its own, and those among its files that it uses, directly or through another. */
+
 import { isFailure } from '#common';
+import { resourcesMax } from '../template/definition.ts';
 import { editionOf } from '../template/edition.ts';
 import { registryWithin, typeFor } from '../template/environment.ts';
 import { inFile } from '../template/problem.ts';
@@ -19,21 +21,31 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
     try {
       const template = readTemplate(source, edition);
       visit(template);
-      for (const [resource, given] of Object.entries(template.resources))
-        for (const named of namedBy(given, (type) => typeFor(registry, type, resource, edition))) {
-          const text = Object.hasOwn(files, named) ? files[named] : undefined;
-          if (text === undefined || seen.has(named)) continue;
-          seen.add(named);
-          waiting.push([named, text, registryWithin(registry, resource, edition)]);
+      // A template with more is refused when it is defined.
+      for (const [resource, given] of Object.entries(template.resources).slice(0, resourcesMax)) {
+        const standsFor = (type: string) => typeFor(registry, type, resource, edition);
+        for (const used of usedBy(given, standsFor)) {
+          const name = used.file ?? `resources.${resource}.properties.template`;
+          const text = used.text ?? (Object.hasOwn(files, name) ? files[name] : undefined);
+          if (text === undefined || seen.has(text)) continue;
+          seen.add(text);
+          waiting.push([name, text, registryWithin(registry, resource, edition)]);
         }
+      }
     } catch (error) {
       throw file !== undefined && isFailure(error, 'invalid') ? inFile(error, file) : error;
     }
   }
 }
 
+/** What may be the name of a file, or a template that is written out. */
+interface Used {
+  readonly file?: string;
+  readonly text?: string;
+}
+
 /** A resource's own type, the types of a group's members, and the template of an `OS::Heat::Stack`. */
-function namedBy(resource: Value | undefined, standsFor: (type: string) => string): string[] {
+function usedBy(resource: Value | undefined, standsFor: (type: string) => string): Used[] {
   const type = isMap(resource) ? at(resource, 'type') : undefined;
   if (!isMap(resource) || typeof type !== 'string') return [];
   const properties = at(resource, 'properties');
@@ -44,12 +56,13 @@ function namedBy(resource: Value | undefined, standsFor: (type: string) => strin
     resources,
   } = isMap(properties) ? properties : {};
   const own = standsFor(type);
-  if (!own.startsWith('OS::Heat::')) return [own];
+  if (!own.startsWith('OS::Heat::')) return [{ file: own }];
+  if (own === 'OS::Heat::Stack' && typeof template === 'string') return [{ text: template }];
   const file = own === 'OS::Heat::Stack' && isMap(template) ? at(template, 'get_file') : undefined;
   const chained = own === 'OS::Heat::ResourceChain' && isList(resources) ? resources : [];
   return [
-    ...(typeof file === 'string' ? [file] : []),
-    ...chained.filter((one) => typeof one === 'string').map(standsFor),
-    ...namedBy(resource_def ?? member, standsFor),
+    ...(typeof file === 'string' ? [{ file }] : []),
+    ...chained.filter((one) => typeof one === 'string').map((one) => ({ file: standsFor(one) })),
+    ...usedBy(resource_def ?? member, standsFor),
   ];
 }

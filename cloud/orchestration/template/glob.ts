@@ -1,7 +1,10 @@
 /** Patterns of resource names, as in Python's `fnmatch`: `*`, `?`, `[a-c]` and `[!a-c]`. */
 
+/** Four times the longest name of a resource. */
+const patternLengthMax = 1_020;
+
 export function fitsGlob(pattern: string, name: string): boolean {
-  if (!/[*?[]/.test(pattern)) return pattern === name;
+  if (pattern.length > patternLengthMax || !/[*?[]/.test(pattern)) return pattern === name;
   const parts = pattern.match(/\[!?\]?[^\]]{0,255}\]|./gsu) ?? [];
   const characters = [...name];
   // Only the last `*` is ever tried again, so the time is at most the product of the lengths.
