@@ -173,6 +173,15 @@ describe('an API server', () => {
     },
   );
 
+  it('reads an empty body with a JSON type as no body, as the clients send it with DELETE', async () => {
+    const more = [
+      route({ method: 'DELETE', path: '/things/:id', policy: 'public', handle: () => ({}) }),
+    ];
+    const { url } = await start({ services: { '': service(more) } });
+    const headers = { 'content-type': 'application/json', 'content-length': '0' };
+    expect((await get(`${url}/things/a`, { method: 'DELETE', headers })).status).toBe(200);
+  });
+
   it('says which methods a path has instead', async () => {
     const more = [
       route({ method: 'GET', path: '/things/all', policy: 'public', handle: () => ({}) }),
