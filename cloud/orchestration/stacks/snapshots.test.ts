@@ -1,0 +1,66 @@
+/** Snapshots of a stack, and restoring one. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type StackCloud, startStackCloud } from '../testing/cloud.ts';
+
+let cloud: StackCloud;
+beforeAll(async () => {
+  cloud = await startStackCloud();
+});
+afterAll(() => cloud.close());
+
+const head = 'heat_template_version: 2021-04-16\n';
+
+test('a stack goes back to a snapshot, with the data of its servers and disks', async () => {
+  const template = (name: string) =>
+    `${head}resources:\n  net: {type: OS::Neutron::Net, properties: {name: ${name}}}\n  disk: {type: OS::Cinder::Volume, properties: {size: 1}}\n  server: {type: OS::Nova::Server, properties: {flavor: small, image: blank, networks: [{network: {get_resource: net}}]}}\n`;
+  const made = await cloud.call('member', 'POST', '/stacks', {
+    stack_name: 'kept',
+    template: template('before'),
+  });
+  await cloud.settled('kept');
+  const path = new URL(made.location ?? '').pathname;
+  const taken = await cloud.call('member', 'POST', `${path}/snapshots`, { name: 'first' });
+  expect(taken.body).toMatchObject({ name: 'first', status: 'IN_PROGRESS' });
+  expect((await cloud.settled('kept')).stack_status).toBe('SNAPSHOT_COMPLETE');
+  const { id } = taken.body;
+  const { snapshot } = (await cloud.call('member', 'GET', `${path}/snapshots/${id}`)).body;
+  expect(snapshot.status).toBe('COMPLETE');
+  const { server, disk } = snapshot.data.resources;
+  const image = server.resource_data.image_id;
+  expect(disk.resource_data.backup_id).toMatch(/^backup-/);
+  await cloud.call('member', 'PUT', path, { template: template('after') });
+  await cloud.settled('kept');
+  expect((await cloud.call('member', 'POST', `${path}/snapshots/${id}/restore`)).status).toBe(202);
+  expect((await cloud.settled('kept')).stack_status).toBe('RESTORE_COMPLETE');
+  const now = (await cloud.call('member', 'GET', `${path}/resources`)).body.resources;
+  const physical = (name: string): string =>
+    now.find((one: { resource_name: string }) => one.resource_name === name).physical_resource_id;
+  const { things } = cloud.services;
+  expect(things.get(`/v2.0/networks/${physical('net')}`)?.name).toBe('before');
+  expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
+  expect(things.get(`/volumes/${physical('disk')}`)?.backup_id).toBe(disk.resource_data.backup_id);
+  expect(cloud.services.retired).toEqual([`/volumes/${disk.resource_id}`]);
+  // Its disk is another by now, and the template does not ask for a new one.
+  await cloud.call('member', 'PATCH', path, {});
+  await cloud.settled('kept');
+  expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
+  await cloud.call('member', 'POST', `${path}/snapshots`);
+  await cloud.settled('kept');
+  expect((await cloud.call('member', 'DELETE', `${path}/snapshots/${id}`)).status).toBe(204);
+  expect(things.has(`/v2/images/${image}`)).toBe(false);
+  const last = template('after').replace('{size: 1}}', '{size: 1}, deletion_policy: Snapshot}');
+  await cloud.call('member', 'PUT', path, { template: last });
+  await cloud.settled('kept');
+  await cloud.call('member', 'DELETE', path);
+  await expect
+    .poll(async () => (await cloud.call('member', 'GET', '/stacks/kept')).status)
+    .toBe(404);
+  const left = [...things.keys()].filter((one) =>
+    /^\/(v2\/images|backups|volumes)\/.*-\d+$/.test(one),
+  );
+  // The disk that the restore erased stays restorable; the backup is the one that the policy asked for.
+  expect(left.map((one) => [one.split('-')[0], things.get(one)?.name])).toEqual([
+    ['/v2/images/image', expect.stringMatching(/^kept-server-.*-before-rebuild$/)],
+    ['/backups/backup', expect.stringMatching(/^kept-disk-/)],
+  ]);
+});
