@@ -102,20 +102,23 @@ test.concurrent('an update after a failed one returns to the originals, also aft
   expect([await stack.ids(), isRetired(replacement)]).toEqual([first, true]);
 });
 
-test.concurrent('a cancelled update returns to the originals, until its cleanup begins', async () => {
+test.concurrent('a cancelled update returns to the originals, until its cleanup begins', async ({
+  expect,
+}) => {
   const held = (hook: string) => ({
     environment: { resource_registry: { resources: { disk: { hooks: hook } } } },
   });
   const template = (version: string) => ({ key: secret(version), disk: volume(version) });
   const stack = stackNamed('cancelled');
-  await stack.create({ within: nested(template('a')) });
+  await stack.create({ within: nested(template('a')), disk: of('Heat::None') });
   const first = await stack.ids();
-  const slow = of(
-    'Heat::TestResource',
-    { action_wait_secs: { create: 1 } },
-    { depends_on: 'within' },
-  );
-  await stack.ask('PUT', '', { template: hot({ within: nested(template('b')), slow }) });
+  // The update stops at a hook after the nested stack is complete.
+  const disk = of('Heat::None', {}, { depends_on: 'within' });
+  const update = { template: hot({ within: nested(template('b')), disk }), ...held('pre-update') };
+  await stack.ask('PUT', '', update);
+  const reason = async () =>
+    (await stack.ask('GET', '/resources/disk')).resource.resource_status_reason;
+  await expect.poll(reason, { timeout: 30_000 }).toContain('paused until Hook');
   expect([await stack.act('cancel_update'), await stack.ids()]).toEqual([
     ...['ROLLBACK_COMPLETE', first],
   ]);
@@ -175,7 +178,7 @@ test.concurrent('a nested template may move, and a volume may become external', 
   ]);
 });
 
-test.concurrent('scaling in retires the member', async () => {
+test.concurrent('scaling in retires the member', async ({ expect }) => {
   const stack = stackNamed('scaled');
   await stack.create({
     auto: scaling(2, volume('a')),

@@ -45,7 +45,8 @@ async function within(view: StackView, prefix: string): Promise<Explained[]> {
   for (const thing of begun) all.push(...(await explained(core, thing, prefix)));
   // After a failure nothing waits: somebody has to say what shall be.
   if (statusOf(stack) !== 'IN_PROGRESS') return all;
-  for (const { name, type, requires } of definition.resources.values()) {
+  const wanted = view.content.isCleanup === true ? [] : definition.resources.values();
+  for (const { name, type, requires } of wanted) {
     if (isReady(name) || begun.some((one) => one.name === name)) continue;
     const waitsFor = [...requires]
       .filter((other) => !isReady(other))

@@ -49,6 +49,10 @@ export async function decide(view: StackView): Promise<Decision> {
       things: busy.map(aborted),
     };
   }
+  // A rollback does not wait for a signal or a hook of the update that it undoes.
+  const stalled = busy.filter((one) => one.revision < stack.wanted && isPatient(one));
+  if (view.content.rollback !== undefined && stalled.length > 0)
+    return { ...nothing, things: stalled.map(aborted) };
   if (view.content.isCleanup === true) return await cleanUp(view);
   const isVisit = visits.has(stack.action);
   const all = isVisit ? begun(resources, things) : resources;
