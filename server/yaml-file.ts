@@ -1,7 +1,7 @@
 /** Reads a YAML file that an operator wrote. Every refusal names the file and, where there is one, the trace that copying left in it. */
 import { parse, YAMLParseError } from 'yaml';
+import { typingHint } from '#common/documents/typing-hints';
 import { Failure, isFailure, messageOf } from '#common/failure';
-import { typingHint } from '#common/typing-hints';
 import { readTypedFile } from './typed-file.ts';
 
 export interface YamlFile<T> {

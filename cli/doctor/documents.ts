@@ -1,5 +1,5 @@
 /** Findings about stored documents that this version would refuse. */
-import { printable } from '#common/printable';
+import { printable } from '#common/documents/printable';
 import { self } from '#server/command-name';
 import type { DoubtfulDocuments } from '#server/control/answers';
 import type { Finding } from './findings.ts';

@@ -5,9 +5,9 @@
  * The record is attached to the process's logger, and child loggers inherit it. Every loop has a logger already, so none is left out for lack of
  * wiring. Where no record is attached, as in most tests, reports are ignored.
  */
-import type { Clock } from './clock.ts';
-import { isFailure, messageOf, systemCodeOf } from './failure.ts';
-import type { Logger } from './log.ts';
+import type { Clock } from '../clock.ts';
+import { isFailure, messageOf, systemCodeOf } from '../failure.ts';
+import type { Logger } from '../log.ts';
 
 export interface Work {
   readonly name: string;

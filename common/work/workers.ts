@@ -1,7 +1,7 @@
 /** Background work in small steps that measures its own cost and rests in proportion. */
-import type { Clock } from './clock.ts';
-import { isFailure } from './failure.ts';
-import type { Logger } from './log.ts';
+import type { Clock } from '../clock.ts';
+import { isFailure } from '../failure.ts';
+import type { Logger } from '../log.ts';
 import { reportFailure, reportSuccess, type Work } from './work-health.ts';
 
 /** What one bounded step found: more to do at once, nothing for now, or told to slow down. */

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { afterEach, expect, test } from 'vitest';
-import { VirtualClock } from './clock.ts';
-import { Failure } from './failure.ts';
+import { VirtualClock } from '../clock.ts';
+import { Failure } from '../failure.ts';
 import { reportFailure, WorkHealth } from './work-health.ts';
 import { type BackgroundWork, type RunningWorker, startWorker } from './workers.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from './clock.ts';
-import { silentLogger } from './log.ts';
+import { VirtualClock } from '../clock.ts';
+import { silentLogger } from '../log.ts';
 import { type StepOutcome, startWorker } from './workers.ts';
 
 test('a worker rests in proportion to its work, a minute at most, and goes on after a failure', async () => {
