@@ -39,6 +39,8 @@ export interface Call {
   readonly mayBeRefused?: boolean;
   /** Goes on when the page is closed. */
   readonly keepalive?: boolean;
+  /** For `JSON.parse` of the answer. */
+  readonly reviver?: (key: string, value: unknown) => unknown;
 }
 
 /** Requests whose answers are on their way. */
@@ -52,7 +54,7 @@ export async function call<T>(path: string, options: Call = {}): Promise<T> {
   const text = await answer.text();
   // The object store tells people what it did, as a page.
   const isData = answer.headers.get('Content-Type')?.includes('json') === true && text !== '';
-  return (isData ? JSON.parse(text) : undefined) as T;
+  return (isData ? JSON.parse(text, options.reviver) : undefined) as T;
 }
 
 /** What an answer says in its headers, which is where the object store puts most. */

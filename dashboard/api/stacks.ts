@@ -1,7 +1,9 @@
 /** Stacks: what templates say there shall be, and how far that has come. */
+
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call, Problem } from './http.ts';
 import { own } from './session.ts';
+import { keepingNumbers } from './written-number.ts';
 
 export interface Stack extends Named {
   /** `CREATE_IN_PROGRESS`: what is done, and how it goes. */
@@ -131,7 +133,8 @@ export const eventsOf = async (place: Place): Promise<readonly StackEvent[]> =>
     )
   ).events;
 
-export const templateOf = (place: Place): Promise<unknown> => ask(`${pathOf(place)}/template`);
+export const templateOf = (place: Place): Promise<unknown> =>
+  ask(`${pathOf(place)}/template`, { reviver: keepingNumbers });
 
 export const isUnderWay = ({ status }: Pick<Stack, 'status'>): boolean =>
   status.endsWith('IN_PROGRESS');

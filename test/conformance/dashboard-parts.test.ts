@@ -1,8 +1,10 @@
 /** Parts of the dashboard that need no browser. */
+
 import { createHmac } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { hmac } from '../../dashboard/api/files/hmac.ts';
+import { keepingNumbers } from '../../dashboard/api/written-number.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
 import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts';
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';
@@ -97,6 +99,11 @@ test('reads a dropped file as UTF-8 or UTF-16, and substitutes no character', ()
     Buffer.from('Café', 'latin1'),
   ];
   expect(saved.map(textIn)).toEqual(['Café', 'Café', undefined]);
+});
+
+test('shows the numbers of a template as they were written', () => {
+  const text = '{"a": [1.0, 1.5, 2, 12345678901234567890]}';
+  expect(yamlOf(JSON.parse(text, keepingNumbers))).toBe('a: [1.0, 1.5, 2, 12345678901234567890]\n');
 });
 
 test('draws each resource to the right of what it needs, and none upon another', () => {

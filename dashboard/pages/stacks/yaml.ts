@@ -1,4 +1,6 @@
 /** Values as YAML, laid out as people write templates: what is short stands in one line. */
+import { WrittenNumber } from '../../api/written-number.ts';
+
 const indentation = '  ';
 const inlineMax = 60;
 
@@ -13,11 +15,15 @@ const quoted = (text: string): string => (isPlain(text) ? text : JSON.stringify(
 
 const isList = (value: unknown): value is readonly unknown[] => Array.isArray(value);
 const isMap = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !isList(value);
+  typeof value === 'object' &&
+  value !== null &&
+  !isList(value) &&
+  !(value instanceof WrittenNumber);
 
 /** All in one line, which takes any value. */
 function inline(value: unknown): string {
   if (typeof value === 'string') return quoted(value);
+  if (value instanceof WrittenNumber) return value.text;
   if (isList(value)) return `[${value.map(inline).join(', ')}]`;
   if (!isMap(value)) return JSON.stringify(value);
   const entries = Object.entries(value).map(([name, one]) => `${quoted(name)}: ${inline(one)}`);

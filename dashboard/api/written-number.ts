@@ -1,0 +1,19 @@
+/** Numbers of a template that JavaScript would write differently: edited and sent back, `1.0` must not become `1`. */
+
+export class WrittenNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** A reviver for `JSON.parse`. */
+export const keepingNumbers = (
+  _: string,
+  value: unknown,
+  { source = '' }: { readonly source?: string } = {},
+): unknown =>
+  typeof value === 'number' && /^-?\d+\.0$|^-?\d{16,}$/.test(source)
+    ? new WrittenNumber(source)
+    : value;
