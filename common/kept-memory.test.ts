@@ -67,3 +67,21 @@ test('a place that is taken away is told, and what was mapped goes on', async ()
   memory.remove('one');
   memory.close();
 });
+
+test('a copy of the folder gets memory of its own, and a renamed or linked folder keeps what it had', async () => {
+  const original = await open();
+  original.make('original', 4096);
+  original.close();
+  fs.cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true });
+  const copy = await open('copy');
+  expect(copy.list()).toEqual([]);
+  copy.make('copy', 4096);
+  copy.close();
+  fs.renameSync(join(root, 'data'), join(root, 'renamed'));
+  fs.symlinkSync(join(root, 'renamed'), join(root, 'link'));
+  for (const name of ['renamed', 'link']) {
+    const again = await open(name);
+    expect(again.list()).toEqual(['original']);
+    again.close();
+  }
+});

@@ -58,7 +58,7 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
   }
 }
 
-/** The folder that the file on disk names; another one when a living process has that. */
+/** The folder that the file on disk names; another one when that belongs to a living process, or to the folder that this one is a copy of. */
 async function ownFolder(
   options: KeptMemoryOptions,
   place: string,
@@ -67,7 +67,7 @@ async function ownFolder(
   const { disk, folder, random, clock, log } = options;
   await disk.makeDirectory(folder);
   const known = await nameIn(disk, folder);
-  if (known !== undefined) {
+  if (known !== undefined && !isOfAnotherFolder(joinPath(place, known), known, folder)) {
     const path = joinPath(place, known);
     fs.mkdirSync(path, { recursive: true, mode: 0o700 });
     for (const untilMs = clock.monotonicMs() + patienceMs; clock.monotonicMs() < untilMs; ) {
@@ -85,6 +85,20 @@ async function ownFolder(
     throw new Failure('bug', 'memory-taken', 'New memory belongs to another process already');
   await replaceWhole(disk, joinPath(folder, nameFile), Buffer.from(name));
   return { path, holder };
+}
+
+/** Its last holder was another folder, which still names it. A folder that was renamed is not there any more, and keeps its memory. */
+function isOfAnotherFolder(path: string, name: string, folder: string): boolean {
+  try {
+    const holder = fs.readFileSync(joinPath(path, holderFile), 'utf8');
+    if (holder === '' || nameNow(holder) !== name) return false;
+    // One folder may have several paths.
+    const [theirs, ours] = [fs.statSync(holder), fs.statSync(folder)];
+    return theirs.dev !== ours.dev || theirs.ino !== ours.ino;
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return false;
+    throw error;
+  }
 }
 
 async function nameIn(disk: Disk, folder: string): Promise<string | undefined> {
