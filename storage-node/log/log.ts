@@ -174,6 +174,14 @@ export class Log {
     if (number === this.tailNumber) this.isLeft = true;
   }
 
+  /** Begins the next file now. Like `append`, never beside another write. */
+  async roll(): Promise<void> {
+    if (this.closed) throw refusalOf('closed');
+    await this.mendTail();
+    this.leave(this.tailNumber);
+    await this.tailFor(0);
+  }
+
   private async tailFor(bytes: number): Promise<LogFile> {
     const { tail, isLeft } = this;
     const fits = tail !== undefined && !isLeft && tail.end + bytes <= this.options.fileBytes;

@@ -59,6 +59,8 @@ class Group {
   buffer: Buffer;
   used = 0;
   records = 0;
+  /** It begins a new file, even without records. */
+  rolls = false;
   readonly members: Member[] = [];
   readonly done: Promise<void>;
   resolve: () => void = () => {};
@@ -136,6 +138,14 @@ export class Committer {
   note(effect: Effect): Promise<void> {
     const group = this.groupFor(0);
     group.members.push({ effect, at: group.used });
+    this.start();
+    return group.done;
+  }
+
+  /** Ends the log's last file, so that it can be compacted. */
+  roll(): Promise<void> {
+    const group = this.groupFor(0);
+    group.rolls = true;
     this.start();
     return group.done;
   }
@@ -230,10 +240,12 @@ export class Committer {
   }
 
   private async commit(group: Group): Promise<void> {
-    let start: LogPosition = this.options.log.position;
+    let start: LogPosition;
     try {
       if (this.options.index.isBehind) await this.options.index.catchUp();
       if (this.unapplied !== undefined) await this.applyLeftover();
+      if (group.rolls) await this.options.log.roll();
+      start = this.options.log.position;
       if (group.used > 0)
         start = await this.options.log.append(group.buffer.subarray(0, group.used));
     } catch (error) {

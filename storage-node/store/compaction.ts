@@ -36,6 +36,8 @@ export interface CompactionOptions {
   readonly logger: Logger;
   /** A file is worth rewriting when at most this fraction of it is live. */
   readonly liveFractionMax: () => number;
+  /** The last file is ended early when it holds this many dead bytes. */
+  readonly tailDeadBytesMin: () => number;
 }
 
 /** Requests wait while a step looks up what it has read. */
@@ -82,7 +84,11 @@ export class Compaction {
 
   private async takeStep(msMax: number): Promise<StepOutcome> {
     this.walk ??= this.begin();
-    if (this.walk === undefined) return 'idle';
+    if (this.walk === undefined) {
+      if (!this.isTailWorthEnding()) return 'idle';
+      await this.options.committer.roll();
+      return 'busy';
+    }
     try {
       if (await this.advance(this.walk, msMax)) await this.finish(this.walk);
       return 'busy';
@@ -102,6 +108,16 @@ export class Compaction {
     const isOldest = log.numbers()[0] === file.number;
     const isLive = this.bytesToCopy(file.number, isOldest) > 0;
     return { file, isOldest, isLive, found: walkLog(file.file, range, seed), tombstones: 0 };
+  }
+
+  /** On a full device the last file never fills, so what was deleted from it would stay for good. */
+  private isTailWorthEnding(): boolean {
+    const { log, committer, liveFractionMax, tailDeadBytesMin } = this.options;
+    const { file, offset: bytes } = log.position;
+    const liveBytes = this.bytesToCopy(file, file === log.numbers()[0]);
+    const isWorth =
+      bytes - liveBytes >= tailDeadBytesMin() && liveBytes <= bytes * liveFractionMax();
+    return committer.isIndexed && isWorth;
   }
 
   private bytesToCopy(number: number, isOldest: boolean): number {

@@ -294,6 +294,24 @@ test('a full device lends its reserve by class of write, and leaves the end of i
   await device.close();
 });
 
+test('a full device gives back what was deleted from the last file of its log', async () => {
+  const world = newWorld();
+  const device = await open(world, { reserveBytes: 1_000_000, logFileBytes: 4_000_000 });
+  const content = [Buffer.alloc(3000, 1)];
+  for (let i = 0; i < 100; i++) await device.putBlob(blobOf(i), content, {});
+  await device.acceptRow(writeOf(5));
+  const { totalBytes, freeBytes } = await world.disk.space();
+  world.disk.faults.capacityBytes = totalBytes - freeBytes + 1_000_000;
+  expect((await device.status()).state).toBe('full');
+  for (let i = 0; i < 50; i++) await device.deleteBlob(blobOf(i));
+  for (let i = 100; i < 130; i++) await device.putBlob(blobOf(i), content, {});
+  await device.close();
+  const again = await open(world);
+  expect(await again.listBlobs({ limit: 1000 })).toHaveLength(80);
+  expect(await inspectRow(again, 5)).toBe(true);
+  await again.close();
+});
+
 async function inspectRow(device: DeviceStore, i: number): Promise<boolean> {
   const row = await device.readRow(keyOf(i), { body: true });
   return row?.body?.equals(writeOf(i).body) === true;

@@ -151,6 +151,7 @@ interface Opened {
 }
 
 const liveFractionOfFull = 0.95;
+const tailDeadBytesMin = 4096;
 
 /** What the head checksums of this device's records begin with. */
 export function seedOf(identity: DeviceIdentity): number {
@@ -257,6 +258,9 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
       const { compactBelowFraction: least } = settings;
       return least + Math.max(0, liveFractionOfFull - least) * space.pressure;
     },
+    // Ending it is worth the work when that would at least double the free space.
+    tailDeadBytesMin: () =>
+      Math.max(settings.logFileBytes / 256, tailDeadBytesMin, space.freeBytes),
   });
   const scrub = new Scrub({
     ...{ index, log, ledger, seed, rows, blobs, fences, committer, heads, onIndexDamage },
