@@ -94,7 +94,7 @@ export function checkFence(fence: Fence): void {
 export function checkBlobWrite(key: BlobKey, options: BlobWriteOptions): void {
   checkBlobKey(key);
   if (options.fence !== undefined) checkFence(options.fence);
-  if (options.lengthHint !== undefined) checkBlobLength(options.lengthHint);
+  if (options.lengthHint !== undefined) checkCount(options.lengthHint, 'length');
 }
 
 export function checkBlobLength(length: number): void {

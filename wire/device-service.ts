@@ -134,7 +134,7 @@ export interface BlobKey {
 
 export interface BlobWriteOptions {
   readonly fence?: Fence;
-  /** What is known of the length beforehand, to choose where to put it and to preallocate. */
+  /** What is known of the length beforehand, to choose where to put it and to preallocate. `openBlob` is refused when the device has no room for so much. */
   readonly lengthHint?: number;
   /** As `RowWrite.frees`. */
   readonly frees?: boolean;

@@ -31,7 +31,7 @@ export interface Printed {
 }
 
 /** A key store of its own kind: wrapping is turning every bit, and saying by which key. */
-const testKeys: KeyStore = {
+export const testKeys: KeyStore = {
   wrap: async (keyId, key) =>
     `${keyId}:${Buffer.from(key.map((byte) => byte ^ 0xff)).toString('base64')}`,
   unwrap: async (keyId, wrapped) => {

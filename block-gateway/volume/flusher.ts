@@ -69,19 +69,32 @@ export class Flusher implements SegmentListener {
     const goal = queue.writes;
     queue.freeze();
     this.rounds++;
-    const logged = await this.writeLog();
-    // The slow way: seal what is open and wait for the store.
-    if (!logged) await queue.drain();
+    const logged = await this.writeLog(this.options.context.storeRoom.isRefusing);
+    if (!logged) await this.drain();
     this.safe = Math.max(this.safe, goal);
   }
 
-  /** False when the log is of no use. */
-  private async writeLog(): Promise<boolean> {
+  /** The slow way: seal what is open and wait for the store. If that is full, the log may only have lacked files. */
+  private async drain(): Promise<void> {
+    const { queue } = this.options;
+    try {
+      await queue.drain();
+    } catch (error) {
+      if (!isFailure(error, 'busy')) throw error;
+      queue.freeze();
+      if (!(await this.writeLog(true))) throw error;
+    }
+  }
+
+  /** False when the log is of no use. `isPatient`: waits for as many new log files as it needs. */
+  private async writeLog(isPatient: boolean): Promise<boolean> {
     const dirty = this.options.queue.unstored.filter(
       ({ segment, isLogBroken, loggedEntries, entries }) =>
         !segment.durable && (isLogBroken || loggedEntries < entries.count),
     );
-    const outcomes = await Promise.allSettled(dirty.map((pending) => this.writeBatch(pending)));
+    const outcomes = await Promise.allSettled(
+      dirty.map((pending) => this.writeBatch(pending, isPatient)),
+    );
     let complete = true;
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled') complete &&= outcome.value;
@@ -106,14 +119,14 @@ export class Flusher implements SegmentListener {
   }
 
   /** False when there is no log file to be had. */
-  private async writeBatch(pending: Pending): Promise<boolean> {
+  private async writeBatch(pending: Pending, isPatient: boolean): Promise<boolean> {
     const { context, volumeId, epoch, cipher } = this.options;
     if (pending.isLogBroken) return false;
     pending.logging = true;
     try {
       if (!pending.replicated) {
         if (this.logBroken) return false;
-        pending.logFile ??= await context.logFiles.acquire();
+        pending.logFile ??= await context.logFiles.acquire(isPatient);
         if (pending.logFile === undefined) return false;
       }
       const { entries, previous, together } = pending;

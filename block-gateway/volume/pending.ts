@@ -11,18 +11,33 @@ import type { Segment } from './segments/segments.ts';
 /** A write may bring a note of the time with it. */
 const spareEntries = 2;
 
+/** A segment of the previous run that the store did not accept under the new epoch. */
+export interface RecoveredSegment {
+  readonly segment: Segment;
+  readonly previous: SegmentExtent;
+  readonly entries: EntryList;
+  readonly data: Buffer;
+  readonly replacesBlob: boolean;
+}
+
 export class Pending {
   readonly segment: Segment;
   readonly buffer: Buffer;
   readonly previous: SegmentExtent;
-  readonly entries = new EntryList();
+  readonly entries: EntryList;
+  /** False when its buffer is not the pool's. */
+  readonly isPooled: boolean;
+  /** Recovery found it and could not store it (`log/backlog.ts`). */
+  readonly isRecovered: boolean;
+  /** The store has it under an earlier epoch, and that blob is deleted once this one counts. */
+  readonly replacesBlob: boolean;
   /** The same for the next process, if this one is killed. */
   private readonly record: KeptRecord | undefined;
   /** Its batches go to the storage nodes instead of this host's log. */
   readonly replicated: boolean;
   /** When the last note of the time was made among its entries, in milliseconds. */
   notedMs = 0;
-  usedBytes = 0;
+  usedBytes: number;
   /** Which lines hold nothing new and may be packed; none when empty. */
   coldLines: readonly boolean[] = [];
   /** So many segments that follow have parts of the same writes: it counts only with all of them. */
@@ -43,6 +58,10 @@ export class Pending {
   mayBeRead = false;
   /** The volume was closed meanwhile: the buffer goes back to the pool when the last upload lets go of it. */
   abandoned = false;
+  /** A checkpoint has replaced it before it was stored. */
+  isDropped = false;
+  /** A full store has refused it. */
+  isRefused = false;
 
   constructor(
     segment: Segment,
@@ -51,9 +70,16 @@ export class Pending {
       readonly previous: SegmentExtent;
       readonly replicated: boolean;
       readonly record: KeptRecord | undefined;
+      readonly isPooled: boolean;
+      readonly recovered?: RecoveredSegment;
     },
   ) {
-    const { previous, replicated, record } = options;
+    const { previous, replicated, record, isPooled, recovered } = options;
+    this.entries = recovered?.entries ?? new EntryList();
+    this.usedBytes = recovered?.data.length ?? 0;
+    this.isPooled = isPooled;
+    this.isRecovered = recovered !== undefined;
+    this.replacesBlob = recovered?.replacesBlob === true;
     this.record = record;
     this.replicated = replicated;
     this.segment = segment;

@@ -9,6 +9,7 @@ import { Flusher } from './flusher.ts';
 import type { Durability, VolumeHead } from './head/head.ts';
 import { HeadKeeper } from './head/head-keeper.ts';
 import { Lease } from './head/lease.ts';
+import { Backlog } from './log/backlog.ts';
 import { type MayOpen, type Opened, openVolume } from './log/recovery.ts';
 import { Checkpointer } from './map/checkpointer.ts';
 import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/difference.ts';
@@ -22,7 +23,9 @@ import type { ReadOnlyVolume } from './reading/read-only-volume.ts';
 import { Reader, type VolumeState } from './reading/reader.ts';
 import { type AllocationRun, allocationOf } from './segments/allocation.ts';
 import { Reclaimer } from './segments/reclaimer.ts';
+import { SegmentMover } from './segments/segment-mover.ts';
 import { SegmentQueue } from './segments/segment-queue.ts';
+import { SpaceFreer } from './segments/space-freer.ts';
 import { storeFull } from './segments/store-room.ts';
 import { Uploader } from './segments/uploader.ts';
 import { checkRange, sectorBytes } from './units.ts';
@@ -62,6 +65,9 @@ export class Volume {
   private readonly flusher: Flusher;
   private readonly checkpointer: Checkpointer;
   private readonly reclaimer: Reclaimer;
+  private readonly movers: readonly [SegmentMover, SegmentMover];
+  private readonly freer: SpaceFreer;
+  private readonly backlog: Backlog;
   private worker: RunningWorker;
   private readonly pieceBytes: number;
   private readonly pace: Pace;
@@ -75,7 +81,7 @@ export class Volume {
   }
 
   private constructor(context: EngineContext, opened: Opened, sinceMs: number) {
-    const { head, epoch, state, next, pins, ciphers } = opened;
+    const { head, epoch, state, next, pins, ciphers, unfinished } = opened;
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
     this.keeper = new HeadKeeper(context.tables, pins, head);
@@ -125,20 +131,34 @@ export class Volume {
     this.uploader = new Uploader({ ...shared, queue });
     this.writer = new Writer({ ...shared, queue });
     this.flusher = new Flusher({ ...shared, queue });
-    this.checkpointer = new Checkpointer({ ...shared, queue });
+    this.checkpointer = new Checkpointer({
+      ...shared,
+      queue,
+      withNewRun: unfinished?.withNewRun ?? ((same) => same),
+    });
     const { checkpointer } = this;
     this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue });
-    this.reclaimer = new Reclaimer({
-      ...shared,
-      reader: this.reader,
-      checkpointer,
+    this.movers = [
+      this.newMover(() => this.room().then(() => !context.storeRoom.isRefusing)),
+      this.newMover(async () => false),
+    ];
+    this.reclaimer = new Reclaimer({ ...shared, checkpointer, mover: this.movers[0] });
+    const { writer } = this;
+    this.freer = new SpaceFreer({ ...shared, queue, checkpointer, writer, mover: this.movers[1] });
+    this.backlog = new Backlog({ ...shared, queue, unfinished });
+    this.worker = this.startReclaim();
+    this.freer.wake(this.backlog.isPending ? 0 : undefined);
+  }
+
+  private newMover(room: () => Promise<boolean>): SegmentMover {
+    const { context, state, reader, id: volumeId } = this;
+    return new SegmentMover({
+      ...{ context, state, reader, volumeId, room },
       write: ({ offset, data, from, length, kind }) => {
         this.check(offset, length);
         return this.writer.writeNow(offset, data, from, length, kind);
       },
-      room: () => this.room(),
     });
-    this.worker = this.startReclaim();
   }
 
   private startReclaim(): RunningWorker {
@@ -178,6 +198,7 @@ export class Volume {
   /** Takes the data if that needs no waiting and it is not too long for one step; false when not, and nothing is taken. */
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
     this.check(offset, length);
+    if (this.backlog.isPending) return false;
     if (length > this.pieceBytes || !this.lease.holds() || !this.pace.take(length)) return false;
     return this.writer.writeNow(offset, source, from, length);
   }
@@ -191,6 +212,7 @@ export class Volume {
     gone?: AbortSignal,
   ): Promise<void> {
     this.check(offset, length);
+    if (this.backlog.isPending) await this.backlog.stored();
     for (let done = 0; done < length; done += this.pieceBytes) {
       const piece = Math.min(this.pieceBytes, length - done);
       await this.pace.turn(piece);
@@ -209,6 +231,7 @@ export class Volume {
     const start = offset - (offset % sectorBytes);
     this.check(start, sectorBytes);
     const sector = Buffer.alloc(sectorBytes);
+    if (this.backlog.isPending) await this.backlog.stored();
     await this.pace.turn(sectorBytes);
     for (let isDone = false; !isDone; ) {
       await this.reader.read(start, sectorBytes, sector, 0);
@@ -226,12 +249,35 @@ export class Volume {
   zeroNow(offset: number, length: number): boolean {
     this.check(offset, length);
     if (length === 0) return true;
-    return this.lease.holds() && this.writer.zeroNow(offset, length);
+    return !this.backlog.isPending && this.lease.holds() && this.cut(offset, length);
   }
 
   async zero(offset: number, length: number, gone?: AbortSignal): Promise<void> {
     this.check(offset, length);
-    await this.taken(() => length === 0 || this.writer.zeroNow(offset, length), gone);
+    await this.taken(() => length === 0 || this.cut(offset, length), gone);
+    // It is applied before the recovered segments are stored, because it may be what makes room for them.
+    if (this.backlog.isPending) await this.unblock();
+  }
+
+  private cut(offset: number, length: number): boolean {
+    const { writes } = this.queue;
+    const isTaken = this.writer.zeroNow(offset, length);
+    if (this.queue.writes > writes) {
+      this.queue.expectRoom();
+      this.freer.wake();
+    }
+    return isTaken;
+  }
+
+  private async unblock(): Promise<void> {
+    this.freer.unblock();
+    await this.backlog.stored();
+    await this.confirm();
+  }
+
+  /** Whether it should stay open although nobody uses it, because the store is full. */
+  isWaitingForSpace(): Promise<boolean> {
+    return this.freer.isNeeded();
   }
 
   /** Waits for memory until there is enough. Whether the volume is ours, and somebody still asks, is looked at in the turn in which it changes. */
@@ -250,7 +296,8 @@ export class Volume {
   async flush(): Promise<void> {
     this.check(0, 0);
     await this.confirm();
-    await this.flusher.flush();
+    if (this.backlog.isPending && !this.backlog.isFlushed) await this.unblock();
+    if (!this.backlog.isPending) await this.flusher.flush();
     // Writing the log may have taken as long as anything.
     await this.confirm();
   }
@@ -282,12 +329,13 @@ export class Volume {
   /** Pins what is there now, or was at an instant of the retained past. */
   pin(request: PinRequest): Promise<Pin> {
     this.check(0, 0);
-    return this.pinning.pin(request);
+    if (!this.backlog.isPending) return this.pinning.pin(request);
+    return this.backlog.stored().then(() => this.pin(request));
   }
 
   releasePin(pin: Pin): Promise<void> {
     this.check(0, 0);
-    return this.pinning.release(pin);
+    return this.pinning.release(pin).then(() => this.freer.wake());
   }
 
   dropDrafts(): Promise<void> {
@@ -300,7 +348,7 @@ export class Volume {
     return this.changes.within(async () => {
       this.check(0, 0);
       // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
-      if (durability === 'replicated') await this.replicate();
+      if (durability === 'replicated') await this.backlog.stored().then(() => this.replicate());
       return await this.changeNow(change);
     });
   }
@@ -357,7 +405,7 @@ export class Volume {
       writtenBytes: this.writer.writtenBytes,
       uploadedBytes: this.uploader.uploadedBytes,
       savedBytes: this.uploader.savedBytes,
-      rewrittenBytes: this.reclaimer.rewrittenBytes,
+      rewrittenBytes: this.movers[0].rewrittenBytes + this.movers[1].rewrittenBytes,
       flushRounds: this.flusher.rounds,
       checkpoints: this.checkpointer.count,
     };
@@ -397,7 +445,7 @@ export class Volume {
       // What is not in the store is in the log; the next opening on this host finds it.
       const facts = { err: error, volumeId: this.id };
       this.context.log.warn(facts, 'a volume is closed before the store has all of it');
-      if (this.failed === undefined) await this.secure();
+      if (this.failed === undefined && !this.backlog.isPending) await this.secure();
     }
     await this.end();
   }
@@ -422,6 +470,8 @@ export class Volume {
     this.queue.end(new Failure('closed', 'volume-closed', 'The volume is closed'));
     await this.uploader.idle();
     await this.flusher.idle();
+    await this.freer.idle();
+    await this.backlog.idle();
     await this.checkpointer.idle();
     this.letGo();
   }
@@ -430,6 +480,7 @@ export class Volume {
   async settle(): Promise<void> {
     this.check(0, 0);
     await this.queue.drain();
+    await this.backlog.stored();
   }
 
   /** No step begins after `givenUp`: by then the volume takes writes again, or has let go of its segments, or was opened anew. */
@@ -437,6 +488,7 @@ export class Volume {
     await this.bootSet.close();
     givenUp.throwIfAborted();
     await this.queue.drain();
+    await this.backlog.stored();
     givenUp.throwIfAborted();
     await this.checkpointer.finish();
     givenUp.throwIfAborted();

@@ -42,7 +42,7 @@ export class Writer {
       queue.noteWrite();
       return true;
     }
-    const open = queue.withRoom(length);
+    const open = queue.withRoom(length, !isGuests);
     if (open === undefined) return false;
     // What reclaim moved says when it was first written, and so would what took its place.
     if (!isGuests) open.segment.absorbs = false;
@@ -64,13 +64,19 @@ export class Writer {
     const start = offset / sectorBytes;
     const sectors = length / sectorBytes;
     if (state.map.isHole(start, sectors)) return true;
-    const open = queue.withRoom(0);
+    const open = queue.withRoom(0, true);
     if (open === undefined) return false;
     if (queue.timed) this.noteTime(open);
     open.add(start, sectors, zeroEntry);
     state.map.cut(start, sectors);
     queue.noteWrite();
     return true;
+  }
+
+  /** Begins a segment that changes nothing, if there is room for one. */
+  beginSegment(): void {
+    const open = this.options.queue.withRoom(0, true);
+    if (open !== undefined) this.noteTime(open);
   }
 
   /** Puts the bytes in the place of older ones, if all of those lie in memory only. */

@@ -31,6 +31,9 @@ export interface Held extends Attachment {
   readonly nonce: string;
 }
 
+/** A volume on a full store must still be attached to be read. */
+const forReading = { frees: true } as const;
+
 export class Attachments {
   private readonly options: AttachmentsOptions;
 
@@ -57,14 +60,18 @@ export class Attachments {
       nonce: randomHex(random, 16),
     };
     let kept = row;
-    await tables.update(refOf(volume, id), (present) => {
-      if (present !== undefined) {
-        kept = decodeRow(present.meta);
-        return 'keep';
-      }
-      kept = row;
-      return { meta: encodeRow(row), bytes: 0, body: Buffer.alloc(0) };
-    });
+    await tables.update(
+      refOf(volume, id),
+      (present) => {
+        if (present !== undefined) {
+          kept = decodeRow(present.meta);
+          return 'keep';
+        }
+        kept = row;
+        return { meta: encodeRow(row), bytes: 0, body: Buffer.alloc(0) };
+      },
+      forReading,
+    );
     return this.withSecrets(kept);
   }
 
@@ -95,11 +102,15 @@ export class Attachments {
     change: (row: AttachmentRow) => AttachmentRow,
   ): Promise<AttachmentRow> {
     let after: AttachmentRow | undefined;
-    await this.options.tables.update(refOf(volume, id), (present) => {
-      after = present === undefined ? undefined : change(decodeRow(present.meta));
-      if (after === undefined) return 'keep';
-      return { meta: encodeRow(after), bytes: 0, body: Buffer.alloc(0) };
-    });
+    await this.options.tables.update(
+      refOf(volume, id),
+      (present) => {
+        after = present === undefined ? undefined : change(decodeRow(present.meta));
+        if (after === undefined) return 'keep';
+        return { meta: encodeRow(after), bytes: 0, body: Buffer.alloc(0) };
+      },
+      forReading,
+    );
     if (after !== undefined) return after;
     throw missingAttachment(volume, id);
   }

@@ -12,7 +12,6 @@ import {
 } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { compressInTurn, smallSettings } from '../testing/world.ts';
-import { listPins } from '../volume/points/pin-rows.ts';
 import { createVolumes } from './volumes.ts';
 
 const blockBytes = 16 * 1024;
@@ -156,25 +155,5 @@ it('deletes snapshots and volumes while every device is full, which makes room',
   for (const gone of [id, clone.id])
     await expect(volumes.get(gone)).rejects.toMatchObject({ kind: 'missing' });
   expect(await blobs()).toEqual([]);
-  await end();
-});
-
-it('deletes a snapshot of a volume that cannot be opened for want of room, and lets go of it when there is some', async () => {
-  const { clock, tables, devices, volumes, until, id, volume, release, write, end } = await start();
-  await write(0);
-  await until(volumes.snapshot(id, { id: 's' }));
-  for (const device of devices.values()) device.setState('full');
-  await write(1);
-  await until(volume.flush());
-  release();
-  const { idleCloseMs, closeTimeoutMs } = smallSettings;
-  await clock.advance(idleCloseMs + 3 * closeTimeoutMs);
-  await expect(until(volumes.open(id))).rejects.toMatchObject({ code: 'device-full' });
-
-  await until(volumes.deleteSnapshot(id, 's'));
-  expect(await volumes.listSnapshots(id)).toEqual([]);
-  for (const device of devices.values()) device.setState('ok');
-  await clock.advance(60_000);
-  expect(await listPins(tables, id)).toEqual([]);
   await end();
 });

@@ -159,13 +159,20 @@ export class OpenVolumes {
   /** Closes it when nobody uses it for a while. */
   private rest(id: string, held: Held): void {
     if (held.users > 0 || this.held.get(id) !== held) return;
-    held.idle = this.options.clock.after(this.options.settings.idleCloseMs, () => {
-      if (held.users > 0 || this.held.get(id) !== held) return;
-      this.closeHeld(id, held).catch((error: unknown) => {
+    const idle = this.options.clock.after(this.options.settings.idleCloseMs, () => {
+      this.closeIdle(id, held, idle).catch((error: unknown) => {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         this.options.log.warn({ err: error, volumeId: id }, 'a volume could not be closed');
       });
     });
+    held.idle = idle;
+  }
+
+  private async closeIdle(id: string, held: Held, idle: Timer): Promise<void> {
+    const isWaiting = await (await held.opening).isWaitingForSpace();
+    if (held.users > 0 || held.idle !== idle || this.held.get(id) !== held) return;
+    if (isWaiting) this.rest(id, held);
+    else await this.closeHeld(id, held);
   }
 
   /** Closes it whoever uses it; resolves at once when it is not open. `unwanted`: what the store does not have of it may be lost. */

@@ -64,7 +64,7 @@ export class PointReader {
   private async note(user: string, volume: string, pin: string): Promise<void> {
     const text = { format: 'pileus-volume-reader', version: 1, volume, pin };
     const value = { meta: Buffer.from(JSON.stringify(text)), bytes: 0, body: Buffer.alloc(0) };
-    await this.context.tables.put(this.refOf(user), value);
+    await this.context.tables.put(this.refOf(user), value, { frees: true });
   }
 
   private async forget(user: string, volume: string, pin: string): Promise<void> {

@@ -298,8 +298,6 @@ export class Points {
       try {
         await open.within(pin.volume, (volume) => volume.releasePin(pin));
       } catch (error) {
-        // Opening stores again what the last closing left. It is tried until there is room, and then ends the pin (`endLeft`).
-        if (isFailure(error) && error.code === 'device-full' && !open.has(pin.volume)) return;
         // Whoever deletes the volume meanwhile finds the ending pin and goes on with it.
         const now = await findHead(context.tables, pin.volume);
         if (now !== undefined && now.state === 'ready') throw error;

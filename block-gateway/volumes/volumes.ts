@@ -324,7 +324,15 @@ export class VolumesOfGateway implements Volumes {
     const now = await held.whileClosed(id, () => this.contentHead(id));
     // An earlier process left it open, or the store could not be reached when it was closed. After another revert it may be in use again.
     if (now.gateway !== '' && now.revertedBy === revertedBy) await held.within(id, async () => {});
-    return await held.whileClosed(id, async () => await work(await this.contentHead(id)));
+    return await held.whileClosed(id, async () => {
+      const closed = await this.contentHead(id);
+      if (closed.gateway === this.options.gateway && closed.revertedBy === revertedBy) {
+        const sentence =
+          'The volume has writes that the store has not accepted yet; try again later';
+        throw new Failure('busy', 'volume-not-stored', sentence, { facts: { volumeId: id } });
+      }
+      return await work(closed);
+    });
   }
 
   /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */

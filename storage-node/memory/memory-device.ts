@@ -105,10 +105,14 @@ class Device implements MemoryDevice {
   }
 
   private admit(bytes: number, writeClass: WriteClass): void {
-    if (this.state === 'ok') return;
+    this.room = this.roomAfter(bytes, writeClass);
+  }
+
+  private roomAfter(bytes: number, writeClass: WriteClass) {
+    if (this.state === 'ok') return this.room;
     const after = { ...this.room, leftBytes: this.room.leftBytes - bytes };
     if (this.state !== 'full' || !isAdmitted(writeClass, after)) throw refusalOf(this.state);
-    this.room = after;
+    return after;
   }
 
   async readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
@@ -187,7 +191,7 @@ class Device implements MemoryDevice {
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
     checkBlobWrite(key, options);
-    this.admit(0, classOfBlob(options));
+    this.roomAfter(options.lengthHint ?? 0, classOfBlob(options));
     if (options.fence !== undefined) this.checkWhole();
     this.blobs.checkFence(options);
     return new MemoryBlobWriter((content) => {

@@ -30,6 +30,7 @@ import type {
   SurveyRequest,
   Version,
 } from '#wire';
+import { blobBytesMax } from '#wire';
 import type { Slots } from '../blobs/slots.ts';
 import {
   checkBlobKey,
@@ -293,7 +294,8 @@ export class DiskDevice implements DeviceStore {
     const bytes = options.lengthHint ?? 0;
     if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, classOfBlob(options));
     this.turns.served();
-    const writer = this.parts.blobs.open(key, options);
+    const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
+    const writer = this.parts.blobs.open(key, bounded);
     const guarded = async (work: Promise<void>): Promise<void> => {
       try {
         await work;

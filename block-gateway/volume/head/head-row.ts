@@ -15,18 +15,22 @@ export async function findHead(tables: Tables, volumeId: string): Promise<Volume
   return row === undefined ? undefined : decodeHead(row.meta);
 }
 
-/** Changes the head by compare-and-set; `change` may be called again with a newer one. */
+/** Changes the head by compare-and-set; `change` may be called again with a newer one. Opening, trimming and deleting all need it, so it may use the reserve. */
 export async function changeHead(
   tables: Tables,
   volumeId: string,
   change: (head: VolumeHead) => VolumeHead,
 ): Promise<VolumeHead> {
   let changed: VolumeHead | undefined;
-  await tables.update(headRef(volumeId), (present) => {
-    if (present === undefined) throw missingVolume(volumeId);
-    changed = change(decodeHead(present.meta));
-    return { meta: encodeHead(changed), bytes: 0, body: Buffer.alloc(0) };
-  });
+  await tables.update(
+    headRef(volumeId),
+    (present) => {
+      if (present === undefined) throw missingVolume(volumeId);
+      changed = change(decodeHead(present.meta));
+      return { meta: encodeHead(changed), bytes: 0, body: Buffer.alloc(0) };
+    },
+    { frees: true },
+  );
   if (changed === undefined) throw missingVolume(volumeId);
   return changed;
 }

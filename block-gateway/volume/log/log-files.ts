@@ -30,6 +30,7 @@ export class LogFiles {
   private readonly claimed = new Set<LogFile>();
   private all: LogFile[] = [];
   private nextName = 1;
+  private made = 0;
   private making: Promise<void> | undefined;
   private closed = false;
 
@@ -74,9 +75,13 @@ export class LogFiles {
     return whole.subarray(0, got);
   }
 
-  /** A file to write to; undefined when there is none to be had. */
-  async acquire(): Promise<LogFile | undefined> {
-    if (this.free.length === 0) await this.make();
+  /** A file to write to; undefined when there is none to be had. Unless `isPatient`, it waits for one new file at most, which another caller may take. */
+  async acquire(isPatient = false): Promise<LogFile | undefined> {
+    while (this.free.length === 0) {
+      const { made } = this;
+      await this.make();
+      if (!isPatient || this.made === made) break;
+    }
     const file = this.free.pop();
     // The next one is made while this one is in use: making one takes as long as writing it full.
     if (this.free.length === 0) void this.make();
@@ -131,6 +136,7 @@ export class LogFiles {
     }
     const made = this.all.find((other) => other.file.path === path);
     if (made !== undefined) this.free.push(made);
+    this.made++;
   }
 
   private async abandon(path: string): Promise<void> {

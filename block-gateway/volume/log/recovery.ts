@@ -8,6 +8,7 @@
  *   4. Store again, under the new epoch, what came from the log and what may lie on fewer than a majority of nodes (the last
  *      `uploadWindow` of the store); then close the run in the head row and begin a new one. Only now are the old log and memory worth nothing.
  *   5. Delete what the prefix doesn't reach, and what an opening that died in step 4 left behind.
+ * When the store is full, step 4 stops at the first refusal, and the open volume finishes 4 and 5 later (`backlog.ts`).
  */
 
 import { Failure, isFailure } from '#common';
@@ -16,8 +17,8 @@ import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
 import { changeOwnHead, checkNotTaken, missingVolume, sealedVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
-import type { EntryList } from '../map/entries.ts';
 import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
+import type { RecoveredSegment } from '../pending.ts';
 import { listPins } from '../points/pin-rows.ts';
 import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
@@ -46,6 +47,19 @@ export interface Opened {
   readonly next: number;
   /** How much the segment before it holds. */
   readonly previous: SegmentExtent;
+  readonly unfinished?: Unfinished;
+}
+
+/** What is left of a recovery that met a full store. */
+export interface Unfinished {
+  /** The last ones before `next`. The queue takes them out, so that their memory goes when they are stored. */
+  readonly segments: RecoveredSegment[];
+  /** Some of them may hold writes that were never flushed. */
+  readonly isFromMemory: boolean;
+  /** Closes the previous run and begins this opening's, unless the head has it already. Only for when the segments are stored or checkpointed. */
+  readonly withNewRun: (head: VolumeHead) => VolumeHead;
+  /** Once the head has the new run. */
+  readonly cleanUp: () => Promise<void>;
 }
 
 /** What was taken of an open-ended run: where the new run begins, and what comes next. */
@@ -107,6 +121,7 @@ class Recovery {
   private left: ReadonlyMap<number, () => LoggedSegment> = new Map();
   /** Segments that were dead in the checkpoint: its writer may not have come to deleting them. */
   private dead: Segment[] = [];
+  private readonly refused: RecoveredSegment[] = [];
 
   constructor(options: RecoveryOptions) {
     this.options = options;
@@ -131,16 +146,27 @@ class Recovery {
       await this.takeOver(before.abandoned ?? [], first + 1);
       const kept = last === undefined ? nothingKept(first) : await this.tail(last, logs);
       const tail = [...closed, ...closedRun(last, kept.settled), { epoch, first: kept.settled }];
-      const head = await changeOwnHead(context.tables, { ...before, epoch }, (present) => ({
-        ...present,
-        tail,
-      }));
-      for (const log of logs) context.logFiles.release(log);
-      context.kept.release(volumeIdBytes(before.id).toString('hex'));
-      if (last !== undefined) await this.deleteStrays(last, kept);
+      const withNewRun = (head: VolumeHead) =>
+        head.tail.some((run) => run.end === undefined && run.epoch === epoch)
+          ? head
+          : { ...head, tail };
+      const cleanUp = async () => {
+        for (const log of logs.splice(0)) context.logFiles.release(log);
+        context.kept.release(volumeIdBytes(before.id).toString('hex'), epoch);
+        if (last !== undefined) await this.deleteStrays(last, kept);
+      };
+      const segments = this.refused;
+      const isDone = segments.length === 0;
+      const head = await changeOwnHead(context.tables, { ...before, epoch }, (present) =>
+        isDone ? { ...present, tail } : present,
+      );
+      if (isDone) await cleanUp();
       await this.deleteDead();
       const { next, previous } = kept;
-      return { head, epoch, state: this.state, pins, ciphers, next, previous };
+      const opened = { head, epoch, state: this.state, pins, ciphers, next, previous };
+      if (isDone) return opened;
+      const isFromMemory = this.left.size > 0;
+      return { ...opened, unfinished: { segments, isFromMemory, withNewRun, cleanUp } };
     } catch (error) {
       dropState(context, this.state);
       throw error;
@@ -199,7 +225,7 @@ class Recovery {
         settled++;
       } else {
         const data = 'data' in segment ? segment.data : await this.dataOf(segment);
-        await this.adopt(next, segment.previous, segment.entries, data);
+        await this.adopt(next, { ...segment, data, replacesBlob: header !== undefined });
       }
       previous = extentOf(segment);
     }
@@ -304,12 +330,10 @@ class Recovery {
     }
   }
 
-  /** Stores a recovered segment under our epoch. */
+  /** Stores a recovered segment under our epoch, or keeps it in memory when the store is full. */
   private async adopt(
     number: number,
-    previous: SegmentExtent,
-    entries: EntryList,
-    data: Buffer,
+    { previous, entries, data, replacesBlob }: Omit<RecoveredSegment, 'segment'>,
   ): Promise<void> {
     const { context, before, epoch, ciphers } = this.options;
     const volumeId = before.id;
@@ -324,12 +348,21 @@ class Recovery {
       entries,
     };
     const bytes = encodeSegmentHeader(header);
-    const lines = encodeLines(linesOf(data), { number, epoch }, ciphers.of(volumeId));
-    await context.blobs.put([bytes, ...lines], {
-      id: segmentBlobId(volumeId, number, epoch),
-      fence: { scope: volumeId, epoch },
-    });
-    this.loader.apply({ ...header, headerBytes: bytes.length });
+    const segment = this.loader.apply({ ...header, headerBytes: bytes.length });
+    try {
+      if (this.refused.length === 0) {
+        const lines = encodeLines(linesOf(data), { number, epoch }, ciphers.of(volumeId));
+        const fence = { scope: volumeId, epoch };
+        await context.blobs.put([bytes, ...lines], { id: segment.blobId, fence });
+        return;
+      }
+    } catch (error) {
+      if (!context.storeRoom.noteFailed(error)) throw error;
+    }
+    segment.durable = false;
+    // The data may be a view of a much larger buffer.
+    segment.buffer = Buffer.from(data);
+    this.refused.push({ segment, previous, entries, data: segment.buffer, replacesBlob });
   }
 
   private async deleteStrays(run: Run, kept: Kept): Promise<void> {

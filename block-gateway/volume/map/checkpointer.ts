@@ -1,15 +1,16 @@
 /**
  * Checkpoints: the segment table and the map as they are at the border between two segments.
  *   1. At the border, at once: take a snapshot (leaves are copied on write from then on); segments without live data died here.
- *   2. Wait until every segment that the snapshot points to is durable.
+ *   2. Wait until every segment that the snapshot points to is durable. On a full store, dead segments at the end are left out.
  *   3. Write the parts; point the head row to them, with what comes after as its tail. What it was before becomes the past, or is retired.
  *   4. Delete the retired checkpoints and the dead segments that no pin and no instant of the retained past refers to.
+ * The parts may use the reserve of full devices, since they replace the previous checkpoint.
  * A crash between two steps leaves blobs that the next opening finds by their derived ids, or by the head's `retired`.
  */
-import { isFailure, reportFailure, reportSuccess } from '#common';
+import { Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { assert } from '../assert.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
-import type { CheckpointRef } from '../head/head.ts';
+import type { CheckpointRef, VolumeHead } from '../head/head.ts';
 import type { HeadKeeper } from '../head/head-keeper.ts';
 import { rebase, runsFrom } from '../points/past.ts';
 import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
@@ -26,11 +27,15 @@ export interface CheckpointerOptions {
   readonly keeper: HeadKeeper;
   readonly pins: PinSet;
   readonly queue: SegmentQueue;
+  /** Names this opening's run in a head that recovery could not change yet. */
+  readonly withNewRun: (head: VolumeHead) => VolumeHead;
 }
 
 interface Snapshot extends CheckpointContent {
   readonly next: number;
   readonly takenUs: number;
+  /** The segments after this one are dead, and need not be stored. */
+  readonly storeThrough: number;
 }
 
 /** A head with more runs than this is checkpointed at the next border, however little was written. */
@@ -42,7 +47,10 @@ export class Checkpointer implements SegmentListener {
   private running: Promise<void> | undefined;
   /** The first segment that is not in the last checkpoint. */
   next: number;
-  private bytes: number;
+  /** The size of the last checkpoint. */
+  bytes: number;
+  /** The border that is being made gets its checkpoint from the caller. */
+  private isBordering = false;
   count = 0;
 
   constructor(options: CheckpointerOptions) {
@@ -56,7 +64,8 @@ export class Checkpointer implements SegmentListener {
 
   /** Begins a checkpoint when enough was written since the last. */
   onBorder(number: number): void {
-    if (this.running !== undefined) return;
+    // One that waits for a full store would only stand in the way of one that frees space.
+    if (this.running !== undefined || this.isBordering || this.options.queue.isRefused) return;
     const { context, keeper } = this.options;
     const { settings } = context;
     // Writing the map again costs at most an eighth of what was written meanwhile.
@@ -82,6 +91,21 @@ export class Checkpointer implements SegmentListener {
     if (next > this.next) await (this.running ?? this.run(next - 1));
   }
 
+  get isRunning(): boolean {
+    return this.running !== undefined;
+  }
+
+  /** A checkpoint in this turn; none may be running. The segments after `storeThrough` must be dead. */
+  async now(storeThrough: number): Promise<void> {
+    const { queue } = this.options;
+    if (queue.failure !== undefined) throw queue.failure;
+    assert(this.running === undefined, 'checkpoints are written one at a time');
+    this.isBordering = true;
+    const next = queue.border();
+    this.isBordering = false;
+    if (next > this.next) await this.run(next - 1, storeThrough);
+  }
+
   async idle(): Promise<void> {
     await this.running?.catch(() => undefined);
   }
@@ -94,11 +118,11 @@ export class Checkpointer implements SegmentListener {
     reportFailure(context.log, checkpointOf(volumeId), error);
   }
 
-  private run(number: number): Promise<void> {
+  private run(number: number, storeThrough = number): Promise<void> {
     const { queue } = this.options;
     assert(number === queue.newest, 'a checkpoint is taken before the next segment begins');
     queue.freeze();
-    const snapshot = this.take(number + 1);
+    const snapshot = { ...this.take(number + 1), storeThrough };
     const run = this.write(snapshot).finally(() => {
       this.running = undefined;
     });
@@ -106,7 +130,7 @@ export class Checkpointer implements SegmentListener {
     return run;
   }
 
-  private take(next: number): Snapshot {
+  private take(next: number): Omit<Snapshot, 'storeThrough'> {
     const { state, context } = this.options;
     const { map, segments } = state;
     const rows: SegmentRow[] = [];
@@ -122,11 +146,12 @@ export class Checkpointer implements SegmentListener {
 
   private async write(snapshot: Snapshot): Promise<void> {
     const { pins, queue } = this.options;
-    await queue.durable(snapshot.next - 1);
+    await queue.durable(snapshot.storeThrough);
     const checkpoint = await this.store(snapshot);
     reportSuccess(this.options.context.log, checkpointOf(this.options.volumeId));
     await pins.exclusive(async () => {
-      await this.point(checkpoint, snapshot.takenUs);
+      await this.point(checkpoint, snapshot);
+      queue.drop(snapshot.next);
       this.next = checkpoint.next;
       this.bytes = checkpoint.bytes;
       this.count++;
@@ -141,18 +166,27 @@ export class Checkpointer implements SegmentListener {
     let bytes = 0;
     for (const chunks of encodeCheckpoint({ volumeId, epoch, serial }, snapshot)) {
       const id = checkpointBlobId(volumeId, { epoch, serial }, parts++);
-      await context.blobs.put(chunks, { id, fence: { scope: volumeId, epoch } });
+      await context.blobs.put(chunks, { id, fence: { scope: volumeId, epoch }, frees: true });
       bytes += chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     }
     return { epoch, serial, parts, bytes, next: snapshot.next };
   }
 
-  private async point(checkpoint: CheckpointRef, nowUs: number): Promise<void> {
+  private async point(
+    checkpoint: CheckpointRef,
+    { takenUs: nowUs, storeThrough }: Snapshot,
+  ): Promise<void> {
     const { next } = checkpoint;
-    await this.options.keeper.change((present) => {
+    const { keeper, withNewRun, volumeId } = this.options;
+    await keeper.change((row) => {
+      const present = withNewRun(row);
       const { checkpoint: now } = present;
       // Asked again after an answer was lost, the head may hold this checkpoint already.
       if (now !== undefined && sameCheckpoint(now, checkpoint)) return present;
+      if (storeThrough < next - 1 && (present.retentionS ?? 0) > 0)
+        throw new Failure('conflict', 'retention-begun', 'The retained past needs all segments', {
+          facts: { volumeId },
+        });
       const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
       return rebase(present, { manifest, next, nowUs });
     });

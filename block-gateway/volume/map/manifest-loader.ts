@@ -7,7 +7,7 @@ import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId } from '../segments/blob-names.ts';
 import type { SegmentHeader } from '../segments/segment-format.ts';
 import { findSegmentHeader, readBlob } from '../segments/segment-source.ts';
-import { SegmentTable } from '../segments/segments.ts';
+import { type Segment, SegmentTable } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 import { checkpointPartBytesMax, decodeCheckpointPart } from './checkpoint-format.ts';
@@ -91,7 +91,7 @@ export class ManifestLoader {
   }
 
   /** Applies the first `count` entries of a segment, all when left out. */
-  apply(header: SegmentHeader, count = header.entries.count): void {
+  apply(header: SegmentHeader, count = header.entries.count): Segment {
     const { map, segments } = this.state;
     const { sizeBytes, ciphers, volumeId: own } = this.options;
     const { number, epoch, entries, volumeId } = header;
@@ -123,6 +123,7 @@ export class ManifestLoader {
       segments.liveSectors += sectors;
       offset += sectors;
     }
+    return segment;
   }
 
   /** Gives back what the table holds of shared things. */

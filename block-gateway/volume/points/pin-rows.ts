@@ -91,15 +91,19 @@ export function isSamePin(a: Pin, b: Pin): boolean {
   return a.createdUs === b.createdUs && isSamePoint(a, b);
 }
 
-/** Writes a draft where there is no row, or in the place of `stray`; returns what is there now. */
+/** Writes a draft where there is no row, or in the place of `stray`; returns what is there now. A reader's pin may use the reserve of full devices. */
 export async function draftPin(tables: Tables, pin: Pin, stray?: Pin): Promise<Pin> {
   let now = pin;
-  await tables.update(pinRef(pin.volume, pin.id), (row) => {
-    const present = row && decodePin(row.meta);
-    const stays = present !== undefined && (stray === undefined || !isSamePin(present, stray));
-    now = stays ? present : { ...pin, isDraft: true };
-    return stays ? 'keep' : rowOf(now);
-  });
+  await tables.update(
+    pinRef(pin.volume, pin.id),
+    (row) => {
+      const present = row && decodePin(row.meta);
+      const stays = present !== undefined && (stray === undefined || !isSamePin(present, stray));
+      now = stays ? present : { ...pin, isDraft: true };
+      return stays ? 'keep' : rowOf(now);
+    },
+    { frees: pin.state === 'hidden' },
+  );
   return now;
 }
 
@@ -146,14 +150,18 @@ export async function changePin(
   change: (pin: Pin) => Pin,
 ): Promise<Pin | undefined> {
   let changed: Pin | undefined;
-  await tables.update(pinRef(volume, id), (present) => {
-    if (present === undefined) {
-      changed = undefined;
-      return 'keep';
-    }
-    changed = change(decodePin(present.meta));
-    return rowOf(changed);
-  });
+  await tables.update(
+    pinRef(volume, id),
+    (present) => {
+      if (present === undefined) {
+        changed = undefined;
+        return 'keep';
+      }
+      changed = change(decodePin(present.meta));
+      return rowOf(changed);
+    },
+    { frees: true },
+  );
   return changed;
 }
 
@@ -196,7 +204,11 @@ export async function usePin(
   user: string,
 ): Promise<Pin> {
   const empty = Buffer.alloc(0);
-  await tables.put(userRef(volume, pin, user), { meta: empty, bytes: 0, body: empty });
+  await tables.put(
+    userRef(volume, pin, user),
+    { meta: empty, bytes: 0, body: empty },
+    { frees: true },
+  );
   const found = await findPin(tables, volume, pin);
   if (found !== undefined && found.state !== 'ending' && found.isDraft !== true) return found;
   await stopUsing(tables, volume, pin, user);

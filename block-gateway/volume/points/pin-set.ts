@@ -54,6 +54,10 @@ export class PinSet {
     this.pastFrom = kept ? (base.checkpoint?.next ?? 0) : Number.POSITIVE_INFINITY;
   }
 
+  get keepsPast(): boolean {
+    return Number.isFinite(this.pastFrom);
+  }
+
   /** Whether a segment that died at border `death` must stay. */
   needsSegment(number: number, death: number): boolean {
     return death > this.pastFrom || this.pinned(number, death);

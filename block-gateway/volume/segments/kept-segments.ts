@@ -87,6 +87,12 @@ export class KeptSegments implements SegmentMemory {
     return Buffer.from(new SharedArrayBuffer(segmentBytes));
   }
 
+  /** Memory outside the pool; undefined when it would not outlive this process although the rest does. */
+  makeSpare(dataBytes: number): Buffer | undefined {
+    const made = this.makeRecord(dataBytes)?.record.data;
+    return made ?? (this.isPartial ? Buffer.alloc(dataBytes) : undefined);
+  }
+
   private makeRecord(dataBytes: number): Made | undefined {
     const name = `segment-${this.nextName++}`;
     const memory = this.options.memory?.make(name, keptDataAt + dataBytes);

@@ -1,72 +1,35 @@
-/**
- * Reclaim: segments with little live data are emptied by writing what lives again, as an ordinary write of the same bytes.
- *
- * The check that a sector still lies where it was read from and the append of its copy happen in one step without waiting, so
- * the copy takes its place in the order of writes like any other, and no rule about the order of reclaimed segments is needed.
- * The emptied segment is deleted by the next checkpoint.
- */
+/** Reclaim: segments with little live data are emptied in the background, and deleted by the next checkpoint. */
 import type { BackgroundWork, StepOutcome } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { Checkpointer } from '../map/checkpointer.ts';
-import { birthOf, type EntryList, holdsData, movedEntry } from '../map/entries.ts';
-import type { Found } from '../map/extent-map.ts';
 import type { PinSet } from '../points/pin-set.ts';
-import type { Reader, VolumeState } from '../reading/reader.ts';
-import { lineBytes, sectorBytes, sectorsPerLine } from '../units.ts';
-import { decodeSegmentHeader, segmentHeaderBytesMax } from './segment-format.ts';
+import type { VolumeState } from '../reading/reader.ts';
+import { sectorBytes } from '../units.ts';
+import type { SegmentMover } from './segment-mover.ts';
 import type { Segment } from './segments.ts';
-
-/** Lines fetched at once, of which some are dead: the store answers one read of a MiB sooner than a few small ones in a row. */
-const linesAhead = 16;
 
 export interface ReclaimerOptions {
   readonly context: EngineContext;
-  readonly volumeId: string;
   readonly state: VolumeState;
-  readonly reader: Reader;
   readonly pins: PinSet;
   readonly checkpointer: Checkpointer;
-  readonly write: (move: Move) => boolean;
-  readonly room: () => Promise<void>;
-}
-
-/** Data to be written again; `kind` says in which segment it was written first. */
-export interface Move {
-  readonly offset: number;
-  readonly data: Buffer;
-  readonly from: number;
-  readonly length: number;
-  readonly kind: number;
-}
-
-interface Piece {
-  readonly start: number;
-  readonly sectors: number;
-  readonly offset: number;
-  readonly kind: number;
+  readonly mover: SegmentMover;
 }
 
 export class Reclaimer implements BackgroundWork {
   readonly name = 'volume-reclaim';
   private readonly options: ReclaimerOptions;
-  private readonly scratch = Buffer.alloc(sectorsPerLine * sectorBytes);
-  rewrittenBytes = 0;
-  /** Lines of the segment in hand that are here or on their way. */
-  private fetchedLines = 0;
 
   constructor(options: ReclaimerOptions) {
     this.options = options;
   }
 
   async step(signal: AbortSignal): Promise<StepOutcome> {
-    const segment = this.choose();
+    const { context, mover } = this.options;
+    // Its copies would only wait in memory; `SpaceFreer` does this work on a full store.
+    const segment = context.storeRoom.isRefusing ? undefined : this.choose();
     if (segment === undefined) return 'idle';
-    const header = await this.headerOf(segment);
-    this.fetchedLines = 0;
-    for (const piece of pieces(header.entries, segment.number)) {
-      if (signal.aborted || segment.liveSectors === 0) break;
-      await this.move(segment, piece);
-    }
+    await mover.empty(segment, signal);
     return 'busy';
   }
 
@@ -100,78 +63,5 @@ export class Reclaimer implements BackgroundWork {
    */
   private isPinned(segment: Segment): boolean {
     return this.options.pins.pinned(segment.number, Number.MAX_SAFE_INTEGER);
-  }
-
-  private async headerOf(segment: Segment): Promise<{ readonly entries: EntryList }> {
-    const { context, volumeId } = this.options;
-    const length = Math.min(segment.headerBytes, segmentHeaderBytesMax);
-    return decodeSegmentHeader(await context.blobs.read(segment.blobId, 0, length), volumeId);
-  }
-
-  /** Writes again what of the range [start, start + sectors) still lies at `offset` of the segment. */
-  private async move(segment: Segment, piece: Piece): Promise<void> {
-    const { start, sectors, offset, kind } = piece;
-    const { state, reader, write, room } = this.options;
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
-    for (let done = 0; done < sectors; ) {
-      const count = Math.min(sectorsPerLine, sectors - done);
-      const at = start + done;
-      if (!this.anyLive(segment, at, count, offset + done)) {
-        done += count;
-        continue;
-      }
-      this.fetch(segment, offset + done + count);
-      await reader.read(at * sectorBytes, count * sectorBytes, this.scratch, 0);
-      let moved = 0;
-      while (moved < count) {
-        // From here to the append nothing waits: what the map says now is what the copy replaces.
-        state.map.locate(at + moved, found);
-        const run = Math.min(found.sectors, count - moved);
-        const lives = found.slot === segment.slot && found.offset === offset + done + moved;
-        const move = {
-          offset: (at + moved) * sectorBytes,
-          data: this.scratch,
-          from: moved * sectorBytes,
-          length: run * sectorBytes,
-          kind,
-        };
-        if (lives && !write(move)) {
-          await room();
-          continue;
-        }
-        if (lives) this.rewrittenBytes += run * sectorBytes;
-        moved += run;
-      }
-      done += count;
-    }
-  }
-
-  private fetch(segment: Segment, untilSector: number): void {
-    const lastLine = Math.floor((untilSector * sectorBytes - 1) / lineBytes);
-    if (lastLine < this.fetchedLines) return;
-    const until = Math.min(lastLine + linesAhead, Math.ceil(segment.dataBytes / lineBytes));
-    this.options.context.fetcher.ahead(segment, Math.max(this.fetchedLines, lastLine - 1), until);
-    this.fetchedLines = until;
-  }
-
-  private anyLive(segment: Segment, start: number, sectors: number, offset: number): boolean {
-    const found: Found = { slot: -1, offset: 0, sectors: 0 };
-    for (let done = 0; done < sectors; done += found.sectors) {
-      this.options.state.map.locate(start + done, found);
-      if (found.slot === segment.slot && found.offset === offset + done) return true;
-    }
-    return false;
-  }
-}
-
-/** Data entries with their place in the segment's data; zero entries have none. */
-function* pieces(entries: EntryList, number: number): Iterable<Piece> {
-  let offset = 0;
-  for (let at = 0; at < entries.count; at++) {
-    if (!holdsData(entries.kind(at))) continue;
-    const sectors = entries.sectors(at);
-    const kind = movedEntry(birthOf(entries.kind(at), number));
-    yield { start: entries.start(at), sectors, offset, kind };
-    offset += sectors;
   }
 }

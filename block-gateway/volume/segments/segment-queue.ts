@@ -6,18 +6,19 @@
  * Invariant: the upload of segment n begins only when all up to n - `uploadWindow` are stored.
  */
 import type { Release } from '#cluster';
-import { Failure, type Timer } from '#common';
+import { Failure, isFailure, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { KeptLabel } from '../head/kept-record.ts';
 import type { LineCipher } from '../line-cipher.ts';
 import { WriteGroup } from '../log/write-group.ts';
-import { Pending } from '../pending.ts';
+import { Pending, type RecoveredSegment } from '../pending.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';
 import { volumeIdBytes } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import type { BufferOwner } from './buffers.ts';
 import type { SegmentExtent } from './segment-format.ts';
+import { patienceMs, storeFull } from './store-room.ts';
 import { StoredMark } from './stored-mark.ts';
 
 export interface SegmentQueueOptions {
@@ -43,7 +44,16 @@ export interface SegmentListener {
   /** Nothing is added to this segment any more, and the next one has not begun. */
   onBorder?(number: number): void;
   onStored?(pending: Pending): void;
+  /** The store has refused a segment for lack of space. */
+  onFull?(): void;
+  /** Waiting for the store is no use for now. */
+  onRefused?(failure: Failure): void;
 }
+
+/** When a full store keeps the pool's memory occupied, a volume gets this many segments beyond it for moved data, */
+export const spareSegmentsMax = 9;
+/** and this many without data for trims. */
+const trimSegmentsMax = 64;
 
 export class SegmentQueue implements BufferOwner {
   /** Segments that are bound together because of writes that took the place of others. */
@@ -52,7 +62,7 @@ export class SegmentQueue implements BufferOwner {
   private open: Pending | undefined;
   /** Those that the uploader has not taken yet. */
   private readonly sealed: Pending[] = [];
-  private readonly stored: StoredMark;
+  private stored: StoredMark;
   private readonly options: SegmentQueueOptions;
   private readonly listeners: SegmentListener[] = [];
   private readonly ending = new AbortController();
@@ -65,6 +75,9 @@ export class SegmentQueue implements BufferOwner {
   replicated: boolean;
   /** Writes since the volume was opened. */
   writes = 0;
+  /** Segments up to this one may use the reserve of full devices. */
+  private lentThrough = 0;
+  private patientUntilMs = 0;
   /** Why nothing goes on its way any more. */
   failure: Failure | undefined;
 
@@ -83,6 +96,60 @@ export class SegmentQueue implements BufferOwner {
 
   listen(listener: SegmentListener): void {
     this.listeners.push(listener);
+  }
+
+  /** Puts recovered segments in front; the queue is still empty. */
+  restore(segments: readonly RecoveredSegment[]): void {
+    const { replicated } = this;
+    this.stored = new StoredMark(this.nextNumber - segments.length - 1);
+    for (const recovered of segments) {
+      const { segment, previous, data } = recovered;
+      const options = { previous, replicated, record: undefined, isPooled: false, recovered };
+      const pending = new Pending(segment, data, options);
+      pending.isRefused = true;
+      this.all.push(pending);
+      this.sealed.push(pending);
+    }
+    this.tellReady();
+  }
+
+  /** Lets the segments up to `number` use the reserve of full devices. */
+  lend(number: number): void {
+    this.lentThrough = Math.max(this.lentThrough, number);
+  }
+
+  /** A segment without data holds trims only, so it always may. */
+  mayUseReserve({ segment, usedBytes }: Pending): boolean {
+    return usedBytes === 0 || segment.number <= this.lentThrough;
+  }
+
+  /** Whether a segment waits because the store is full. */
+  get isRefused(): boolean {
+    return this.all.some(({ isRefused }) => isRefused);
+  }
+
+  /** Space may be freed soon, so nobody who waits for the store is refused for a while. */
+  expectRoom(): void {
+    this.patientUntilMs = this.options.context.clock.monotonicMs() + patienceMs;
+  }
+
+  /** The store has refused the segment for lack of space. */
+  noteFull(pending: Pending): void {
+    const { storeRoom, clock } = this.options.context;
+    pending.isRefused = true;
+    for (const listener of this.listeners) listener.onFull?.();
+    if (storeRoom.isFull && clock.monotonicMs() >= this.patientUntilMs)
+      this.refuseWaiters(storeFull(), pending.segment.number);
+  }
+
+  /** A checkpoint has replaced the segments before `next` that are not stored. All of them are dead. */
+  drop(next: number): void {
+    for (const pending of this.all.filter(({ segment }) => segment.number < next)) {
+      pending.isDropped = true;
+      if (this.sealed[0] === pending) this.sealed.shift();
+      this.noteStored(pending);
+    }
+    this.tellReady();
   }
 
   /** All that are not stored, oldest first; the open one is the last. */
@@ -115,19 +182,20 @@ export class SegmentQueue implements BufferOwner {
     return { volume, number, epoch: this.options.epoch, previous: open?.extent ?? this.previous };
   }
 
-  /** The open segment, or a new one, with room for so many bytes; undefined as long as there is no memory for it. */
-  withRoom(bytes: number): Pending | undefined {
+  /** The open segment, or a new one, with room for so many bytes; undefined as long as there is no memory for it. `frees`: for a trim or for moved data. */
+  withRoom(bytes: number, frees = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
     if (this.open?.fits(bytes, fileBytes) === true) return this.open;
     this.sealOpen();
     const isCrowded = this.all.length >= context.settings.volumeSegmentsMax;
-    const buffer = isCrowded ? undefined : context.buffers.take(this);
+    const pooled = isCrowded ? undefined : context.buffers.take(this);
+    const buffer = pooled ?? (frees ? this.spare(bytes) : undefined);
     if (buffer === undefined) {
       this.freeze();
       return undefined;
     }
-    const open = this.begin(buffer);
+    const open = this.begin(buffer, pooled !== undefined);
     if (!open.fits(bytes, fileBytes)) {
       throw new Failure('bug', 'write-too-large', 'A write is larger than a segment', {
         facts: { bytes },
@@ -136,7 +204,18 @@ export class SegmentQueue implements BufferOwner {
     return open;
   }
 
-  private begin(buffer: Buffer): Pending {
+  private spare(bytes: number): Buffer | undefined {
+    const { storeRoom, kept, settings } = this.options.context;
+    if (!storeRoom.isRefusing && !this.isRefused) return undefined;
+    const [length, most] =
+      bytes === 0 ? [0, trimSegmentsMax] : [settings.segmentBytes, spareSegmentsMax];
+    const taken = this.all.filter(
+      ({ isPooled, isRecovered, buffer }) => !isPooled && !isRecovered && buffer.length === length,
+    );
+    return taken.length < most ? kept.makeSpare(length) : undefined;
+  }
+
+  private begin(buffer: Buffer, isPooled: boolean): Pending {
     const { volumeId, epoch, state, context, cipher } = this.options;
     const { previous, replicated, volume } = this;
     const number = this.nextNumber++;
@@ -146,7 +225,7 @@ export class SegmentQueue implements BufferOwner {
     record?.begin({ volume, number, epoch, previous });
     segment.buffer = buffer;
     segment.absorbs = !this.isTimed;
-    const open = new Pending(segment, buffer, { previous, replicated, record });
+    const open = new Pending(segment, buffer, { previous, replicated, record, isPooled });
     this.open = open;
     this.all.push(open);
     this.idleTimer ??= this.watch(context.settings.idleSealMs);
@@ -245,8 +324,8 @@ export class SegmentQueue implements BufferOwner {
 
   /** It serves reads until somebody needs it. */
   private keepBuffer(pending: Pending): void {
-    const { segment, mayBeRead } = pending;
-    if (!mayBeRead) {
+    const { segment, mayBeRead, isPooled } = pending;
+    if (!mayBeRead && isPooled) {
       this.options.context.buffers.keep(segment);
       return;
     }
@@ -255,9 +334,10 @@ export class SegmentQueue implements BufferOwner {
     this.giveBack(pending);
   }
 
-  private giveBack({ buffer, mayBeRead }: Pending): void {
-    const { buffers } = this.options.context;
-    if (mayBeRead) buffers.forgo(buffer);
+  private giveBack({ buffer, mayBeRead, isPooled }: Pending): void {
+    const { buffers, kept } = this.options.context;
+    if (!isPooled) kept.drop(buffer);
+    else if (mayBeRead) buffers.forgo(buffer);
     else buffers.giveBack(buffer);
   }
 
@@ -286,15 +366,25 @@ export class SegmentQueue implements BufferOwner {
     await this.durable(this.border() - 1);
   }
 
-  /** Whoever waits for segments to be stored, or for memory, is told that it will take long. */
-  refuseWaiters(failure: Failure): void {
-    this.stored.refuse(failure);
+  /** Whoever waits for segment `from` or a later one, or for memory, is told that it will take long. */
+  private refuseWaiters(failure: Failure, from = 0): void {
+    this.stored.refuse(failure, from);
+    for (const listener of this.listeners) listener.onRefused?.(failure);
     this.options.context.buffers.wake();
   }
 
   /** Aborted when nothing goes on its way any more. */
   get signal(): AbortSignal {
     return this.ending.signal;
+  }
+
+  /** Ends early when the queue does. */
+  async sleep(delayMs: number): Promise<void> {
+    try {
+      await this.options.context.clock.sleep(delayMs, this.signal);
+    } catch (aborted) {
+      if (!isFailure(aborted, 'closed')) throw aborted;
+    }
   }
 
   /** Somebody else has the volume now. */

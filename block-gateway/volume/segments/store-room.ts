@@ -5,17 +5,41 @@
 import { type Clock, Failure, isFailure } from '#common';
 
 /** Without anything stored. Shorter, and a store that is freed at that moment would stop guests for nothing. */
-const patienceMs = 10_000;
+export const patienceMs = 10_000;
+const latelyMs = 600_000;
 
 export class StoreRoom {
   private readonly clock: Clock;
   private readonly retryMs: number;
   /** The first refusal since something was stored, and the last. */
   private refused: { readonly sinceMs: number; lastMs: number } | undefined;
+  private lastFullMs = Number.NEGATIVE_INFINITY;
+  private isBorrowed = false;
 
   constructor(clock: Clock, retryMs: number) {
     this.clock = clock;
     this.retryMs = retryMs;
+  }
+
+  /** The store's last answer was a refusal for lack of space. */
+  get isRefusing(): boolean {
+    return this.refused !== undefined && !this.isOld(this.refused.lastMs);
+  }
+
+  /** The first trims of a series make some room; the later ones should free as much. */
+  get wasFullLately(): boolean {
+    return this.clock.monotonicMs() - this.lastFullMs < latelyMs;
+  }
+
+  /** Runs work that uses the devices' reserve; undefined, and nothing is run, while other such work runs. */
+  async borrow<T>(work: () => Promise<T>): Promise<T | undefined> {
+    if (this.isBorrowed) return undefined;
+    this.isBorrowed = true;
+    try {
+      return await work();
+    } finally {
+      this.isBorrowed = false;
+    }
   }
 
   get isFull(): boolean {
@@ -30,8 +54,9 @@ export class StoreRoom {
 
   /** Returns whether it was for want of room. */
   noteFailed(error: unknown): boolean {
-    if (!isFailure(error, 'busy') || error.code !== 'device-full') return false;
+    if (!isDeviceFull(error)) return false;
     const nowMs = this.clock.monotonicMs();
+    this.lastFullMs = nowMs;
     if (this.refused === undefined || this.isOld(this.refused.lastMs))
       this.refused = { sinceMs: nowMs, lastMs: nowMs };
     else this.refused.lastMs = nowMs;
@@ -43,6 +68,9 @@ export class StoreRoom {
     return this.clock.monotonicMs() - lastMs > 2 * this.retryMs + patienceMs;
   }
 }
+
+export const isDeviceFull = (error: unknown): boolean =>
+  isFailure(error, 'busy') && error.code === 'device-full';
 
 export const storeFull = () =>
   new Failure('busy', 'store-full', 'The cluster has no room for what is written');

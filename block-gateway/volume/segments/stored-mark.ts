@@ -36,10 +36,10 @@ export class StoredMark {
     for (const waiter of reached) waiter.resolve();
   }
 
-  /** Everybody who waits gets this answer. */
-  refuse(failure: Failure): void {
-    const { waiters } = this;
-    this.waiters = [];
-    for (const waiter of waiters) waiter.reject(failure);
+  /** Everybody who waits for segment `from` or a later one gets this answer. */
+  refuse(failure: Failure, from = 0): void {
+    const refused = this.waiters.filter((waiter) => waiter.number >= from);
+    this.waiters = this.waiters.filter((waiter) => waiter.number < from);
+    for (const waiter of refused) waiter.reject(failure);
   }
 }

@@ -10,7 +10,7 @@ import { busyPressure } from './buffers.ts';
 import { packLines } from './packing.ts';
 import { encodeLines, encodeSegmentHeader, lineEndsOf, linesOf } from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
-import { storeFull } from './store-room.ts';
+import { isDeviceFull } from './store-room.ts';
 
 export interface UploaderOptions {
   readonly context: EngineContext;
@@ -53,6 +53,11 @@ export class Uploader implements SegmentListener {
       });
       this.running.add(run);
     }
+  }
+
+  onStored({ isDropped }: Pending): void {
+    const { context, volumeId } = this.options;
+    if (isDropped) reportSuccess(context.log, uploadOf(volumeId));
   }
 
   /** From 0 to 1: how much is taken of the memory of all volumes, or of what this one may have. */
@@ -103,12 +108,14 @@ export class Uploader implements SegmentListener {
     const chunks = [header, ...encodeLines(lines, { number, epoch }, segment.cipher)];
     const lengthHint = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     const fence = { scope: volumeId, epoch };
-    for (let attempt = 0; queue.failure === undefined; attempt++) {
+    for (let attempt = 0; queue.failure === undefined && !pending.isDropped; attempt++) {
+      const frees = queue.mayUseReserve(pending);
       try {
         pending.uploads++;
         const onReleased = (how: Release) => queue.noteReleased(pending, how);
-        await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased });
-        context.storeRoom.noteStored();
+        await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased, frees });
+        if (pending.isDropped) return await context.blobs.delete(blobId);
+        if (!frees) context.storeRoom.noteStored();
         reportSuccess(context.log, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
         for (const line of lines) this.savedBytes -= line.length;
@@ -118,28 +125,26 @@ export class Uploader implements SegmentListener {
         this.onReady();
         return;
       } catch (error) {
-        await this.rest(error, attempt, number);
+        const isLent = !frees && queue.mayUseReserve(pending);
+        if (!isLent || !isDeviceFull(error)) await this.rest(error, attempt, pending);
       }
     }
   }
 
-  private async rest(error: unknown, attempt: number, number: number): Promise<void> {
+  private async rest(error: unknown, attempt: number, pending: Pending): Promise<void> {
     const { context, volumeId, queue } = this.options;
+    const { number } = pending.segment;
     if (!isFailure(error) || error.kind === 'bug') throw error;
     if (error.kind === 'denied') {
       queue.lose(error);
       return;
     }
+    if (pending.isDropped) return;
     const delayMs = Math.min(context.settings.retryMsMax, 20 * 2 ** Math.min(attempt, 20));
     context.log.warn({ err: error, volumeId, number, delayMs }, 'a segment has to wait');
     reportFailure(context.log, uploadOf(volumeId), error);
-    if (context.storeRoom.noteFailed(error) && context.storeRoom.isFull)
-      queue.refuseWaiters(storeFull());
-    try {
-      await context.clock.sleep(delayMs, queue.signal);
-    } catch (aborted) {
-      if (!isFailure(aborted, 'closed')) throw aborted;
-    }
+    if (context.storeRoom.noteFailed(error)) queue.noteFull(pending);
+    await queue.sleep(delayMs);
   }
 }
 

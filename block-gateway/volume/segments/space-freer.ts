@@ -1,0 +1,245 @@
+/**
+ * Turns trims and deleted snapshots into free space, also when the store is full (docs/decisions/0029-full-store.md). One round:
+ *   1. Ask the store whether a segment would fit. If so, and it was not full lately, write a checkpoint when enough is dead, and end.
+ *   2. Otherwise write a checkpoint from the devices' reserve, provided that it frees at least as much as it stores.
+ *   3. Rewrite a batch of sparse segments, and repeat 2. Further rounds follow until no batch is worth it.
+ */
+import { isFailure, type Timer } from '#common';
+import { type EngineContext, uploadWindow } from '../context.ts';
+import type { Checkpointer } from '../map/checkpointer.ts';
+import type { PinSet } from '../points/pin-set.ts';
+import type { VolumeState } from '../reading/reader.ts';
+import type { Writer } from '../writer.ts';
+import type { SegmentMover } from './segment-mover.ts';
+import { type SegmentListener, type SegmentQueue, spareSegmentsMax } from './segment-queue.ts';
+import {
+  type Balance,
+  type Batch,
+  balanceOf,
+  chooseBatch,
+  fullLiveShare,
+  sparseLiveShare,
+  type VolumeView,
+} from './space-plan.ts';
+import { isDeviceFull } from './store-room.ts';
+
+export interface SpaceFreerOptions {
+  readonly context: EngineContext;
+  readonly volumeId: string;
+  readonly epoch: number;
+  readonly state: VolumeState;
+  readonly pins: PinSet;
+  readonly queue: SegmentQueue;
+  readonly checkpointer: Checkpointer;
+  readonly writer: Writer;
+  readonly mover: SegmentMover;
+}
+
+/** A checkpoint is worth its cost when it frees this many times its size. */
+const checkpointFactor = 8;
+
+export class SpaceFreer implements SegmentListener {
+  private readonly options: SpaceFreerOptions;
+  private timer: Timer | undefined;
+  private running: Promise<void> | undefined;
+  /** Data has died since the last round began. */
+  private isDue = false;
+  private isCompacting = false;
+  /** What the next checkpoint may store beyond what it frees. */
+  private allowanceBytes = 0;
+
+  constructor(options: SpaceFreerOptions) {
+    this.options = options;
+    options.queue.listen(this);
+  }
+
+  /** Data may have died. */
+  wake(delayMs = this.options.context.settings.idleSealMs): void {
+    this.isDue = true;
+    if (this.running !== undefined || this.options.queue.failure !== undefined) return;
+    if (delayMs > 0 && this.timer !== undefined) return;
+    this.timer?.cancel();
+    this.timer = this.options.context.clock.after(delayMs, () => this.start());
+  }
+
+  /** A trim or FLUSH waits for the recovered segments. A few of them may use the reserve although they free nothing. */
+  unblock(): void {
+    this.allowanceBytes = uploadWindow * this.options.context.settings.segmentBytes;
+    this.options.queue.expectRoom();
+    this.wake(0);
+  }
+
+  /** An overwrite frees space too. */
+  onFull(): void {
+    this.wake();
+  }
+
+  /** Whether an idle volume should stay open: the store is full, and it has segments to store or space to free. */
+  async isNeeded(): Promise<boolean> {
+    const { queue, context } = this.options;
+    if (queue.failure !== undefined) return false;
+    if (this.isCompacting) return true;
+    const isActive = this.isDue || this.running !== undefined;
+    const mayCompact = isActive && this.batch(fullLiveShare) !== undefined;
+    if (!mayCompact && queue.unstored.every(({ usedBytes }) => usedBytes === 0)) return false;
+    try {
+      const isShort = mayCompact && context.storeRoom.wasFullLately;
+      if (!isShort && !(await this.isFull())) return false;
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      // Closing copes with a store that is unreachable.
+      return false;
+    }
+    if (this.isDue) this.wake(0);
+    return true;
+  }
+
+  /** The queue has ended before. */
+  async idle(): Promise<void> {
+    this.timer?.cancel();
+    await this.running;
+  }
+
+  private start(): void {
+    const { context, volumeId } = this.options;
+    const { clock, settings, log } = context;
+    const beganMs = clock.monotonicMs();
+    this.timer = undefined;
+    this.isDue = false;
+    const next = (delayMs: number | undefined) => {
+      this.running = undefined;
+      if (delayMs !== undefined || this.isDue) this.wake(delayMs);
+    };
+    this.running = this.round().then(
+      (hasMoved) => {
+        this.isCompacting = hasMoved;
+        const restMs = (clock.monotonicMs() - beganMs) * settings.reclaimRestRatio;
+        next(this.isCompacting ? Math.min(1 + restMs, settings.idleSealMs) : undefined);
+      },
+      (error: unknown) => {
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+        if (error.kind === 'denied') this.options.queue.lose(error);
+        if (error.kind !== 'closed')
+          log.warn({ err: error, volumeId }, 'the dead data of a volume could not be deleted yet');
+        this.isCompacting = false;
+        next(settings.retryMsMax);
+      },
+    );
+  }
+
+  /** True when a batch was rewritten, and another may follow. */
+  private async round(): Promise<boolean> {
+    const { queue, context } = this.options;
+    const { freedBytes } = balanceOf(this.view());
+    if (freedBytes === 0 && !queue.isRefused && this.batch(fullLiveShare) === undefined)
+      return false;
+    const isFull = await this.isFull();
+    if (!isFull && !context.storeRoom.wasFullLately) {
+      await this.checkpointIfWorthwhile();
+      return false;
+    }
+    // One volume at a time, so that all together borrow no more than one batch from the reserve.
+    const hasMoved = await context.storeRoom.borrow(async () => {
+      await this.checkpointFromReserve();
+      return await this.compact(isFull ? fullLiveShare : sparseLiveShare);
+    });
+    if (hasMoved === undefined) this.isDue = true;
+    return hasMoved === true;
+  }
+
+  private async checkpointIfWorthwhile(): Promise<void> {
+    const { queue, checkpointer, context } = this.options;
+    await checkpointer.idle();
+    const { freedBytes } = balanceOf(this.view());
+    if (freedBytes === 0 || freedBytes < checkpointFactor * checkpointer.bytes) return;
+    // A checkpoint seals the open segment, which costs a busy guest more than a little dead data does.
+    const isBusy = queue.unstored.length > 0 && freedBytes < context.settings.segmentBytes;
+    if (isBusy || checkpointer.isRunning) this.isDue = true;
+    else await this.checkpoint(queue.newest);
+  }
+
+  /** False when it would free nothing, or store more than it frees or than the reserve has. */
+  private async checkpointFromReserve(): Promise<boolean> {
+    const { checkpointer, queue, context } = this.options;
+    await checkpointer.idle();
+    const before = balanceOf(this.view());
+    if (!this.pays(before) || !(await this.fits(before.storeBytes, true))) return false;
+    // Guests have written meanwhile.
+    const now = balanceOf(this.view());
+    const hasGrown = now.storeBytes > before.storeBytes + context.settings.segmentBytes;
+    if (checkpointer.isRunning || hasGrown || !this.pays(now)) {
+      this.isDue = true;
+      return false;
+    }
+    this.allowanceBytes = 0;
+    queue.lend(now.storeThrough);
+    await this.checkpoint(now.storeThrough);
+    return true;
+  }
+
+  private pays({ freedBytes, costBytes, storeBytes, droppedBytes }: Balance): boolean {
+    const { unstored } = this.options.queue;
+    const allowanceBytes = unstored[0]?.isRecovered === true ? this.allowanceBytes : 0;
+    return freedBytes + storeBytes + droppedBytes > 0 && costBytes <= freedBytes + allowanceBytes;
+  }
+
+  private async checkpoint(storeThrough: number): Promise<void> {
+    const { checkpointer, queue, writer } = this.options;
+    // What a revert left behind counts as dead from the next border on, which needs a segment.
+    if (queue.newest < checkpointer.next) writer.beginSegment();
+    const isAll =
+      storeThrough >= queue.newest || queue.unstored.every((one) => one.usedBytes === 0);
+    await checkpointer.now(isAll ? queue.newest : storeThrough);
+    // Segments that were being read are left.
+    if (balanceOf(this.view()).freedBytes > 0) this.isDue = true;
+  }
+
+  private async compact(liveShareMax: number): Promise<boolean> {
+    const { mover, queue } = this.options;
+    const batch = this.batch(liveShareMax);
+    if (batch === undefined) return false;
+    if (!(await this.fits(balanceOf(this.view()).storeBytes + batch.liveBytes, true))) return false;
+    for (const segment of batch.segments) if (!(await mover.empty(segment, queue.signal))) break;
+    return await this.checkpointFromReserve();
+  }
+
+  /** Undefined when none would pay for its checkpoint and for the segments that wait before it. */
+  private batch(liveShareMax: number): Batch | undefined {
+    const { context, checkpointer } = this.options;
+    const { segmentBytes } = context.settings;
+    const { costBytes, freedBytes } = balanceOf(this.view());
+    const deadBytesMin = Math.max(1, checkpointer.bytes, costBytes - freedBytes);
+    const batch = chooseBatch(this.view(), {
+      ...{ liveShareMax, deadBytesMin },
+      liveBytesMin: Math.max(segmentBytes, checkpointFactor * checkpointer.bytes),
+      liveBytesMax: (spareSegmentsMax - 1) * segmentBytes,
+    });
+    return batch.deadBytes >= deadBytesMin ? batch : undefined;
+  }
+
+  private view(): VolumeView {
+    const { state, queue, pins } = this.options;
+    const { unstored } = queue;
+    const timed = queue.timed || pins.keepsPast;
+    return { segments: state.segments.all(), unstored, pins, next: queue.newest + 1, timed };
+  }
+
+  private async isFull(): Promise<boolean> {
+    const { queue, context } = this.options;
+    return queue.isRefused || !(await this.fits(context.settings.segmentBytes, false));
+  }
+
+  /** Opens a blob of this length and abandons it: devices admit a blob by its announced length, before anything is written. */
+  private async fits(lengthHint: number, frees: boolean): Promise<boolean> {
+    const { context, volumeId: scope, epoch } = this.options;
+    try {
+      const writer = await context.blobs.open({ fence: { scope, epoch }, lengthHint, frees });
+      await writer.abort();
+      return true;
+    } catch (error) {
+      if (!isDeviceFull(error)) throw error;
+      context.storeRoom.noteFailed(error);
+      return false;
+    }
+  }
+}

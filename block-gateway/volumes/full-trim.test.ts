@@ -1,0 +1,324 @@
+/** Opening, reading and trimming on a store that has a capacity and has reached it. */
+import { describe, expect, it } from 'vitest';
+import type { Blobs } from '#cluster';
+import {
+  createMetrics,
+  Failure,
+  MemoryDisk,
+  MemoryKept,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { MemoryStore } from '../testing/memory-store.ts';
+import { testKeys } from '../testing/service-world.ts';
+import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { findHead } from '../volume/head/head-row.ts';
+import type { CreateVolume } from './service.ts';
+import { createVolumes } from './volumes.ts';
+
+const blockBytes = 8192;
+const segmentBlocks = smallSettings.segmentBytes / blockBytes;
+const blocks = 128;
+const settings = {
+  ...smallSettings,
+  ...{ segmentBuffersMax: 12, volumeSegmentsMax: 12, logFilesMax: 16, checkpointSegments: 64 },
+};
+const storeFull = { kind: 'busy', code: 'store-full' };
+/** Headers, checksums and checkpoints. */
+const overheadBytes = 2 * blockBytes;
+
+/** One gateway after another over the same store, and what their guests expect to read. */
+class Cloud {
+  readonly clock = new VirtualClock();
+  readonly store = new MemoryStore();
+  private capacityBytes = Number.POSITIVE_INFINITY;
+  reserveBytes = 32 * settings.segmentBytes;
+  private disk = new MemoryDisk();
+  private memory = new MemoryKept();
+  private readonly random = seededRandom(1);
+  private life = { isAlive: true };
+  private readonly expected = new Map<string, Buffer>();
+  volumes!: Awaited<ReturnType<typeof createVolumes>>;
+
+  get usedBytes(): number {
+    return [...this.store.contents.values()].reduce((sum, blob) => sum + blob.length, 0);
+  }
+
+  get freeBytes(): number {
+    return this.capacityBytes - this.usedBytes;
+  }
+
+  fill(freeBytes = 0): void {
+    this.capacityBytes = this.usedBytes + freeBytes;
+  }
+
+  until<T>(work: Promise<T>): Promise<T> {
+    return untilEnded(this.clock, work);
+  }
+
+  async pass(seconds: number): Promise<void> {
+    for (let left = seconds; left > 0; left--) await this.clock.advance(1000);
+  }
+
+  async start(): Promise<this> {
+    const life = { isAlive: true };
+    this.life = life;
+    const admit = async (bytes: number, frees = false) => {
+      if (!life.isAlive) await new Promise(() => {});
+      if (bytes >= this.freeBytes + (frees ? this.reserveBytes : 0))
+        throw new Failure('busy', 'device-full', 'The device has no room for more');
+    };
+    const { blobs: inner, tables } = this.store;
+    const blobs: Blobs = {
+      ...inner,
+      put: async (chunks, options) => {
+        await admit(Buffer.concat(chunks).length, options?.frees).catch((error: unknown) => {
+          options?.onReleased?.('free');
+          throw error;
+        });
+        return await inner.put(chunks, options);
+      },
+      open: (options) => admit(options?.lengthHint ?? 0, options?.frees).then(() => inner.open()),
+    };
+    const { clock, random, disk, memory } = this;
+    this.volumes = await createVolumes({
+      ...{ clock, random, disk, memory, tables, blobs, settings, keys: testKeys },
+      ...{ log: silentLogger, metrics: createMetrics(), compress: compressInTurn },
+      ...{ folder: '/log', gateway: 'gateway-1' },
+    });
+    await this.until(this.volumes.closeLeft());
+    return this;
+  }
+
+  async restart(how: 'stop' | 'kill' | 'power'): Promise<void> {
+    if (how === 'stop') await this.until(this.volumes.close());
+    this.life.isAlive = false;
+    this.disk = how === 'power' ? this.disk.crash(this.random) : this.disk.survivors();
+    this.memory = how === 'power' ? new MemoryKept() : this.memory.survivors();
+    await this.start();
+  }
+
+  async create(more: Partial<CreateVolume> = {}): Promise<string> {
+    const wanted = { name: 'v', project: 'p', sizeBytes: blocks * blockBytes, ...more };
+    const { id } = await this.until(this.volumes.create(wanted));
+    const source = more.from !== undefined && 'volume' in more.from ? more.from.volume : '';
+    this.expected.set(id, Buffer.from(this.expected.get(source) ?? Buffer.alloc(wanted.sizeBytes)));
+    return id;
+  }
+
+  /** Opens the volume for one visit of a client. */
+  async visit(id: string, work: (disk: Guest) => Promise<unknown> = async () => {}): Promise<void> {
+    const { volume, release } = await this.until(this.volumes.open(id));
+    const expected = this.expected.get(id) ?? Buffer.alloc(0);
+    try {
+      await work({
+        write: async (first, count) => {
+          for (let at = first * blockBytes; at < (first + count) * blockBytes; at += blockBytes) {
+            const data = this.random.bytes(blockBytes);
+            await this.until(volume.write(at, data, 0, blockBytes));
+            data.copy(expected, at);
+          }
+        },
+        trim: async (first, count) => {
+          await this.until(volume.zero(first * blockBytes, count * blockBytes));
+          expected.fill(0, first * blockBytes, (first + count) * blockBytes);
+        },
+        flush: () => this.until(volume.flush()),
+      });
+      const seen = Buffer.alloc(expected.length);
+      await this.until(volume.read(0, seen.length, seen, 0));
+      expect(seen.equals(expected), 'the content').toBe(true);
+    } finally {
+      release();
+    }
+  }
+
+  /** A closed volume with so many blocks in the store. */
+  async stored(count: number, more: Partial<CreateVolume> = {}): Promise<string> {
+    const id = await this.create(more);
+    await this.visit(id, (disk) => disk.write(0, count));
+    await this.pass(15);
+    return id;
+  }
+
+  async isClosed(id: string): Promise<boolean> {
+    return (await findHead(this.store.tables, id))?.gateway === '';
+  }
+}
+
+interface Guest {
+  write(first: number, count: number): Promise<void>;
+  trim(first: number, count: number): Promise<void>;
+  flush(): Promise<void>;
+}
+
+const kinds: Record<string, (cloud: Cloud) => Promise<string>> = {
+  plain: (cloud) => cloud.stored(64),
+  encrypted: (cloud) => cloud.stored(64, { encryption: { keyId: 'key' } }),
+  replicated: (cloud) => cloud.stored(64, { durability: 'replicated' }),
+  cloned: async (cloud) => cloud.stored(64, { from: { volume: await cloud.stored(80) } }),
+};
+
+describe.each(Object.entries(kinds))('a %s volume on a full store', (kind, make) => {
+  it('gives back trimmed space, closes and opens', async () => {
+    const cloud = await new Cloud().start();
+    const id = await make(cloud);
+    cloud.fill();
+    await cloud.visit(id, async (disk) => {
+      await disk.trim(0, 32);
+      await disk.flush();
+      await cloud.pass(5);
+      expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
+    });
+    await cloud.pass(15);
+    expect(await cloud.isClosed(id)).toBe(true);
+    await cloud.visit(id);
+  });
+
+  it('gives back scattered trims, though its client leaves at once', async () => {
+    const cloud = await new Cloud().start();
+    const id = await make(cloud);
+    cloud.fill();
+    cloud.reserveBytes = 3 * settings.segmentBytes;
+    await cloud.visit(id, async (disk) => {
+      for (let block = 0; block < 64; block += 2) await disk.trim(block, 1);
+    });
+    await cloud.pass(40);
+    expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
+    expect(await cloud.isClosed(id)).toBe(true);
+    await cloud.visit(id);
+  });
+
+  // Without room, a FLUSH of a replicated volume fails, and a power loss takes what was not flushed.
+  const ends = kind === 'replicated' ? (['kill'] as const) : (['stop', 'kill', 'power'] as const);
+  it.each(ends)('is read with its unstored writes after a %s, and then trimmed', async (how) => {
+    const cloud = await new Cloud().start();
+    const id = await make(cloud);
+    cloud.fill();
+    await cloud.visit(id, async (disk) => {
+      await disk.write(90, 6 * segmentBlocks);
+      if (how === 'power') await disk.flush();
+    });
+    for (const again of [how, how]) {
+      await cloud.restart(again);
+      await cloud.visit(id);
+      expect(cloud.freeBytes).toBe(0);
+    }
+    await cloud.visit(id, async (disk) => {
+      await expect(disk.write(0, 1)).rejects.toMatchObject(storeFull);
+      await disk.trim(0, 64);
+      await disk.flush();
+    });
+    expect(cloud.freeBytes).toBeGreaterThan(40 * blockBytes - 2 * overheadBytes);
+    await cloud.restart('power');
+    await cloud.visit(id, (disk) => disk.write(0, 1));
+  });
+});
+
+it('opens a volume that was attached when the store filled, and was killed or closed', async () => {
+  for (const how of ['kill', 'stop'] as const) {
+    const cloud = await new Cloud().start();
+    const id = await cloud.create();
+    await cloud.visit(id, (disk) => disk.write(0, 32).then(() => cloud.pass(3)));
+    cloud.fill();
+    await cloud.restart(how);
+    await cloud.visit(id, (disk) => disk.flush());
+    await cloud.pass(15);
+    expect(await cloud.isClosed(id)).toBe(true);
+    expect(cloud.freeBytes).toBeGreaterThan(-overheadBytes);
+  }
+});
+
+it('stores recovered writes by itself when there is room again', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(8);
+  cloud.fill();
+  await cloud.visit(id, (disk) => disk.write(8, 32));
+  await cloud.restart('kill');
+  await expect(cloud.until(cloud.volumes.change(id, { sealed: true }))).rejects.toMatchObject({
+    code: 'volume-not-stored',
+  });
+  cloud.fill(2 ** 30);
+  await cloud.pass(40);
+  expect(await cloud.isClosed(id)).toBe(true);
+  await cloud.restart('power');
+  await cloud.visit(id);
+});
+
+it('lends nothing to writes, however often their client comes back or trims a little', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(8);
+  cloud.fill();
+  for (let round = 1; round <= 4; round++) {
+    await cloud.visit(id, async (disk) => {
+      await disk.write(round * 8, 8);
+      await disk.trim(round, 1);
+      await disk.flush();
+    });
+    await cloud.pass(45);
+    expect(cloud.freeBytes).toBe(0);
+  }
+});
+
+it('trims while unstored writes occupy all memory, and never stores those that were trimmed', async () => {
+  const cloud = await new Cloud().start();
+  const [writer, other] = [await cloud.stored(16), await cloud.stored(32)];
+  // So much is missing that the space freed below lets no write through.
+  cloud.fill(-(2 ** 20));
+  cloud.reserveBytes = 2 ** 20 + 3 * settings.segmentBytes;
+  const usedBytes = cloud.usedBytes;
+  await cloud.visit(writer, async (disk) => {
+    await expect(disk.write(16, 100)).rejects.toMatchObject(storeFull);
+    await cloud.visit(other, async (small) => {
+      for (let block = 0; block < 32; block += 2) await small.trim(block, 1);
+    });
+    await cloud.pass(20);
+    expect(usedBytes - cloud.usedBytes).toBeGreaterThan(16 * blockBytes - overheadBytes);
+    await disk.trim(0, blocks);
+    await cloud.pass(20);
+    expect(usedBytes - cloud.usedBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
+  });
+  await cloud.restart('power');
+  for (const id of [writer, other]) await cloud.visit(id);
+});
+
+it('keeps trimmed data for a snapshot, which can be read, and frees it with the snapshot', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(32);
+  const { volumes } = cloud;
+  await cloud.until(volumes.snapshot(id, { id: 's' }));
+  cloud.fill();
+  await cloud.visit(id, (disk) => disk.trim(0, 32));
+  await cloud.pass(15);
+  const point = await cloud.until(volumes.openReadOnly(id, { snapshot: 's' }));
+  const seen = Buffer.alloc(32 * blockBytes);
+  await cloud.until(point.volume.read(0, seen.length, seen, 0));
+  expect(seen.subarray(-blockBytes).some((byte) => byte !== 0)).toBe(true);
+  await cloud.until(point.release());
+  await cloud.until(volumes.deleteSnapshot(id, 's'));
+  expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
+});
+
+it('frees what a revert left behind when its snapshot is deleted', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(8);
+  const { volumes } = cloud;
+  await cloud.until(volumes.snapshot(id, { id: 'early' }));
+  await cloud.visit(id, (disk) => disk.write(8, 32));
+  await cloud.until(volumes.snapshot(id, { id: 'late' }));
+  await cloud.until(volumes.revert(id, { snapshot: 'early' }));
+  cloud.fill();
+  await cloud.until(volumes.deleteSnapshot(id, 'late'));
+  await cloud.pass(15);
+  expect(cloud.freeBytes).toBeGreaterThan(32 * blockBytes - overheadBytes);
+});
+
+it('frees trimmed space of an attached volume before the store is full', async () => {
+  const cloud = await new Cloud().start();
+  await cloud.visit(await cloud.stored(32), async (disk) => {
+    await disk.trim(0, 32);
+    await cloud.pass(5);
+    expect(cloud.usedBytes).toBeLessThan(overheadBytes);
+  });
+});
