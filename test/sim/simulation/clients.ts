@@ -111,6 +111,26 @@ export class Client {
     }
   }
 
+  /** While every disk is full and nothing else is wrong: each name is read, and some are changed as deletions do it. Nothing may fail. */
+  async useFullDisks(): Promise<void> {
+    const { registers, random, report } = this.parts;
+    for (const register of registers) {
+      const { history } = register;
+      const steps: Record<string, () => Promise<void>> = { read: () => this.get(register) };
+      if (!register.isAvailable && random.below(6) === 0) {
+        steps.put = () => this.put(register, this.text(), true);
+        steps.update = () => this.append(register, true);
+        steps.delete = () => this.remove(register);
+      }
+      for (const [what, step] of Object.entries(steps)) {
+        const before = history.length;
+        await step();
+        if (history[before]?.mayVanish !== false)
+          report(`${register.name}: ${what} fails on full disks`);
+      }
+    }
+  }
+
   private text(): string {
     return `${this.name}.${++this.writes}`;
   }
@@ -124,12 +144,14 @@ export class Client {
     return await record(time, register, what, steps, () => onDoubt(register));
   }
 
-  private async put(register: Register, text: string): Promise<void> {
+  private async put(register: Register, text: string, frees = false): Promise<void> {
     const mode = register.isAvailable ? 'available' : 'strict';
     const apply = () => ({ next: text });
     await this.record(register, `put ${text}`, {
       run: () =>
-        this.parts.front.ask(({ tables }) => tables.put(register.ref, rowOf(text), { mode })),
+        this.parts.front.ask(({ tables }) =>
+          tables.put(register.ref, rowOf(text), { mode, frees }),
+        ),
       apply: () => apply,
       maybe: apply,
     });
@@ -193,14 +215,14 @@ export class Client {
     }
   }
 
-  private async append(register: Register): Promise<void> {
+  private async append(register: Register, frees = false): Promise<void> {
     const { front } = this.parts;
     const more = `+${this.text()}`;
     const longer = (state: Value) => shortened(`${state ?? ''}${more}`);
     await this.record(register, `append ${more}`, {
       run: () =>
         front.ask(({ tables }) =>
-          tables.update(register.ref, (row) => rowOf(longer(textOf(row))), { body: true }),
+          tables.update(register.ref, (row) => rowOf(longer(textOf(row))), { body: true, frees }),
         ),
       apply:
         ({ previous }) =>

@@ -4,6 +4,7 @@
  */
 import type { Random, VirtualClock } from '#common';
 import type { Front } from './front.ts';
+import { fillFor } from './full-disks.ts';
 import type { Machine } from './machine.ts';
 import { fair, type Network } from './network.ts';
 
@@ -52,7 +53,7 @@ export class Faults {
     for (const { skew } of [...machines, ...fronts]) skew.us = 0;
     for (const machine of machines) {
       machine.disk.syncMs = 1;
-      delete machine.disk.inner.faults.capacityBytes;
+      machine.makeRoom();
       await machine.start();
     }
   }
@@ -137,14 +138,10 @@ export class Faults {
     disk.syncMs = 1;
   }
 
-  private async full({ disk, name, store }: Machine, forMs: number): Promise<void> {
-    // An empty disk without room for its first file never becomes a device.
-    if (store === undefined) return;
-    const { totalBytes, freeBytes } = await disk.space();
-    this.parts.note(`full disk ${name}`);
-    disk.inner.faults.capacityBytes = totalBytes - freeBytes + this.parts.random.below(20_000);
-    await this.parts.time.sleep(forMs);
-    delete disk.inner.faults.capacityBytes;
+  /** One disk or all. */
+  private async full(machine: Machine, forMs: number): Promise<void> {
+    const machines = this.parts.random.below(2) === 0 ? this.parts.machines : [machine];
+    await fillFor({ ...this.parts, machines }, forMs);
   }
 
   private jump({ skew, name }: Machine | Front): void {

@@ -16,6 +16,8 @@ import type { Callee } from './network.ts';
 import { SlowDisk } from './slow-disk.ts';
 
 const folder = '/device';
+/** Room for a few dozen segments of volumes, as in production. */
+export const reserveBytes = 2 * 1024 * 1024;
 /** Small files, so that a few writes reach every path. */
 const settings = {
   ...defaultsOf(storageNodeSettings),
@@ -26,7 +28,7 @@ const settings = {
   directBytesMin: 16 * 1024,
   indexBatchEntries: 16,
   checkpointBytes: 32 * 1024,
-  reserveBytes: 16 * 1024,
+  reserveBytes,
   upkeepIdleMs: 300_000,
 };
 
@@ -42,6 +44,7 @@ export class Machine implements Callee {
   private readonly time: VirtualClock;
   private readonly random: Random;
   private isReplaced = false;
+  private hasReserve = true;
   private died = Promise.withResolvers<void>();
   private index = new MemoryIndex();
 
@@ -90,12 +93,29 @@ export class Machine implements Callee {
     this.clock.isAlive = false;
     this.died.resolve();
     this.died = Promise.withResolvers<void>();
+    const { capacityBytes } = this.disk.inner.faults;
     const left = this.disk.powerOff(this.random);
+    // A device does not open without a byte to spare, so only a disk with its reserve stays full.
+    if (capacityBytes !== undefined && this.hasReserve) left.faults.capacityBytes = capacityBytes;
     this.clock = new HostClock(this.time, this.skew);
     this.disk = new SlowDisk(this.clock, left, this.random);
     this.store = undefined;
     // Every second life finds no index and makes it anew from the log.
     this.index = this.random.below(2) === 0 ? new MemoryIndex() : this.index.crash(this.random);
+  }
+
+  /** Leaves at most so much free on its disk. A machine that is off is left alone: an empty disk needs room to become a device. */
+  async fill(freeBytes: number): Promise<void> {
+    if (this.store === undefined) return;
+    const { faults } = this.disk.inner;
+    const space = await this.disk.space();
+    faults.capacityBytes = space.totalBytes - Math.max(0, space.freeBytes - freeBytes);
+    this.hasReserve &&= freeBytes > reserveBytes / 2;
+  }
+
+  makeRoom(): void {
+    delete this.disk.inner.faults.capacityBytes;
+    this.hasReserve = true;
   }
 
   async restart(): Promise<void> {

@@ -13,6 +13,7 @@ import { DeletionCheck } from './deletion-check.ts';
 import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
 import { Front } from './front.ts';
+import { whileFull } from './full-disks.ts';
 import { Machine } from './machine.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
@@ -237,7 +238,14 @@ class Simulation {
       return this.report(`the ring change does not end: ${this.rings.waitsFor}`);
     this.event('check');
     await checks.all();
+    if (this.violations.length === 0) await this.checkFullDisks();
     for (const client of everybody) client.isPaused = false;
+  }
+
+  private async checkFullDisks(): Promise<void> {
+    const machines = [...this.machines.values()];
+    const parts = { time: this.time, machines, note: (what: string) => this.event(what) };
+    await whileFull(parts, async () => await this.clients[0]?.useFullDisks());
   }
 }
 

@@ -93,6 +93,14 @@ export class Operations {
     }
   }
 
+  /** A snapshot and a volume, while nobody else does anything. */
+  async deleteSomething(): Promise<void> {
+    const withPoints = this.one(this.parts.volumes.filter(({ points }) => points.size > 0));
+    if (withPoints !== undefined) await this.forget(withPoints);
+    const volume = this.one(this.parts.volumes);
+    if (volume !== undefined) await this.delete(volume);
+  }
+
   private async make(volume: KnownVolume): Promise<void> {
     if (this.parts.volumes.length >= volumesMax) await this.delete(volume);
     else await this.create();

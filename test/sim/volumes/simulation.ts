@@ -90,6 +90,7 @@ class VolumeSimulation {
       ...shared,
       random: random(),
       moments,
+      machines: this.machines,
       seeds: random,
       instantMs: settings.instantMs,
     });
@@ -149,6 +150,7 @@ class VolumeSimulation {
     await troubles.heal();
     this.event('check');
     await tenants.settle();
+    if (this.options.without?.includes('full') !== true) await tenants.fullChecks.run();
     this.event('calm');
     tenants.begin({ thinkMs: 30_000, operationMs: 5 * minuteMs });
     await time.sleep(left(calmMs));

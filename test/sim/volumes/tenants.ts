@@ -1,7 +1,9 @@
 /** The people of the cloud: they keep guests at their volumes, let one operation follow the other, and look at everything when it is quiet. */
 import type { Random, VirtualClock } from '#common';
+import type { Machine } from '../simulation/machine.ts';
 import type { Moments } from './content.ts';
 import { Controllers } from './controllers.ts';
+import { FullChecks } from './full-checks.ts';
 import type { Gateway } from './gateway.ts';
 import { Guest } from './guest.ts';
 import type { KnownVolume } from './known-volume.ts';
@@ -15,6 +17,7 @@ export interface TenantParts {
   readonly seeds: () => Random;
   readonly moments: Moments;
   readonly gateways: readonly Gateway[];
+  readonly machines: readonly Machine[];
   readonly note: (what: string) => void;
   readonly report: (violation: string) => void;
   readonly fail: (error: unknown) => void;
@@ -43,6 +46,7 @@ export class Tenants {
   private readonly parts: TenantParts;
   private readonly all: Operations;
   private readonly visits: Visits;
+  readonly fullChecks: FullChecks;
   private pace: Pace = { thinkMs: 1000, operationMs: 1000 };
   private isWorking = false;
   private working: Promise<void>[] = [];
@@ -56,6 +60,10 @@ export class Tenants {
     this.all = new Operations({
       ...{ ...parts, controllers, visits, volumes },
       leave: (volume) => this.leave(volume),
+    });
+    this.fullChecks = new FullChecks({
+      ...{ ...parts, controllers, visits, volumes, operations: this.all },
+      ends: (what, work) => this.ends(what, work),
     });
   }
 

@@ -2,6 +2,7 @@
 import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import { Doubts } from '../simulation/doubts.ts';
+import { fillFor } from '../simulation/full-disks.ts';
 import type { Machine } from '../simulation/machine.ts';
 import { fair, type Network, type Trap } from '../simulation/network.ts';
 import type { Gateway } from './gateway.ts';
@@ -263,15 +264,9 @@ export class Troubles {
 
   /** All disks at once, or one: nothing more can be stored. */
   private async full(forMs: number): Promise<void> {
-    const { machines, random, note } = this.parts;
+    const { machines, random } = this.parts;
     const full = random.below(2) === 0 ? machines : [this.some(machines)];
-    note(`full disks ${full.map(({ name }) => name)}`);
-    for (const { disk } of full) {
-      const { totalBytes, freeBytes } = await disk.space();
-      disk.inner.faults.capacityBytes = totalBytes - freeBytes + random.below(200_000);
-    }
-    await this.parts.time.sleep(forMs);
-    for (const { disk } of full) delete disk.inner.faults.capacityBytes;
+    await fillFor({ ...this.parts, machines: full }, forMs);
   }
 
   private async slow(forMs: number): Promise<void> {

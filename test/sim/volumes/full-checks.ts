@@ -1,0 +1,137 @@
+/** What must succeed while every disk is full and nothing else is wrong: trims free space, volumes open and are read, deletions end. */
+import { randomUuid } from '#common';
+import { blobBytesOn, whileFull } from '../simulation/full-disks.ts';
+import type { Controllers } from './controllers.ts';
+import type { Gateway } from './gateway.ts';
+import type { KnownVolume } from './known-volume.ts';
+import { NbdDisk } from './nbd-client.ts';
+import type { Operations } from './operations.ts';
+import { sectorBytes, stamped, stampsIn } from './stamps.ts';
+import type { TenantParts } from './tenants.ts';
+import type { Visits } from './visits.ts';
+
+export interface FullCheckParts extends TenantParts {
+  readonly controllers: Controllers;
+  readonly operations: Operations;
+  readonly visits: Visits;
+  readonly volumes: readonly KnownVolume[];
+  /** Reports work that does not end. */
+  readonly ends: (what: string, work: Promise<unknown>) => Promise<void>;
+}
+
+const replicas = 3;
+const scratchBytes = 512 * 1024;
+const pieceBytes = 16 * 1024;
+const freeingMs = 20_000;
+/** So little that memory has room for all of it. */
+const writersMax = 2;
+const writtenSectorsMax = 48;
+
+export class FullChecks {
+  private readonly parts: FullCheckParts;
+
+  constructor(parts: FullCheckParts) {
+    this.parts = parts;
+  }
+
+  async run(): Promise<void> {
+    const { gateways, random, volumes, visits, operations, ends } = this.parts;
+    const home = gateways[random.below(gateways.length)];
+    if (home === undefined) return;
+    const scratch = await this.createScratch(home);
+    await whileFull(this.parts, async () => {
+      await ends('a trim on full disks', this.trim(scratch, home));
+      await ends('a deletion on full disks', this.delete(scratch, home));
+      for (const volume of volumes.slice(0, writersMax))
+        await ends(`a write to volume ${volume.number} on full disks`, this.write(volume));
+      if (random.below(2) === 0) await this.restartGateways();
+      for (const volume of volumes) {
+        await ends(`reading volume ${volume.number} on full disks`, this.read(volume));
+        for (const point of volume.points.values())
+          await ends(`reading snapshot ${point.id} on full disks`, visits.whole(volume, point));
+      }
+      await ends('a deletion on full disks', operations.deleteSomething());
+    });
+  }
+
+  private async createScratch(home: Gateway): Promise<string> {
+    const { controllers, random, report } = this.parts;
+    const id = randomUuid(random);
+    async function* stream() {
+      for (let at = 0; at < scratchBytes; at += pieceBytes) yield random.bytes(pieceBytes);
+    }
+    const wanted = { id, name: 'scratch', project: 'p', sizeBytes: scratchBytes };
+    const outcome = await controllers.operate('create a scratch volume', { id, home }, (service) =>
+      service.create({ ...wanted, from: { stream: stream() } }),
+    );
+    if ('refused' in outcome) report(`a scratch volume is refused: ${outcome.refused.message}`);
+    return id;
+  }
+
+  /** Three quarters of every piece, so that no segment dies by itself. */
+  private async trim(id: string, home: Gateway): Promise<void> {
+    await this.expectFreed('a trim', scratchBytes / 2, async () => {
+      const disk = await this.connect(id, home);
+      for (let at = 0; at < scratchBytes; at += pieceBytes)
+        await disk.zero(at, (pieceBytes * 3) / 4, at % (2 * pieceBytes) === 0 ? 'trim' : 'zeroes');
+      await disk.flush();
+      disk.leave();
+      await this.parts.time.sleep(freeingMs);
+    });
+  }
+
+  private async delete(id: string, home: Gateway): Promise<void> {
+    await this.expectFreed('a deletion', scratchBytes / 8, async () => {
+      await this.parts.controllers.operate('delete the scratch volume', { id, home }, (service) =>
+        service.delete(id, { force: true }),
+      );
+    });
+  }
+
+  private async expectFreed(what: string, bytes: number, work: () => Promise<void>): Promise<void> {
+    const { machines, report } = this.parts;
+    const before = await blobBytesOn(machines);
+    await work();
+    const freed = (before - (await blobBytesOn(machines))) / replicas;
+    if (freed < bytes) report(`${what} on full disks frees ${freed} bytes, not ${bytes}`);
+  }
+
+  /** Leaves the gateway with writes that it cannot store. */
+  private async write(volume: KnownVolume): Promise<void> {
+    const { random, moments } = this.parts;
+    const count = 1 + random.below(writtenSectorsMax);
+    const first = random.below(volume.sectors - count);
+    const disk = await this.connect(volume.id, volume.home);
+    const stamp = volume.nextStamp();
+    const write = volume.begin({ first, count }, stamp);
+    await disk.write(first * sectorBytes, stamped(stamp, first, count));
+    write.answered = moments.next();
+    disk.leave();
+  }
+
+  private async restartGateways(): Promise<void> {
+    for (const gateway of this.parts.gateways) {
+      this.parts.note(`kill ${gateway.name}`);
+      gateway.kill();
+      await gateway.start();
+    }
+  }
+
+  private async read(volume: KnownVolume): Promise<void> {
+    const { moments, report } = this.parts;
+    const disk = await this.connect(volume.id, volume.home);
+    const from = moments.next();
+    const seen = stampsIn(await disk.read(0, volume.sectors * sectorBytes), 0);
+    const wrong = volume.content.misread(0, seen, { from, until: moments.next() });
+    if (wrong !== undefined) report(`volume ${volume.number} on full disks: ${wrong}`);
+    disk.leave();
+  }
+
+  private async connect(exportName: string, gateway: Gateway): Promise<NbdDisk> {
+    const { time, seeds, report } = this.parts;
+    const connect = gateway.connect.bind(gateway);
+    const disk = new NbdDisk({ time, random: seeds(), report, connect, exportName });
+    await disk.ready;
+    return disk;
+  }
+}
