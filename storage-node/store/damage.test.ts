@@ -312,6 +312,49 @@ test('a full device gives back what was deleted from the last file of its log', 
   await again.close();
 });
 
+test.each([
+  ['small blobs in a row', 5000, 'put', false],
+  ['large blobs at once', 30_000, 'put', true],
+  ['streams of unknown length at once', 30_000, 'stream', true],
+] as const)('new data stays out of the reserve: %s', async (_name, length, how, isAtOnce) => {
+  const world = newWorld();
+  world.disk.faults.capacityBytes = 1_200_000;
+  const device = await open(world, { reserveBytes: 1_000_000 });
+  const store = async (i: number) => {
+    const chunks = [Buffer.alloc(length, i)];
+    if (how === 'put') return await device.putBlob(blobOf(i), chunks, {});
+    const writer = await device.openBlob(blobOf(i), {});
+    await writer.append(chunks);
+    await writer.commit();
+  };
+  const stored: Promise<boolean>[] = [];
+  for (let i = 0; i < 60; i++) {
+    stored.push(
+      store(i)
+        .then(() => true)
+        .catch((error) => error.code !== 'device-full'),
+    );
+    if (!isAtOnce) await stored.at(-1);
+  }
+  expect(new Set(await Promise.all(stored))).toEqual(new Set([true, false]));
+  expect((await world.disk.space()).freeBytes).toBeGreaterThan(900_000);
+  await device.close();
+});
+
+test('a streamed blob of which one part found no room is not committed when there is room again', async () => {
+  const world = newWorld();
+  world.disk.faults.capacityBytes = 1_100_000;
+  const device = await open(world, { reserveBytes: 1_000_000 });
+  const writer = await device.openBlob(blobOf(1), {});
+  const full = { code: 'device-full' };
+  await expect(writer.append([Buffer.alloc(200_000)])).rejects.toMatchObject(full);
+  await expect(writer.append([Buffer.alloc(10)])).rejects.toMatchObject(full);
+  await expect(writer.commit()).rejects.toMatchObject(full);
+  await writer.abort();
+  expect(await device.statBlob(blobOf(1))).toBeUndefined();
+  await device.close();
+});
+
 async function inspectRow(device: DeviceStore, i: number): Promise<boolean> {
   const row = await device.readRow(keyOf(i), { body: true });
   return row?.body?.equals(writeOf(i).body) === true;

@@ -184,12 +184,12 @@ export class DiskDevice implements DeviceStore {
     return outcome;
   }
 
-  private async admit(bytes: number, writeClass: WriteClass): Promise<void> {
+  private async admit(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     const { space } = this.parts;
     const { clock } = this;
     for (const untilMs = clock.monotonicMs() + roomWaitMsMax; ; ) {
       try {
-        await space.ensureOpen(bytes, writeClass);
+        await space.ensureOpen(bytes, writeClass, holdBytes);
         return;
       } catch (error) {
         const isFull = isFailure(error, 'busy') && space.state === 'full';
@@ -278,13 +278,27 @@ export class DiskDevice implements DeviceStore {
     const bytes = totalLength(chunks);
     checkBlobLength(bytes);
     if (options.fence !== undefined) this.parts.refill.check();
-    if (!this.parts.space.isOpen(bytes)) await this.admit(bytes, classOfBlob(options));
-    this.parts.committer.checkRoom();
-    this.turns.served();
+    await this.writeBlobBytes(bytes, options, () => {
+      this.parts.committer.checkRoom();
+      this.turns.served();
+      return this.parts.blobs.put(key, chunks, options);
+    });
+  }
+
+  private async writeBlobBytes(
+    bytes: number,
+    options: BlobWriteOptions,
+    write: () => Promise<void>,
+  ): Promise<void> {
+    const { space } = this.parts;
+    if (space.isOpen(bytes)) space.hold(bytes);
+    else await this.admit(bytes, classOfBlob(options), bytes);
     try {
-      await this.parts.blobs.put(key, chunks, options);
+      await write();
     } catch (error) {
       throw this.noted(error);
+    } finally {
+      space.release(bytes);
     }
   }
 
@@ -296,16 +310,24 @@ export class DiskDevice implements DeviceStore {
     this.turns.served();
     const bounded = bytes > blobBytesMax ? { ...options, lengthHint: blobBytesMax } : options;
     const writer = this.parts.blobs.open(key, bounded);
-    const guarded = async (work: Promise<void>): Promise<void> => {
-      try {
-        await work;
-      } catch (error) {
-        throw this.noted(error);
-      }
-    };
+    let refusal: unknown;
     return {
-      append: (chunks, onReleased) => guarded(writer.append(chunks, onReleased)),
-      commit: () => guarded(writer.commit()),
+      append: async (chunks, onReleased) => {
+        if (refusal !== undefined) throw refusal;
+        const append = () => writer.append(chunks, onReleased);
+        // The announced length reserves nothing, and may be missing.
+        await this.writeBlobBytes(totalLength(chunks), options, append).catch((error: unknown) => {
+          // Invariant: a blob that lacks a part is never committed.
+          refusal = error;
+          throw error;
+        });
+      },
+      commit: async () => {
+        if (refusal !== undefined) throw refusal;
+        await writer.commit().catch((error: unknown) => {
+          throw this.noted(error);
+        });
+      },
       abort: () => writer.abort(),
     };
   }

@@ -236,7 +236,6 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     readBuffers: new LentBuffers(settings.readBufferBytes),
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
-    checkRoom: (bytes) => space.charge(bytes),
   });
   const forgetting = new Forgetting({ registers, committer, fences, rows });
   const compaction = new Compaction({

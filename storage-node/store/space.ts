@@ -21,7 +21,10 @@ const plentyShare = 1 / 16;
 export class Space {
   private readonly options: SpaceOptions;
   private known: DiskSpace = { totalBytes: 0, freeBytes: 0 };
+  /** Written since the disk was last asked. */
   private chargedBytes = 0;
+  /** Admitted and not written yet. */
+  private heldBytes = 0;
   private knownAtMs = 0;
   private asking: Promise<void> | undefined;
   trouble: { readonly state: 'full' | 'read-only' | 'failed'; readonly atMs: number } | undefined;
@@ -37,7 +40,11 @@ export class Space {
 
   /** What clients may still fill. */
   get freeBytes(): number {
-    return Math.max(0, this.known.freeBytes - this.chargedBytes - this.options.reserveBytes);
+    return Math.max(0, this.leftBytes - this.options.reserveBytes);
+  }
+
+  private get leftBytes(): number {
+    return this.known.freeBytes - this.chargedBytes - this.heldBytes;
   }
 
   get state(): DeviceState {
@@ -56,6 +63,17 @@ export class Space {
     this.chargedBytes += bytes;
   }
 
+  /** Counts a write from its admission on, so that concurrent ones cannot all be promised the same space. */
+  hold(bytes: number): void {
+    this.heldBytes += bytes;
+  }
+
+  /** The write that was held has ended. */
+  release(bytes: number): void {
+    this.heldBytes -= bytes;
+    this.charge(bytes);
+  }
+
   /** True when a write may go ahead without asking the disk first. */
   isOpen(bytes: number): boolean {
     const age = this.options.clock.monotonicMs() - this.knownAtMs;
@@ -64,13 +82,13 @@ export class Space {
   }
 
   /** Asks the disk, then refuses when there is really no room. After trouble, one try in a while is let through. */
-  async ensureOpen(bytes: number, writeClass: WriteClass): Promise<void> {
+  async ensureOpen(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();
-    const leftBytes = this.known.freeBytes - this.chargedBytes - bytes;
+    const leftBytes = this.leftBytes - bytes;
     const hasRoom = isAdmitted(writeClass, { leftBytes, reserveBytes: this.options.reserveBytes });
     this.checkTrouble(bytes, hasRoom);
-    if (hasRoom) return;
+    if (hasRoom) return this.hold(holdBytes);
     this.trouble = { state: 'full', atMs: this.options.clock.monotonicMs() };
     throw refusalOf('full');
   }

@@ -33,8 +33,6 @@ export interface BlobsOptions {
   /** From this length a blob gets a file of its own. */
   readonly ownFileBytesMin: number;
   readonly gatherBytes: number;
-  /** Throws when the device takes no more. */
-  readonly checkRoom: (bytes: number) => void;
 }
 
 const nothing = Buffer.alloc(0);
@@ -188,7 +186,6 @@ export class Blobs implements BlobSink {
   }
 
   async takeSlot(length: number): Promise<FreeSlot> {
-    this.options.checkRoom(length);
     return this.options.slots.take(blobHeaderBytes + length);
   }
 
