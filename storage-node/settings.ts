@@ -163,7 +163,8 @@ export const storageNodeSettings = declareSettings({
     default: 512 * mebibyte,
     min: 0,
     max: 1024 * 1024 * mebibyte,
-    about: 'Free space below which a device takes no new data. Deletes go on.',
+    about:
+      'Free space below which a device takes no new data. Reads, deletions and trims go on, and may use it.',
   },
   compactBelowFraction: {
     type: 'number',
