@@ -38,7 +38,7 @@ class Cloud {
   private memory = new MemoryKept();
   private readonly random = seededRandom(1);
   private life = { isAlive: true };
-  private readonly expected = new Map<string, Buffer>();
+  readonly expected = new Map<string, Buffer>();
   volumes!: Awaited<ReturnType<typeof createVolumes>>;
 
   get usedBytes(): number {
@@ -155,7 +155,7 @@ interface Guest {
 
 const kinds: Record<string, (cloud: Cloud) => Promise<string>> = {
   plain: (cloud) => cloud.stored(64),
-  encrypted: (cloud) => cloud.stored(64, { encryption: { keyId: 'key' } }),
+  encrypted: (cloud) => cloud.stored(64, { encryption: { keyId: 'key', cipher: 'aes-256-xts' } }),
   replicated: (cloud) => cloud.stored(64, { durability: 'replicated' }),
   cloned: async (cloud) => cloud.stored(64, { from: { volume: await cloud.stored(80) } }),
 };
@@ -281,6 +281,26 @@ it('trims while unstored writes occupy all memory, and never stores those that w
   });
   await cloud.restart('power');
   for (const id of [writer, other]) await cloud.visit(id);
+});
+
+it('deletes nothing, in the store or in the log, before the head names the checkpoint', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(16);
+  cloud.fill();
+  await cloud.visit(id, (disk) => disk.write(16, 16).then(() => disk.flush()));
+  const flushed = Buffer.from(cloud.expected.get(id) ?? '');
+  let refusals = 0;
+  cloud.store.hook = async (operation) => {
+    if (operation !== 'update') return;
+    refusals++;
+    throw new Failure('unreachable', 'no-quorum', 'Too few replicas answer');
+  };
+  await cloud.visit(id, (disk) => disk.trim(0, blocks).then(() => cloud.pass(3)));
+  expect(refusals).toBeGreaterThan(0);
+  cloud.store.hook = async () => {};
+  await cloud.restart('power');
+  cloud.expected.set(id, flushed);
+  await cloud.visit(id);
 });
 
 it('keeps trimmed data for a snapshot, which can be read, and frees it with the snapshot', async () => {

@@ -90,6 +90,8 @@ export class SegmentMover {
       let moved = 0;
       while (moved < count) {
         // From here to the append nothing waits: what the map says now is what the copy replaces.
+        // A dead segment may have been deleted, and its slot given to another.
+        if (segment.liveSectors === 0) return true;
         state.map.locate(at + moved, found);
         const run = Math.min(found.sectors, count - moved);
         const lives = found.slot === segment.slot && found.offset === offset + done + moved;
