@@ -21,6 +21,7 @@ import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
 import { BriefBoxes } from './brief-boxes.ts';
 import { Contents } from './contents.ts';
+import { emptyWhileFull } from './empty-boxes.ts';
 import { LifecycleDeletions } from './lifecycle-deletions.ts';
 import { changeMode, type ModeChangesParts } from './mode-changes.ts';
 import { ObjectChecks } from './object-checks.ts';
@@ -52,6 +53,7 @@ export async function simulateObjects(options: SimulationOptions): Promise<Simul
 class ObjectSimulation {
   private readonly options: SimulationOptions;
   private readonly time = new VirtualClock();
+  private readonly contents = new Contents(this.time);
   private readonly hash = createHash('sha256');
   private readonly violations: string[] = [];
   private readonly machines = new Map<number, Machine>();
@@ -88,7 +90,7 @@ class ObjectSimulation {
         const { id, zone } = device;
         machines.set(id, new Machine({ name: `m${id}`, zone, time, random: random() }));
       }
-    const contents = new Contents(time);
+    const { contents } = this;
     this.deletions = new LifecycleDeletions({
       ...{ time, contents, random: random(), names: () => this.names },
       disturb: async (name) =>
@@ -218,8 +220,7 @@ class ObjectSimulation {
     for (const client of clients) client.thinkMs = 5 * minuteMs;
     await time.sleep(calmMs);
     await this.settled([]);
-    for (const box of new Set(this.names.map((name) => name.box)))
-      if (box.plan.changes === 'turned-on') await this.remove(box);
+    await this.removeFresh();
   }
 
   private async turnOn(): Promise<void> {
@@ -310,23 +311,20 @@ class ObjectSimulation {
     ).every((held) => new Set(held).size === 1);
   }
 
-  /** A container can be emptied, and then deleted. */
-  private async remove(box: Box): Promise<void> {
-    this.names = this.names.filter((name) => name.box !== box);
-    const { clients, time } = this;
+  private async removeFresh(): Promise<void> {
+    const { clients, time, checks, contents } = this;
+    const boxes = [...new Set(this.names.map(({ box }) => box))].filter(
+      ({ plan }) => plan.changes === 'turned-on',
+    );
+    this.names = this.names.filter(({ box }) => !boxes.includes(box));
     for (const client of clients) client.isPaused = true;
     while (!clients.every((client) => client.isIdle)) await time.sleep(1_000);
-    await this.surely(async ({ containers, objects }) => {
-      const container = await containers.open(account, box.name);
-      for (;;) {
-        const { entries } = await containers.listVersions(container, { limit: 10 });
-        if (entries.length === 0) break;
-        for (const entry of entries)
-          if (entry.prefix === undefined)
-            await objects.delete({ container, name: entry.name }, { versionId: entry.versionId });
-      }
-      await containers.delete(account, box.name);
-    });
+    const note = (what: string) => this.event(what);
+    const report = (violation: string) => this.report(violation);
+    await emptyWhileFull(
+      { time, machines: [...this.machines.values()], checks, contents, note, report },
+      boxes,
+    );
     for (const client of clients) client.isPaused = false;
   }
 }
