@@ -37,6 +37,8 @@ export interface KeysForVolumes {
   /** Makes the store's copy of a key a secret again, if it is none. False when neither database nor store has the key. */
   recover(wanted: WantedKey): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
+  /** Whether only the store has the key. */
+  isLost(id: string): Promise<boolean>;
   /** Destroys the copy of a key that the database does not know. */
   destroyLost(id: string): Promise<void>;
   /** The key, from the store's copy if a restored database lacks it; undefined when there is none. */
@@ -69,6 +71,7 @@ export function keysForVolumes(core: SecretCore): KeysForVolumes {
       return lost !== undefined;
     },
     hasCopy: async (id) => (await core.keyCopies.find(id)) !== undefined,
+    isLost: async (id) => (await findLostKey(core, id)) !== undefined,
     destroyLost: async (id) => {
       if ((await findLostKey(core, id)) !== undefined) await core.keyCopies.delete(id);
     },

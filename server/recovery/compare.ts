@@ -2,21 +2,26 @@
 import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import { type Differences, type Operations, orUnchecked, unlessMissing } from '#cloud/operations';
-import type { KeysForVolumes } from '#cloud/secret';
+import type { Secrets } from '#cloud/secret';
 import type { VolumeRecovery } from '#cloud/volume';
+import type { Tables } from '#cluster';
 import type { Compute } from '#compute-hooks';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy';
 import type { Gateway } from '../roles/gateway.ts';
 import { serviceProject } from '../roles/images/image.ts';
 import { imageContainer } from '../roles/images/image-store.ts';
+import { backupCatalog } from './backup-catalog.ts';
+import type { StoredKeys } from './stored-keys.ts';
 
 export interface CompareParts {
   readonly identity: Identity;
   readonly operations: Operations;
   readonly gateway: Gateway;
   readonly objects: ObjectService;
-  readonly keys: KeysForVolumes;
+  readonly tables: Tables;
+  readonly secrets: Secrets;
+  readonly keyCopies: StoredKeys;
   readonly images: Pick<Images, 'compare'>;
   readonly volumes: VolumeRecovery;
   readonly compute: Pick<Compute, 'compare' | 'isServerDisk'>;
@@ -30,7 +35,7 @@ export async function* compareAll(parts: CompareParts, projectIds: readonly stri
   const all = (resource: string, differences: Differences) =>
     orUnchecked({ resource, id: 'all', atRisk: true }, differences);
   yield* all('key', gateway.keys.compare());
-  yield* all('volume', volumes.compare({ store, keys: parts.keys, inUse }));
+  yield* all('volume', volumes.compare({ store, keys: parts.secrets.forVolumes, inUse }));
   const attached = new Map<string, Promise<Map<string, string>>>();
   yield* all(
     'server',
@@ -47,18 +52,40 @@ export async function* compareAll(parts: CompareParts, projectIds: readonly stri
   );
   const defaultOwner = (await identity.projectId('admin')) ?? null;
   yield* all('image', images.compare({ storedIds: imageData(parts, service), defaultOwner }));
-  for (const id of new Set([...projectIds, ...(await identity.projectIds())]))
+  const projects = [...new Set([...projectIds, ...(await identity.projectIds())])];
+  for (const id of projects)
     yield* orUnchecked(
       { resource: 'project', id, projectId: id },
       unknownVolumes(parts, { id, service }),
     );
+  yield* orUnchecked({ resource: 'key', id: 'unused' }, unusedKeys(parts, projects));
+}
+
+/** Copies of keys that are no secret and that no volume or catalogued backup uses. */
+async function* unusedKeys(parts: CompareParts, projects: readonly string[]): Differences {
+  const keys = parts.secrets.forVolumes;
+  const unused = new Set<string | null | undefined>();
+  for await (const id of parts.keyCopies.ids()) if (await keys.isLost(id)) unused.add(id);
+  if (unused.size === 0) return;
+  for (const project of projects)
+    for await (const { encryption } of volumesOf(parts.gateway, project))
+      unused.delete(encryption?.keyId);
+  const catalog = backupCatalog(parts.tables);
+  for await (const id of catalog.ids()) unused.delete((await catalog.find(id))?.encryption_key_id);
+  for (const id of [...unused].filter((one) => typeof one === 'string'))
+    yield {
+      ...{ resource: 'key', id, kind: 'unknown' },
+      detail: 'is in the store, but no secret, volume or known backup has it',
+      delete: () => keys.destroyLost(id).then(() => 'destroyed'),
+    };
 }
 
 async function* unknownVolumes(
   parts: CompareParts,
   project: { readonly id: string; readonly service: string },
 ): Differences {
-  const { gateway, keys, volumes, compute } = parts;
+  const { gateway, volumes, compute } = parts;
+  const keys = parts.secrets.forVolumes;
   let inUse: ReadonlySet<string> | undefined;
   for await (const stored of volumesOf(gateway, project.id)) {
     if (

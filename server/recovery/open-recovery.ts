@@ -1,5 +1,4 @@
 /** Checks at the start whether the database was restored, repairs what is safe, and from then on keeps the generation moving. */
-import type { Tables } from '#cluster';
 import { isFailure, startWorker, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { RoleContext } from '../roles/context.ts';
@@ -14,10 +13,10 @@ export interface OpenRecoveryParts
   extends CompareParts,
     Pick<Controller, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
   readonly folder: DataFolder;
-  readonly tables: Tables;
 }
 
 const lookEveryMs = 1_000;
+const copiesEveryMs = 5_000;
 /** The start waits so long for the check and the repairs; they then continue in the background. */
 const startWaitMs = 20_000;
 
@@ -27,10 +26,8 @@ export async function openRecovery(
   context: RoleContext,
   opened: Undo,
 ): Promise<Recovery> {
-  const {
-    tables,
-    operations: { restore },
-  } = parts;
+  const { tables } = parts;
+  const { restore } = parts.operations;
   const log = context.log.child({ room: 'recovery' });
   const database = context.settings.state.url === '' ? `sqlite/${context.name}` : 'postgresql';
   const generation = new Generation({
@@ -103,5 +100,13 @@ export async function openRecovery(
   });
   await first.promise;
   deadline.cancel();
+  // Started here, so that the first start after an upgrade copies the existing keys at once.
+  const copying = startWorker(parts.secrets.copying, {
+    clock: systemClock,
+    log,
+    restRatio: 1,
+    idleMs: copiesEveryMs,
+  });
+  opened.add(() => copying.stop());
   return recovery;
 }

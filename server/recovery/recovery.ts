@@ -138,7 +138,9 @@ export class Recovery {
     const { restore } = this.parts.operations;
     if ((await restore.recovery()) === undefined)
       throw new Failure('conflict', 'no-recovery', 'No recovery is open');
-    const differences = await this.compare();
+    // Resources whose operations have ended since the start are repaired only now.
+    await this.repair();
+    const { differences } = this;
     const atRisk = differences.filter((one) => one.at_risk);
     const [first] = atRisk;
     if (first !== undefined && !force)

@@ -161,7 +161,6 @@ export async function openFront(
   const secrets = await openSecrets(
     { ...controller, masterKeys: objects.keys, keyCopies },
     context,
-    opened,
   );
   const keySources = {
     secrets: secrets.forVolumes,
@@ -250,7 +249,7 @@ export async function openFront(
     {
       ...controller,
       ...{ folder, gateway, objects, images, compute, tables: cluster.tables },
-      ...{ keys: secrets.forVolumes, volumes: blockStorage.recovery },
+      ...{ secrets, keyCopies, volumes: blockStorage.recovery },
     },
     context,
     opened,

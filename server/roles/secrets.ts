@@ -1,7 +1,7 @@
 /** The key manager: payloads are sealed by the object store's master keys, whose rows lie apart from the database. */
 import { authenticatorFor } from '#cloud/identity';
 import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
-import { startWorker, systemClock, type Undo } from '#common';
+import { systemClock } from '#common';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 
@@ -11,28 +11,14 @@ export interface SecretsParts
   readonly keyCopies: KeyCopies;
 }
 
-const copiesEveryMs = 5_000;
-
-export async function openSecrets(
-  parts: SecretsParts,
-  context: RoleContext,
-  opened: Undo,
-): Promise<Secrets> {
+export async function openSecrets(parts: SecretsParts, context: RoleContext): Promise<Secrets> {
   const { state, operations, quotas, identity, masterKeys, keyCopies } = parts;
-  const log = context.log.child({ room: 'secret' });
-  const secrets = await createSecrets({
-    ...{ state, operations, quotas, masterKeys, keyCopies, log },
+  return await createSecrets({
+    ...{ state, operations, quotas, masterKeys, keyCopies },
     settings: context.settings.secret,
     clock: systemClock,
     random: context.random,
+    log: context.log.child({ room: 'secret' }),
     authenticate: authenticatorFor(identity, 'key-manager'),
   });
-  const copying = startWorker(secrets.copying, {
-    clock: systemClock,
-    log,
-    restRatio: 1,
-    idleMs: copiesEveryMs,
-  });
-  opened.add(() => copying.stop());
-  return secrets;
 }

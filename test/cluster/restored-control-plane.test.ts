@@ -284,6 +284,7 @@ test('the operator decides the rest', async () => {
   await control('recovery-delete', { ids: null });
   await reaches('volume', made.deleted, undefined);
   await expectData(made.newer);
+  // The deleted volume's key went with it, or it would be listed.
   expect(await control('recovery-finish', { force: false })).toMatchObject([
     { detail: expect.stringContaining('"operator"') },
   ]);
