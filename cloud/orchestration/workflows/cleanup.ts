@@ -43,7 +43,7 @@ export async function cleanUp(view: StackView): Promise<Decision> {
       next.filter((one) => !holders.includes(one)),
     ),
     cleanups: waiting.filter((one) => isAtRest(one) && !hasFailedSince(one, stack)),
-    ...{ commits: true, settled: going.length === 0, hasLeftovers: going.length < all.length },
+    ...{ commits: true, settled: going.length === 0, hasLeftovers: false },
   };
 }
 
