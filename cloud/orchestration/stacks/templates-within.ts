@@ -2,7 +2,7 @@
 
 import { isFailure } from '#common';
 import { resourcesMax } from '../template/definition.ts';
-import { editionOf } from '../template/edition.ts';
+import { type Edition, editionOf } from '../template/edition.ts';
 import { registryWithin, typeFor } from '../template/environment.ts';
 import { inFile } from '../template/problem.ts';
 import { readTemplate, type Template } from '../template/template.ts';
@@ -29,6 +29,7 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
           const text = used.text ?? (Object.hasOwn(files, name) ? files[name] : undefined);
           if (text === undefined || seen.has(text)) continue;
           seen.add(text);
+          if (used.isExamined && !isReadable(text, edition)) continue;
           waiting.push([name, text, registryWithin(registry, resource, edition)]);
         }
       }
@@ -42,6 +43,18 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
 interface Used {
   readonly file?: string;
   readonly text?: string;
+  /** Its resource's type reports a template that cannot be read, in Heat's words. */
+  readonly isExamined?: true;
+}
+
+function isReadable(text: string, edition: Edition): boolean {
+  try {
+    readTemplate(text, edition);
+    return true;
+  } catch (error) {
+    if (isFailure(error, 'invalid')) return false;
+    throw error;
+  }
 }
 
 /** A resource's own type, the types of a group's members, and the template of an `OS::Heat::Stack`. */
@@ -57,11 +70,12 @@ function usedBy(resource: Value | undefined, standsFor: (type: string) => string
   } = isMap(properties) ? properties : {};
   const own = standsFor(type);
   if (!own.startsWith('OS::Heat::')) return [{ file: own }];
-  if (own === 'OS::Heat::Stack' && typeof template === 'string') return [{ text: template }];
+  if (own === 'OS::Heat::Stack' && typeof template === 'string')
+    return [{ text: template, isExamined: true }];
   const file = own === 'OS::Heat::Stack' && isMap(template) ? at(template, 'get_file') : undefined;
   const chained = own === 'OS::Heat::ResourceChain' && isList(resources) ? resources : [];
   return [
-    ...(typeof file === 'string' ? [{ file }] : []),
+    ...(typeof file === 'string' ? [{ file, isExamined: true } as const] : []),
     ...chained.filter((one) => typeof one === 'string').map((one) => ({ file: standsFor(one) })),
     ...usedBy(resource_def ?? member, standsFor),
   ];
