@@ -1,7 +1,8 @@
 /** Every command of the executable. */
 import { Command } from 'commander';
 import { version } from '#membership/version';
-import { backupCommand, restoreCommand } from './commands/backup.ts';
+import { backupCommand, restoreCommand } from './commands/backup/backup.ts';
+import { recoveryCommand } from './commands/backup/recovery.ts';
 import { benchCommand } from './commands/bench.ts';
 import { clusterCommand } from './commands/cluster.ts';
 import { completionCommand } from './commands/completion.ts';
@@ -16,7 +17,6 @@ import { keyCommand } from './commands/key.ts';
 import { networkCommand } from './commands/network.ts';
 import { joinCommand, nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
-import { recoveryCommand } from './commands/recovery.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
 import { settingsCommand } from './commands/settings.ts';

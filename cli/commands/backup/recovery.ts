@@ -11,8 +11,8 @@ import {
   groupCommand,
   jsonOption,
   print,
-} from './options.ts';
-import { renderTable } from './table.ts';
+} from '../options.ts';
+import { renderTable } from '../table.ts';
 
 interface Options extends DataOptions {
   readonly json?: boolean;

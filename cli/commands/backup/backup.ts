@@ -5,8 +5,8 @@ import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { type DataFolder, dataFolder, findRunning } from '#membership/data-folder';
 import { self } from '#server/command-name';
-import { readPassword } from '../password-input.ts';
-import { type DataOptions, dataOption, folderOf, print } from './options.ts';
+import { readPassword } from '../../password-input.ts';
+import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
 
 const place = 'a file, or s3://BUCKET/NAME with the endpoint and keys of the AWS_ variables';
 
@@ -23,9 +23,9 @@ export function backupCommand(): Command {
         await Promise.all([
           import('#common'),
           import('#server/cluster-file'),
-          import('../backup/contents.ts'),
-          import('../backup/places.ts'),
-          import('../backup/sealed-stream.ts'),
+          import('../../backup/contents.ts'),
+          import('../../backup/places.ts'),
+          import('../../backup/sealed-stream.ts'),
         ]);
       if (findCluster(folder) === undefined) throw noCloud(folder);
       const to = backupPlace(address);
@@ -55,10 +55,10 @@ export function restoreCommand(): Command {
           `The cloud runs: stop it first with ${self} down --data ${folder.root}`,
         );
       const [{ unpackInto }, { backupPlace }, { unseal }, { replaceWith }] = await Promise.all([
-        import('../backup/contents.ts'),
-        import('../backup/places.ts'),
-        import('../backup/sealed-stream.ts'),
-        import('../backup/replace.ts'),
+        import('../../backup/contents.ts'),
+        import('../../backup/places.ts'),
+        import('../../backup/sealed-stream.ts'),
+        import('../../backup/replace.ts'),
       ]);
       const from = backupPlace(address);
       const passphrase = await readPassword(process.stdin, process.stderr, { asBefore: true });

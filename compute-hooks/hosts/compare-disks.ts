@@ -1,0 +1,121 @@
+/** A server's disks against the store, after a restore of the database. */
+import { unlessMissing } from '#cloud/operations';
+import { Failure } from '#common';
+import type { ComputeCore, Tx } from '../core.ts';
+import { attachmentOf, disksOf, findServer, unswapped } from '../rows.ts';
+import { changeServers } from '../server-rows.ts';
+import type { DiskRow, ServerRow } from '../tables.ts';
+
+export interface ServerComparison {
+  /** Fails `missing`. */
+  getVolume(id: string): Promise<{ readonly state: string }>;
+  /** Whether the volume service has this attachment. */
+  hasAttachment(id: string): Promise<boolean>;
+  /** The server's attachments that the volume service has found in the store. */
+  foundAttachments(
+    server: ServerRow,
+  ): Promise<
+    readonly { readonly id: string; readonly volume_id: string; readonly size_gib: number }[]
+  >;
+  /** The volume of a project that has this attachment in the store. */
+  findAttached(projectId: string, attachmentId: string): Promise<string | undefined>;
+}
+
+interface DiskRepair {
+  readonly detail: string;
+  readonly repair: () => Promise<string>;
+}
+
+type DiskChange = 'lost' | DiskRepair | undefined;
+
+export async function diskChange(
+  core: ComputeCore,
+  comparison: ServerComparison,
+  server: ServerRow,
+  disk: DiskRow,
+): Promise<DiskChange> {
+  const exists = (await unlessMissing(comparison.getVolume(disk.volume_id)))?.state === 'ready';
+  if (disk.kind === 'volume' || disk.kind === 'rescue') {
+    // A retired server has given up its attachments.
+    const needsNone = disk.kind === 'rescue' || server.retired_until_us !== null;
+    if (exists && (needsNone || (await comparison.hasAttachment(attachmentOf(disk)))))
+      return undefined;
+    if (disk.kind === 'volume' && disk.boot_index === 0) return 'lost';
+    // With the row, deleting the server could delete a volume that is used elsewhere by now.
+    const repair = () =>
+      whileIdle(core, server, async (transaction) => {
+        await transaction.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
+        if (disk.kind === 'rescue')
+          await changeServers(
+            core,
+            transaction,
+            (row) => [row.and({ id: server.id, mode: 'rescued' })],
+            { mode: 'normal' },
+          );
+      }).then(() => 'the volume is no longer listed on the server');
+    return { detail: `no longer has volume ${disk.volume_id}`, repair };
+  }
+  if (exists) return undefined;
+  // A rebuild makes a new volume and attaches it under the id of the disk.
+  const volumeId = await comparison.findAttached(server.project_id, disk.id);
+  if (volumeId === undefined) return 'lost';
+  const repair = () =>
+    whileIdle(core, server, async (transaction) => {
+      await transaction
+        .updateTable('compute_disk')
+        .set({ volume_id: volumeId })
+        .where('id', '=', disk.id)
+        .execute();
+    }).then(() => `its disk ${disk.device} is now volume ${volumeId}`);
+  return { detail: 'was rebuilt', repair };
+}
+
+/** Volumes that were attached after the backup. Without a disk row the server's host may not open them. */
+export async function attachedSince(
+  core: ComputeCore,
+  comparison: ServerComparison,
+  server: ServerRow,
+): Promise<DiskRepair[]> {
+  const known = (await disksOf(core.db, server.id)).map(attachmentOf);
+  const found = (await comparison.foundAttachments(server)).filter(({ id }) => !known.includes(id));
+  return found.map(({ id, volume_id, size_gib }) => ({
+    detail: `has had volume ${volume_id} attached`,
+    repair: () =>
+      whileIdle(core, server, async (transaction) => {
+        const taken = (await disksOf(transaction, server.id)).map(({ device }) => device);
+        const device = [...'bcdefghijklmnopqrstuvwxyz']
+          .map((letter) => `vd${letter}`)
+          .find((name) => !taken.includes(name));
+        if (device === undefined)
+          throw new Failure(
+            'conflict',
+            'too-many-disks',
+            `Server ${server.id} has no free device name`,
+          );
+        const disk: DiskRow = {
+          ...{ id, volume_id, size_gib, device, server_id: server.id, kind: 'volume' },
+          ...{ boot_index: null, source_id: null, image_id: null, tag: null, ...unswapped },
+          ...{ delete_on_termination: 0, connected: 0, created_at_us: core.clock.nowUs() },
+        };
+        await transaction.insertInto('compute_disk').values(disk).execute();
+      }).then(() => 'the volume is listed on the server again'),
+  }));
+}
+
+/** Refused when the server has had another operation since it was compared. */
+export function whileIdle(
+  core: ComputeCore,
+  server: ServerRow,
+  work: (transaction: Tx) => Promise<void>,
+): Promise<void> {
+  return core.change(async (transaction) => {
+    const now = await findServer(transaction, server.id);
+    if (now?.operation_id !== null || now.updated_at_us !== server.updated_at_us)
+      throw new Failure(
+        'conflict',
+        'server-busy',
+        `Server ${server.id} is being changed: try again`,
+      );
+    await work(transaction);
+  });
+}
