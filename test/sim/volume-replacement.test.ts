@@ -223,6 +223,19 @@ it.each(faults)('a $kind ends and leaves the volume as it was when $when', async
   await scene.end();
 });
 
+it('the undo of a retype whose swap is final keeps the key that the volume needs', async () => {
+  const scene = await VolumeScene.start();
+  const { volumeId, volumes, gateway } = scene;
+  gateway.create = async (wanted) => {
+    await volumes.create(wanted);
+    await volumes.settleReplacement(volumeId, wanted.replace?.id ?? '', 'new');
+    throw new Failure('conflict', 'replayed', 'The database was restored');
+  };
+  await replace(scene, 'retype');
+  expect([await scene.read(), scene.remains.keys.size]).toEqual([bytes.present, 1]);
+  await scene.end();
+});
+
 it('a reimage gives content to a volume whose creation failed', async () => {
   const scene = await VolumeScene.start();
   const { imageId, remains } = scene;

@@ -6,11 +6,11 @@
  *
  * Only `release` is past the point of no return. A failure or a cancellation before it brings the old content back.
  */
-import { askAgain, type Step, type StepContext } from '#cloud/operations';
+import { askAgain, type Step, type StepContext, unlessMissing } from '#cloud/operations';
 import { type AnyTransaction, roomOf } from '#cloud/state';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
-import type { EngineReplacement } from '../engine.ts';
+import type { EngineReplacement, EngineVolume } from '../engine.ts';
 import { releaseKey } from '../key-holders.ts';
 import { setWorked } from '../rows.ts';
 import { follow } from '../status/usage.ts';
@@ -44,7 +44,7 @@ export function replacementSteps<I extends OneVolume>(
     undo: async (step) => {
       await prepare.undo?.(step);
       const { input, operation } = step;
-      if (await hasContent(core, input.volumeId)) return undefined;
+      if ((await findContent(core, input.volumeId))?.state === 'ready') return undefined;
       // Its creation had failed, or an earlier release, which deleted the content first, began this operation.
       return {
         commit: (transaction) =>
@@ -78,7 +78,9 @@ export function fillStep<I extends OneVolume>(core: VolumeCore, filling: Filling
       const row = await theRow(core, input.volumeId);
       await core.engine.settleReplacement(row.id, operation.id, 'old');
       const { encryption_key_id: keyId } = await filling.columns(input);
-      if (keyId !== row.encryption_key_id)
+      // In a restored database, the operation may be one whose swap had become final.
+      const inUse = (await findContent(core, row.id))?.encryption?.keyId;
+      if (keyId !== row.encryption_key_id && keyId !== inUse)
         await releaseKey(core, keyId, { kind: 'volumes', id: row.id });
       return undefined;
     },
@@ -121,11 +123,6 @@ async function recordSwap(
   await follow(core, transaction, 'volume', volumeId);
 }
 
-async function hasContent({ engine }: VolumeCore, volumeId: string): Promise<boolean> {
-  try {
-    return (await engine.get(volumeId)).state === 'ready';
-  } catch (error) {
-    if (!isFailure(error, 'missing')) throw error;
-    return false;
-  }
+function findContent(core: VolumeCore, volumeId: string): Promise<EngineVolume | undefined> {
+  return unlessMissing(core.engine.get(volumeId));
 }

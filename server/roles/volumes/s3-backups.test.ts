@@ -26,7 +26,7 @@ const server = http.createServer(async (request, response) => {
     response
       .writeHead(400)
       .end('<Error><Code>RequestTimeout</Code><Message>idle</Message></Error>');
-  else response.writeHead(200).end();
+  else response.writeHead(request.url === '/b/gone' ? 404 : 200).end();
 });
 
 let place: TargetPlace;
@@ -57,4 +57,9 @@ it('sends again what S3 gave up waiting for', async () => {
   refusals = 2;
   await s3Backups(place, async () => undefined).put('o', chunks);
   expect(received.map((body) => body.length)).toEqual([200_000, 200_000, 200_000]);
+});
+
+it('tells whether an object is there', async () => {
+  const store = s3Backups(place, async () => undefined);
+  expect([await store.has('o'), await store.has('gone')]).toEqual([true, false]);
 });
