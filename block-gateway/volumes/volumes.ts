@@ -4,7 +4,6 @@ import {
   type Clock,
   type Disk,
   Failure,
-  isFailure,
   type KeptMemory,
   type Logger,
   type Metrics,
@@ -15,9 +14,8 @@ import {
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from '../volume/ciphers.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
-import { type Durability, nobody, type VolumeHead } from '../volume/head/head.ts';
-import { changeHead, findHead, missingVolume } from '../volume/head/head-row.ts';
-import { raiseEpoch } from '../volume/head/raise-epoch.ts';
+import type { VolumeHead } from '../volume/head/head.ts';
+import { missingVolume } from '../volume/head/head-row.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
 import { missingSnapshot } from '../volume/points/pin-rows.ts';
 import type { Compress } from '../volume/segments/packing.ts';
@@ -26,6 +24,7 @@ import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
 import { type BackupSource, backUp, isChangedSince } from './backups/backup.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
+import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
 import { closedElsewhere } from './elsewhere.ts';
@@ -34,7 +33,6 @@ import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import { LeftVolumes, leftHere } from './left-volumes.ts';
 import { newKey } from './new-key.ts';
 import {
-  badVolume,
   changedHead,
   checkSnapshot,
   checkWanted,
@@ -44,7 +42,6 @@ import {
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
 import { attempt, checkReady, Points, requireHead } from './points.ts';
-import { afterRevert, revertsOf } from './revert.ts';
 import type {
   Attachment,
   AttachmentCredentials,
@@ -119,6 +116,7 @@ export class VolumesOfGateway implements Volumes {
   private readonly held: OpenVolumes;
   private readonly left: LeftVolumes;
   private readonly points: Points;
+  private readonly heads: ContentHeads;
   private readonly reader: PointReader;
   private readonly maker: VolumeMaker;
   private readonly replacements: Replacements;
@@ -141,6 +139,7 @@ export class VolumesOfGateway implements Volumes {
         if (hold !== undefined) await options.holds?.release(hold);
       },
     });
+    this.heads = new ContentHeads(options, this.held, this.points);
     this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
@@ -178,10 +177,6 @@ export class VolumesOfGateway implements Volumes {
   /** Of the volume's current content. */
   private async head(id: string): Promise<VolumeHead> {
     return requireHead(await findCurrentHead(this.options.tables, id), id);
-  }
-
-  private async contentHead(content: string): Promise<VolumeHead> {
-    return requireHead(await findHead(this.options.tables, content), content);
   }
 
   private contentOf(id: string): Promise<string> {
@@ -232,7 +227,7 @@ export class VolumesOfGateway implements Volumes {
         facts: { volumeId: id, snapshot: snapshot.id },
       });
     }
-    await this.markDeleting(head);
+    await this.heads.markDeleting(head);
     await this.cut(id);
     await this.replacements.deleteSpares(id);
     await this.held.end(head.id, 'unwanted');
@@ -241,31 +236,13 @@ export class VolumesOfGateway implements Volumes {
     await this.replacements.forget(id);
   }
 
-  /** From here on nothing more can be pinned. Another attempt may do the same meanwhile: then both go on. */
-  private async markDeleting({ id, state, createdUs }: VolumeHead): Promise<void> {
-    const deleting = (present: VolumeHead): VolumeHead => {
-      // Who stood still since it read the head may find another volume under the id.
-      if (present.createdUs !== createdUs) throw missingVolume(id);
-      return { ...present, state: 'deleting' };
-    };
-    if (!this.held.has(id) || state !== 'ready') {
-      await changeHead(this.options.tables, id, deleting);
-      return;
-    }
-    try {
-      await this.alter(id, deleting);
-    } catch (error) {
-      if (!isFailure(error) || (await this.contentHead(id)).state !== 'deleting') throw error;
-    }
-  }
-
   private async cut(id: string): Promise<void> {
     for (const attachment of await this.attachments.list(id)) await this.detach(id, attachment.id);
   }
 
   async extend(id: string, wantedBytes: number): Promise<VolumeInfo> {
     const sizeBytes = wholeSize(wantedBytes);
-    const head = await this.alter((await this.head(id)).id, (present) => {
+    const head = await this.heads.alter((await this.head(id)).id, (present) => {
       if (sizeBytes < present.sizeBytes) {
         throw new Failure('invalid', 'shrink', 'A volume cannot become smaller', {
           facts: { volumeId: id, sizeBytes: present.sizeBytes, wantedBytes: sizeBytes },
@@ -281,10 +258,10 @@ export class VolumesOfGateway implements Volumes {
     checkWanted(change);
     const before = await this.head(id);
     if (change.sealed === true) {
-      await this.atRest(before, async () => {});
+      await this.heads.atRest(before, async () => {});
     }
     const changed = (present: VolumeHead) => changedHead(present, change, this.options);
-    const head = await this.alter(before.id, changed, change.durability);
+    const head = await this.heads.alter(before.id, changed, change.durability);
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
     return infoOf(head);
@@ -293,46 +270,7 @@ export class VolumesOfGateway implements Volumes {
   async rekey(id: string, keyId: string): Promise<VolumeInfo> {
     const head = await this.head(id);
     const change = await newKey(this.engine.context.keys, head, keyId);
-    return infoOf(await this.alter(head.id, change));
-  }
-
-  /** Changes the head of a content: through the open volume, so that it takes effect at once, or else the row. */
-  private async alter(
-    id: string,
-    change: (head: VolumeHead) => VolumeHead,
-    durability?: Durability,
-  ): Promise<VolumeHead> {
-    checkReady(await this.contentHead(id));
-    let isOpen = this.held.has(id);
-    if (!isOpen) {
-      const head = await changeHead(this.options.tables, id, (present) => {
-        // An opening that began meanwhile has read the row, and would not know of the change.
-        isOpen = present.gateway === this.options.gateway && this.held.has(id);
-        return isOpen ? present : change(present);
-      });
-      if (!isOpen) return head;
-    }
-    return await this.held.within(id, (volume) => volume.change(change, durability));
-  }
-
-  /** Does something while nobody has it open, and everything that was written is in the store. */
-  private async atRest<T>(
-    { id, revertedBy }: VolumeHead,
-    work: (head: VolumeHead) => Promise<T>,
-  ): Promise<T> {
-    const { held } = this;
-    const now = await held.whileClosed(id, () => this.contentHead(id));
-    // An earlier process left it open, or the store could not be reached when it was closed. After another revert it may be in use again.
-    if (now.gateway !== '' && now.revertedBy === revertedBy) await held.within(id, async () => {});
-    return await held.whileClosed(id, async () => {
-      const closed = await this.contentHead(id);
-      if (closed.gateway === this.options.gateway && closed.revertedBy === revertedBy) {
-        const sentence =
-          'The volume has writes that the store has not accepted yet; try again later';
-        throw new Failure('busy', 'volume-not-stored', sentence, { facts: { volumeId: id } });
-      }
-      return await work(closed);
-    });
+    return infoOf(await this.heads.alter(head.id, change));
   }
 
   /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */
@@ -408,29 +346,7 @@ export class VolumesOfGateway implements Volumes {
     to: { readonly snapshot: string } | { readonly atMs: number },
     revertId?: string,
   ): Promise<VolumeInfo> {
-    const { random, tables, clock } = this.options;
-    const user = `revert-${randomUuid(random)}`;
-    const before = await this.head(volume);
-    const { id } = before;
-    this.held.checkUnused(id);
-    checkReady(before);
-    if (before.sealed === true) throw badVolume('A sealed volume is never changed');
-    if (revertId !== undefined && revertsOf(before).includes(revertId)) return infoOf(before);
-    const name = 'snapshot' in to ? to.snapshot : user;
-    if ('atMs' in to)
-      await this.points.pin(before, { id: name, name: '', state: 'hidden', atMs: to.atMs });
-    const pin = await this.points.use(id, name, user);
-    try {
-      const revert = { id: revertId ?? user, pin, before };
-      const reverted = await this.atRest(before, (closed) =>
-        changeHead(tables, id, (present) =>
-          afterRevert(present, { ...revert, closed, nowUs: clock.nowUs() }),
-        ),
-      );
-      return infoOf(reverted);
-    } finally {
-      await this.points.stopUsing(id, name, user);
-    }
+    return infoOf(await this.heads.revert(await this.head(volume), to, revertId));
   }
 
   async open(id: string): Promise<OpenVolume> {
@@ -453,12 +369,12 @@ export class VolumesOfGateway implements Volumes {
     // Closing takes a moment more.
     const waitMs = settings.idleCloseMs + settings.leaseMs;
     if (!this.held.has(id))
-      await closedElsewhere({ clock, gateway, waitMs, head: () => this.contentHead(id) });
+      await closedElsewhere({ clock, gateway, waitMs, head: () => this.heads.get(id) });
     return await this.held.open(id);
   }
 
   private async openNow(id: string): Promise<Volume> {
-    checkReady(await this.contentHead(id));
+    checkReady(await this.heads.get(id));
     const volume = await this.engine.open(id, (head) =>
       this.left.check(head, this.options.gateway),
     );
@@ -510,7 +426,7 @@ export class VolumesOfGateway implements Volumes {
   ): Promise<void> {
     await this.attachments.forget(volume, attachment);
     for (const tell of this.detached) tell(volume, { attachment });
-    if (options.force === true) await this.fence(await this.contentOf(volume));
+    if (options.force === true) await this.heads.fence(await this.contentOf(volume));
   }
 
   offerAttachment(volume: string, attachment: string): Promise<AttachmentCredentials> {
@@ -537,18 +453,6 @@ export class VolumesOfGateway implements Volumes {
     return () => this.detached.delete(tell);
   }
 
-  /** Takes the volume from whichever gateway has it: what that one still sends is refused by the storage nodes. */
-  private async fence(id: string): Promise<void> {
-    const { clock, settings } = this.options;
-    await this.held.end(id);
-    const head = await raiseEpoch(this.options, id, (present) => ({
-      ...present,
-      gateway: present.gateway === '' ? '' : nobody,
-    }));
-    // What that gateway may still acknowledge, it acknowledges within its lease.
-    if (head.gateway === nobody) await clock.sleep(settings.leaseMs);
-  }
-
   async backup(request: BackupRequest): Promise<BackupRecord> {
     return await backUp(this.sourceOf(await this.head(request.volume)), request);
   }
@@ -556,7 +460,7 @@ export class VolumesOfGateway implements Volumes {
   private sourceOf(head: VolumeHead): BackupSource {
     const open = async (snapshot: string | undefined) =>
       this.openPoint(
-        await this.contentHead(head.id),
+        await this.heads.get(head.id),
         snapshot === undefined ? undefined : { snapshot },
       );
     return { context: this.engine.context, head, open };
