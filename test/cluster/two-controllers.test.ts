@@ -44,6 +44,8 @@ async function open(name: string): Promise<Controller> {
   };
   const controller = await openController(folder, context, [], opened);
   controller.operations.add([sampleWorkflow, childWorkflow]);
+  // There is no store to compare the database with.
+  controller.operations.restore.markChecked();
   return controller;
 }
 
