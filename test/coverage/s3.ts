@@ -12,6 +12,7 @@ export interface S3Row {
 }
 
 const notes: Readonly<Record<string, string>> = {
+  AbortMultipartUpload: '`x-amz-if-match-initiated-time` is refused: directory buckets only',
   CreateSession: 'directory buckets only',
   DeleteBucketAnalyticsConfiguration: 'answers that there is none',
   DeleteBucketIntelligentTieringConfiguration: 'answers that there is none',
@@ -88,6 +89,6 @@ export function s3Rows(): readonly S3Row[] {
 
 export const s3Sections: readonly string[] = [
   `At the service's root (\`POST /\`), STS and IAM for the users of a project: ${[...queryActions].sort().join(' · ')}. Every other action is answered InvalidAction.`,
-  'Answered NotImplemented: the parameters `PermissionsBoundary` and `PolicyArns`, and in policies the condition keys `aws:PrincipalTag`, `aws:RequestedRegion`, `aws:RequestTag`, `aws:ResourceTag`, `aws:TagKeys`, `aws:TokenIssueTime`, `s3:BucketTag`, `s3:InventoryAccessibleOptionalFields`, `s3:ObjectCreationOperation` and `s3:TlsVersion` (except `NumericLessThan` 1.2).',
+  'Answered NotImplemented: the parameters `PermissionsBoundary` and `PolicyArns`, and in policies the condition keys `aws:PrincipalTag`, `aws:RequestedRegion`, `aws:RequestTag`, `aws:ResourceTag`, `aws:TagKeys`, `aws:TokenIssueTime`, `s3:BucketTag`, `s3:InventoryAccessibleOptionalFields`, `s3:LocationConstraint`, `s3:ObjectCreationOperation` and `s3:TlsVersion` (except `NumericLessThan` 1.2).',
   'The last column names the modules of `proxy/s3/testing/boto3/` that call an operation; web sites, preflight requests, background work and hostile requests have `*.http.test.ts` of their own.',
 ];

@@ -17,7 +17,7 @@ const known = new Set([
   ),
   ...keys(
     's3',
-    `authType delimiter ExistingObjectTag/ if-match if-none-match LocationConstraint max-keys object-lock-legal-hold
+    `authType delimiter ExistingObjectTag/ if-match if-none-match max-keys object-lock-legal-hold
      object-lock-mode object-lock-remaining-retention-days object-lock-retain-until-date prefix RequestObjectTag/
      RequestObjectTagKeys ResourceAccount signatureAge signatureversion VersionId x-amz-acl x-amz-bucket-namespace
      x-amz-content-sha256 x-amz-copy-source x-amz-grant-full-control x-amz-grant-read x-amz-grant-read-acp
@@ -45,7 +45,10 @@ const known = new Set([
 /** AWS would have a value for these, and this server has none. */
 const unevaluated = new Set([
   ...keys('aws', 'PrincipalTag/ RequestedRegion RequestTag/ ResourceTag/ TagKeys TokenIssueTime'),
-  ...keys('s3', 'BucketTag/ InventoryAccessibleOptionalFields ObjectCreationOperation TlsVersion'),
+  ...keys(
+    's3',
+    'BucketTag/ InventoryAccessibleOptionalFields LocationConstraint ObjectCreationOperation TlsVersion',
+  ),
 ]);
 
 /** Services and identity providers whose keys AWS and MinIO allow beside S3's actions; a provider may be a host name. */

@@ -251,3 +251,12 @@ test.each(['/docs/key?versionid=null', '/docs/key?upload-id=1', '/docs?Lifecycle
     expect((await send(world, { path: '/docs/key' })).text).toBe('x');
   },
 );
+
+test.each([
+  ['DELETE', '/docs/big?uploadId=UPLOAD', 'x-amz-if-match-initiated-time', 501],
+  ['PUT', '/docs/held', 'x-amz-object-lock-event-hold', 501],
+  ['PUT', '/unlocked', 'x-amz-bucket-object-lock-enabled', 400],
+])('%s %s with a %s that is not understood is refused', async (method, path, header, status) => {
+  const asked = { method, path: path.replace('UPLOAD', uploadId), headers: { [header]: 'ON' } };
+  expect((await send(world, asked)).status).toBe(status);
+});

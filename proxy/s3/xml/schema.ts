@@ -72,6 +72,7 @@ function problemOf(element: XmlElement, shape: Shape, path: string): string | un
     return `${path} holds elements only, not the text "${shortened(value)}"`;
   if (words !== undefined && !words.includes(value.toLowerCase()))
     return `${path} must be ${words[0]} or ${words[1]}, not "${shortened(value)}"`;
+  if (children === undefined && element.elements.length === 0) return undefined;
   return problemOfChildren(element, children ?? {}, path);
 }
 

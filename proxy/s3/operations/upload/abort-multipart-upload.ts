@@ -1,11 +1,18 @@
 /** AbortMultipartUpload. */
+
 import { openBucket } from '../../access/access.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply } from '../../reply/reply.ts';
+import { S3Failure } from '../../reply/s3-failure.ts';
 import { uploadRef } from '../../request/upload-id.ts';
+
+const initiatedHeader = 'x-amz-if-match-initiated-time';
 
 export const abortMultipartUpload: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:AbortMultipartUpload');
+  // S3 has this condition for directory buckets only. Ignoring it could abort another upload than was meant.
+  if (request.head.headers.has(initiatedHeader))
+    throw new S3Failure('NotImplemented', { details: { Header: initiatedHeader } });
   await services.objects.uploads.abort(uploadRef(request, container));
   return emptyReply(204);
 };
