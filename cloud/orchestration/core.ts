@@ -30,6 +30,12 @@ export interface ServiceReply {
   readonly status: number;
   readonly body: unknown;
   readonly requestId: string | undefined;
+  /** Of the object store: header names are in lower case, and `url` is what paths are appended to. */
+  readonly raw?: {
+    readonly url: string;
+    readonly headers: Readonly<Record<string, string>>;
+    readonly text: string;
+  };
 }
 
 /** The other services of this cloud, asked within the process. */

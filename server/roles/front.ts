@@ -237,7 +237,12 @@ export async function openFront(
   const metering = openMetering({ ...controller, tables: cluster.tables }, context, opened);
   const billing = openBilling(controller, context, opened);
   const stackParts = { ...controller, objects, billing, readings: metering.readings };
-  const stacks = openStacks(stackParts, context, endpoints, opened);
+  const stacks = openStacks(
+    { ...stackParts, swiftDoor: (...call) => swift.serve(...call) },
+    context,
+    endpoints,
+    opened,
+  );
   controller.onSignal((signal) => stacks.takeSignal(signal));
   controller.onDeploymentsAsked((guest) => stacks.deploymentsFor(guest));
   const alarms = openAlarms(

@@ -24,6 +24,7 @@ export function withImplicit(resources: Definitions): Definitions {
 const needsWay = new Set([
   ...['OS::Neutron::FloatingIP', 'OS::Neutron::FloatingIPAssociation'],
   ...['OS::Neutron::ExtraRoute', 'OS::Neutron::ExtraRouteSet'],
+  'OS::Neutron::FloatingIPPortForward',
 ]);
 
 /** It is not known which subnet an address will be of, so all of the network are made before. */

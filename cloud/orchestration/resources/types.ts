@@ -9,7 +9,7 @@ import { StackBody } from '../stacks/request.ts';
 import { contentFrom } from '../stacks/request-content.ts';
 import { cfnFormats, cfnFunctions } from '../template/cloud-formation.ts';
 import type { Constraint } from '../template/constraints.ts';
-import { type Environment, typeFor as standsFor } from '../template/environment.ts';
+import { type Environment, typeFor as standsFor, typeFor } from '../template/environment.ts';
 import { describeFunction } from '../template/functions/descriptions.ts';
 import { knownOf } from '../template/known.ts';
 import type { Parameter } from '../template/parameters.ts';
@@ -100,7 +100,7 @@ function listTypes(request: Request) {
 
 function typeNamed(request: Request): ResourceType {
   const name = parameter(request, 'type_name');
-  const type = resourceTypes.get(name);
+  const type = resourceTypes.get(typeFor({}, name, ''));
   if (type === undefined) throw notFound('Resource Type', name);
   return type;
 }

@@ -8,6 +8,7 @@ import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { contentWithin } from '../things/nested.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
+import { resourceTypes } from '../types/all.ts';
 import {
   adjusted,
   affordable,
@@ -71,7 +72,10 @@ export async function scaleOnTime(
   });
 }
 
-export const propertiesOf = ({ state }: ThingRecord): ValueMap => state.applied ?? state.wanted;
+export function propertiesOf({ row, state }: ThingRecord): ValueMap {
+  const properties = state.applied ?? state.wanted;
+  return resourceTypes.get(row.stands_for)?.asScaling?.(properties, state.data) ?? properties;
+}
 
 function groupOf(view: StackView, policy: ThingRecord): ThingRecord {
   const named = textOf(at(propertiesOf(policy), 'auto_scaling_group_id') ?? '');

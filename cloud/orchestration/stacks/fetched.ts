@@ -55,7 +55,7 @@ function exactly(body: StackRequest): StackRequest {
   return { ...body, ...Object.fromEntries(exact.filter(([, value]) => isMap(value))) };
 }
 
-async function templateAt(
+export async function templateAt(
   templates: TemplateStore,
   url: string,
   reader: TemplateReader,

@@ -187,7 +187,9 @@ async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): P
   if (refusal !== undefined) return { refusal, losses: [] };
   if (effect === 'none') return { refusal, losses: await lostInCleanup(view, thing) };
   if (effect === 'replace') {
-    const losses = await lostWith(view, thing);
+    const isSameType = thing.row.stands_for === type.name;
+    const isKept = isSameType && type.holds?.isTakenOver?.(thing.state.applied ?? {}, after);
+    const losses = isKept === true ? [] : await lostWith(view, thing);
     const isCertain = reason !== undefined || known.some(({ replaces }) => replaces);
     return { refusal, losses: isCertain ? losses : uncertain(losses) };
   }

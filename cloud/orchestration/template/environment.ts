@@ -108,6 +108,12 @@ function joined(one: ValueMap, other: ValueMap): ValueMap {
   return both;
 }
 
+/** The older names in Heat's default environment. A stack's own environment overrides them. */
+const defaultRegistry: ValueMap = {
+  'OS::Quantum*': 'OS::Neutron*',
+  'OS::Ceilometer::Gnocchi*': 'OS::Aodh::Gnocchi*',
+};
+
 /** What stands for a type here: another type, or a file with a template. The longest name with a `*` that fits counts. */
 export function typeFor(
   registry: ValueMap,
@@ -122,7 +128,7 @@ export function typeFor(
   let found = type;
   // A name may lead to another one, and never for ever.
   for (let step = 0; step < 8; step++) {
-    const next = [...special.map(([, entry]) => entry), registry]
+    const next = [...special.map(([, entry]) => entry), registry, defaultRegistry]
       .map((one) => mapped(one, found))
       .find((one) => one !== undefined);
     if (next === undefined || next === found) return found;

@@ -5,6 +5,7 @@ import type { StackCore } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
 import { deploymentsFor } from '../deployments/of-thing.ts';
 import type { Content } from '../stacks/content.ts';
+import { templateAt } from '../stacks/fetched.ts';
 import type { StackRow } from '../tables.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type {
@@ -13,6 +14,7 @@ import type {
   NestedStacks,
   Removal,
   ServiceRequest,
+  Sibling,
   Signalling,
   Thing,
 } from '../types/type.ts';
@@ -103,6 +105,16 @@ export class LiveThing implements Thing {
     );
   }
 
+  async templateAt(url: string): Promise<string> {
+    const { core, stack, content, token } = this.around;
+    const sent = Object.hasOwn(content.files, url) ? content.files[url] : undefined;
+    if (sent !== undefined) return sent;
+    return await templateAt(core.templates, url, {
+      token: token ?? (await tokenFor(core, this.record.row.delegation, stack)),
+      projectId: stack.project_id,
+    });
+  }
+
   // An arrow: types that wrap others call it on an object that inherits from this one.
   readonly created = (physicalId: string): void => {
     this.createdId = physicalId;
@@ -143,6 +155,18 @@ export class LiveThing implements Thing {
 
   isOfStack(physicalId: string): boolean {
     return this.around.siblings.some((one) => one.row.physical_id === physicalId);
+  }
+
+  othersWith(physicalId: string): Sibling[] {
+    return this.around.siblings
+      .filter(({ id, row }) => id !== this.id && row.physical_id === physicalId)
+      .map(({ row, state }) => ({
+        type: row.stands_for,
+        isGoing: row.action === 'DELETE',
+        properties: state.applied ?? state.wanted,
+        data: state.data,
+        metadata: state.metadata,
+      }));
   }
 
   get nested(): NestedStacks {

@@ -55,6 +55,10 @@ const places: Readonly<Record<Lookup, Place>> = {
   'cinder.snapshot': volume('snapshot', 'snapshots', 'VolumeSnapshot'),
   'cinder.backup': volume('backup', 'backups', 'Volume backup'),
   'cinder.vtype': { ...volume('volume_type', 'types', 'VolumeType'), many: 'volume_types' },
+  'cinder.qos_specs': {
+    ...volume('qos_specs', 'qos-specs', 'QoS specs'),
+    ...{ many: 'qos_specs', byName: () => '/qos-specs' },
+  },
   'neutron.network': network('network', 'network'),
   'neutron.subnet': network('subnet', 'subnet'),
   'neutron.port': network('port', 'port'),

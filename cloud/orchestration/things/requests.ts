@@ -30,6 +30,7 @@ export async function askService(
   const reply = await core.call({
     ...{ token: await asker.token(), service, method, path },
     headers: {
+      ...request.headers,
       ...(header === undefined ? {} : { 'openstack-api-version': header }),
       ...(contentType === undefined ? {} : { 'content-type': contentType }),
       ...(accept === undefined ? {} : { accept }),
@@ -39,6 +40,7 @@ export async function askService(
     },
     ...(body === undefined ? {} : { body }),
   });
+  if (reply.status < 300 && reply.raw !== undefined) return { status: reply.status, ...reply.raw };
   if (reply.status < 300 && typeof reply.body === 'string') return { text: reply.body };
   if (reply.status < 300) return isMap(reply.body) ? reply.body : {};
   if (reply.status === 404 && (method === 'GET' || method === 'DELETE')) return undefined;
@@ -53,6 +55,7 @@ function refusal({ status, body, requestId }: ServiceReply): Failure {
     404: 'missing',
     409: 'conflict',
     429: 'busy',
+    498: 'busy',
     503: 'busy',
   };
   const name = names[status] ?? `HTTP ${status}`;

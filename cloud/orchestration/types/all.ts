@@ -8,8 +8,14 @@ import {
   ec2Volume,
   ec2VolumeAttachment,
 } from './cfn/ec2.ts';
+import { awsScalingGroup, awsScalingPolicy, instanceGroup } from './cfn/groups.ts';
 import { iamAccessKey, iamUser } from './cfn/iam.ts';
+import { launchConfiguration } from './cfn/launch-configuration.ts';
+import { networkInterface } from './cfn/network-interface.ts';
+import { cfnStack } from './cfn/stack.ts';
+import { vpcTypes } from './cfn/vpc.ts';
 import { cfnCondition, cfnHandle, updateHandle } from './cfn/wait-conditions.ts';
+import { hostAggregate } from './compute/aggregate.ts';
 import { keyPair, serverGroup } from './compute/parts.ts';
 import { server } from './compute/server.ts';
 import { delay, resourceChain } from './heat/chains.ts';
@@ -36,6 +42,7 @@ import { glanceImage, webImage } from './image/images.ts';
 import { encryptedVolumeType, flavor, subnetPool, volumeType } from './kinds.ts';
 import { net, router, routerInterface, subnet } from './network/networks.ts';
 import { novaFloatingIp, novaFloatingIpAssociation, routerGateway } from './network/older.ts';
+import { portForward } from './network/port-forward.ts';
 import {
   floatingIp,
   floatingIpAssociation,
@@ -46,8 +53,14 @@ import {
 import { qosPolicy, qosRules } from './network/qos.ts';
 import { extraRoute, extraRouteSet } from './network/routes.ts';
 import { addressScope, providerNet, rbacPolicy, trunk } from './network/shared.ts';
+import { bucket, container } from './object/containers.ts';
+import { swiftSignal, swiftSignalHandle } from './object/signals.ts';
+import { quotaTypes } from './quotas.ts';
+import { secretContainers } from './secret/containers.ts';
+import { order } from './secret/orders.ts';
 import { secret } from './secret/secrets.ts';
 import type { ResourceType } from './type.ts';
+import { qosAssociation, qosSpecs } from './volume/qos-specs.ts';
 import { volume, volumeAttachment } from './volume/volumes.ts';
 
 const all: readonly ResourceType[] = [
@@ -64,6 +77,10 @@ const all: readonly ResourceType[] = [
   ...[structuredDeployment, structuredDeploymentGroup],
   ...[autoScalingGroup, scalingPolicy, ec2Instance, ec2SecurityGroup],
   ...[ec2Volume, ec2VolumeAttachment, ec2Address, ec2AddressAssociation, iamUser, iamAccessKey],
+  ...[launchConfiguration, instanceGroup, awsScalingGroup, awsScalingPolicy],
+  ...[container, bucket, swiftSignalHandle, swiftSignal, hostAggregate, ...quotaTypes],
+  ...[cfnStack, ...vpcTypes, networkInterface, portForward, qosSpecs, qosAssociation],
+  ...[...secretContainers, order],
   ...alarmTypes,
   ...[waitCondition, waitConditionHandle, updateHandle, cfnCondition, cfnHandle],
 ];

@@ -22,6 +22,7 @@ export type Lookup =
   | 'cinder.snapshot'
   | 'cinder.backup'
   | 'cinder.vtype'
+  | 'cinder.qos_specs'
   | 'neutron.network'
   | 'neutron.subnet'
   | 'neutron.port'
@@ -68,6 +69,11 @@ export const list = (item?: Property, more: More = {}): Property =>
 export const oneOf = (values: readonly Value[], more: More = {}): Property =>
   text({ constraints: [{ allowed_values: values }], ...more });
 export const found = (finds: Lookup, more: More = {}): Property => text({ finds, ...more });
+
+/** A property that Heat declares and that cannot be honored: any value but an empty one is refused. */
+export const unsupported = (why: string): More => ({
+  constraints: [{ length: { max: 0 }, description: `This property is not supported: ${why}` }],
+});
 
 /** In place, with what is within. */
 export const inPlace = { updates: true } as const;

@@ -9,7 +9,8 @@ export type Service =
   | 'network'
   | 'identity'
   | 'key_manager'
-  | 'alarming';
+  | 'alarming'
+  | 'object_store';
 
 /** One resource of a stack, as its type sees it. */
 export interface Thing {
@@ -37,6 +38,8 @@ export interface Thing {
   readonly successor: string | undefined;
   /** Whether something of this physical id belongs to the stack. */
   isOfStack(physicalId: string): boolean;
+  /** The other resources of the stack that have this physical id. */
+  othersWith(physicalId: string): readonly Sibling[];
   /** Names of things of services are ids here. */
   readonly properties: ValueMap;
   /** Before the change that is under way. */
@@ -59,12 +62,20 @@ export interface Thing {
    * out once for each `step` of an action, however often it is asked.
    */
   ask(request: ServiceRequest): Promise<ValueMap | undefined>;
+  /** From the stack's files, or from where a request's `template_url` may point. */
+  templateAt(url: string): Promise<string>;
   readonly nested: NestedStacks;
   readonly configs: Configs;
   readonly deployments: Deployments;
   signalling(): Signalling;
   /** What another resource of this stack keeps; by its row's id. */
   dataOf(id: string): Promise<ValueMap | undefined>;
+}
+
+export interface Sibling extends Pick<Thing, 'properties' | 'data' | 'metadata'> {
+  readonly type: string;
+  /** Its deletion has begun, or has failed. */
+  readonly isGoing: boolean;
 }
 
 export type Removal = 'requested' | 'retired' | 'discarded';
@@ -89,6 +100,8 @@ export interface ServiceRequest {
   readonly contentType?: string;
   /** Of the answer, where it is not JSON: its `text` is all that there is. */
   readonly accept?: string;
+  /** For the object store, which keeps its settings in headers. It answers with `status`, `headers`, `text` and its own `url`. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** Tells apart POSTs of one action. */
   readonly step?: string;
 }
@@ -196,6 +209,8 @@ export interface HeldData {
   what(properties: ValueMap): string | undefined;
   /** Its `remove` keeps the resource restorable when an update removes it. */
   readonly isRestorable?: true;
+  /** Whether a replacement with the properties `after` takes the data over. */
+  isTakenOver?(before: ValueMap, after: ValueMap): boolean;
   /** The data that a change in place overwrites, if any. */
   overwritten?(before: ValueMap, after: ValueMap, changed: readonly string[]): string | undefined;
 }
@@ -267,6 +282,8 @@ export interface ResourceType {
   readonly isDeployment?: true;
   /** Its signals change the size of a group. */
   readonly isScaling?: true;
+  /** Of a group or policy with other property names: its properties as those of `OS::Heat::AutoScalingGroup` or `OS::Heat::ScalingPolicy`. */
+  asScaling?(properties: ValueMap, data: ValueMap): ValueMap;
   /** Data of the type after a signal, or a refusal. */
   signal?(data: ValueMap, details: Value): { readonly data: ValueMap; readonly reason: string };
   /** Why these properties, right each by itself, do not go together. */

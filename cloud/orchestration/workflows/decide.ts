@@ -76,7 +76,7 @@ export async function decide(view: StackView): Promise<Decision> {
 
 /** It waits for somebody's word, which may never come. */
 const isPatient = (thing: ThingRecord) =>
-  thing.row.stands_for.endsWith('::WaitCondition') || hookOf(thing) !== undefined;
+  /::(WaitCondition|SwiftSignal)$/.test(thing.row.stands_for) || hookOf(thing) !== undefined;
 
 const aborted = (thing: ThingRecord): ThingRecord =>
   withChange(thing, { status: 'FAILED', reason: `${thing.action} aborted` });

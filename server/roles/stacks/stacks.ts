@@ -1,5 +1,5 @@
 /** Stacks: other services are asked within the process, by the right of whoever changed a stack last. */
-import type { AskNeighbour } from '#cloud/api';
+import type { AskNeighbour, Door } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';
 import {
@@ -14,12 +14,15 @@ import type { Endpoints } from '../../cloud-types.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import type { Billing } from '../metering/billing.ts';
+import { objectStoreCalls } from './object-store-calls.ts';
 import { templateStore } from './template-store.ts';
 
 type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | 'ask'> & {
   readonly objects: ObjectService;
   readonly billing: Pick<Billing, 'hourlyPrice'>;
   readonly readings: Readings;
+  /** Swift's handler, which exists before any operation runs. */
+  readonly swiftDoor: Door;
 };
 
 /** Between two looks at the schedules of scaling groups. */
@@ -35,7 +38,7 @@ export function openStacks(
   const log = context.log.child({ room: 'orchestration' });
   const orchestration = createOrchestration({
     ...{ state, operations, sealer, delegations: identity },
-    call: callsTo(endpoints, ask),
+    call: callsTo(endpoints, ask, objectStoreCalls(endpoints, parts.swiftDoor)),
     templates: templateStore({ objects, identity, endpoints }, context),
     hourlyPrice: billing.hourlyPrice,
     loadHistory: loadIn(readings),
@@ -69,8 +72,10 @@ const loadIn =
     }));
   };
 
-function callsTo(endpoints: Endpoints, ask: AskNeighbour): CallService {
-  return async ({ token, service, method, path, headers, body }) => {
+function callsTo(endpoints: Endpoints, ask: AskNeighbour, objectStore: CallService): CallService {
+  return async (call) => {
+    const { token, service, method, path, headers, body } = call;
+    if (service === 'object_store') return await objectStore(call);
     const { host, pathname } = new URL(endpoints[service]);
     const reply = await ask({
       ...{ method, path: `${pathname}${path}` },

@@ -4,7 +4,20 @@ import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../temp
 import { server } from '../compute/server.ts';
 import { mime, mimePart, partsOf } from '../heat/mime.ts';
 import { securityGroup } from '../network/ports.ts';
-import { fixed, found, inPlace, integer, list, map, needed, type Schema, text } from '../schema.ts';
+import {
+  boolean,
+  fixed,
+  found,
+  inPlace,
+  integer,
+  list,
+  map,
+  needed,
+  number,
+  type Schema,
+  text,
+  unsupported,
+} from '../schema.ts';
 import { type Act, done, type ResourceType, type Thing } from '../type.ts';
 import { volume, volumeAttachment } from '../volume/volumes.ts';
 
@@ -17,7 +30,7 @@ interface Renamed {
   readonly attribute?: NonNullable<ResourceType['attribute']>;
 }
 
-function renamed({ of, told, ...declared }: Renamed): ResourceType {
+export function renamed({ of, told, ...declared }: Renamed): ResourceType {
   const as = (thing: Thing): Thing =>
     Object.create(thing, {
       properties: { value: told(thing.properties) },
@@ -50,7 +63,7 @@ const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
 };
 
 /** Without what was not said. */
-const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
+export const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
   Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
@@ -58,10 +71,54 @@ const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
 /** As upstream: whoever has the key logs in by this name, whatever the image calls its user. */
 const userPart = mimePart('#cloud-config\nuser: ec2-user\n', 'cloud-config');
 
+export const noEquivalent = unsupported('Heat does not implement it either');
+
+export const blockDeviceMappings = list(
+  map({
+    DeviceName: text(needed),
+    Ebs: map(
+      {
+        DeleteOnTermination: boolean({ default: true }),
+        Iops: number(noEquivalent),
+        SnapshotId: found('cinder.snapshot', needed),
+        VolumeSize: text({ constraints: [{ allowed_pattern: '[0-9]+' }] }),
+        VolumeType: text(noEquivalent),
+      },
+      needed,
+    ),
+    NoDevice: map(undefined, noEquivalent),
+    VirtualName: text(noEquivalent),
+  }),
+);
+
+export const mapsIn = (all: Value | undefined): ValueMap[] =>
+  isList(all) ? all.filter(isMap) : [];
+
+const snapshotDisks = (mappings: Value | undefined): ValueMap[] =>
+  mapsIn(mappings).map(({ DeviceName: name, Ebs: ebs }) => {
+    const { SnapshotId: id, VolumeSize: size, DeleteOnTermination: goes } = isMap(ebs) ? ebs : {};
+    return given({
+      ...{ device_name: name, snapshot_id: id, delete_on_termination: goes },
+      volume_size: size === undefined ? undefined : Number(size),
+      boot_index: /^(\/dev\/)?[a-z]+da$/.test(textOf(name ?? '')) ? 0 : -1,
+    });
+  });
+
+/** A key that is repeated has a list of values. */
+function hintsOf(pairs: Value | undefined): ValueMap | undefined {
+  const byKey = Map.groupBy(mapsIn(pairs), ({ Key: key = '' }) => textOf(key));
+  const hints = [...byKey].map(([key, all]): [string, Value] => {
+    const values = all.map(({ Value: value = '' }) => value);
+    return [key, values.length === 1 ? (values[0] ?? '') : values];
+  });
+  return hints.length === 0 ? undefined : Object.fromEntries(hints);
+}
+
 export const ec2Instance = renamed({
   ...{ name: 'AWS::EC2::Instance', of: server },
   properties: {
     AvailabilityZone: text(),
+    BlockDeviceMappings: blockDeviceMappings,
     ImageId: found('glance.image', needed),
     InstanceType: found('nova.flavor', { ...needed, ...inPlace }),
     KeyName: found('nova.keypair'),
@@ -89,6 +146,12 @@ export const ec2Instance = renamed({
     const plugged = (isList(ports) ? ports : []).map((one) => ({
       port: isMap(one) ? (one.NetworkInterfaceId ?? null) : one,
     }));
+    const disks = [
+      ...snapshotDisks(properties.BlockDeviceMappings),
+      ...mapsIn(volumes).map(({ Device: name = '', VolumeId: id = '' }) => ({
+        ...{ device_name: name, volume_id: id, boot_index: -1 },
+      })),
+    ];
     const networks = subnet === undefined ? plugged : [{ subnet }, ...plugged];
     return {
       ...given({
@@ -96,17 +159,10 @@ export const ec2Instance = renamed({
         ...{ flavor: properties.InstanceType, key_name: properties.KeyName },
         user_data: mime([userPart, ...partsOf(textOf(properties.UserData ?? ''))]),
         networks: networks.length === 0 ? undefined : networks,
+        scheduler_hints: hintsOf(properties.NovaSchedulerHints),
       }),
       ...{ metadata: metadataOf(properties), security_groups: groups },
-      ...(isList(volumes)
-        ? {
-            block_device_mapping_v2: volumes
-              .filter(isMap)
-              .map(({ Device: name = '', VolumeId: id = '' }) => ({
-                ...{ device_name: name, volume_id: id, boot_index: -1 },
-              })),
-          }
-        : {}),
+      ...(disks.length === 0 ? {} : { block_device_mapping_v2: disks }),
     };
   },
   attribute: async (thing, name) => {

@@ -1,0 +1,210 @@
+/** Groups of EC2 instances and their policies: `OS::Heat::AutoScalingGroup` and `OS::Heat::ScalingPolicy` under CloudFormation's names. */
+import { problem } from '../../template/problem.ts';
+import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
+import { stackActs } from '../heat/within.ts';
+import {
+  found,
+  inPlace,
+  integer,
+  list,
+  map,
+  needed,
+  oneOf,
+  type Schema,
+  text,
+  unsupported,
+} from '../schema.ts';
+import { type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { ec2Instance, given, mapsIn, noEquivalent } from './ec2.ts';
+import { launchedBy, likeServer } from './launch-configuration.ts';
+
+interface Group {
+  readonly name: string;
+  readonly properties: Schema;
+  /** The key of rolling updates in its update policy. */
+  readonly policy: string;
+  /** Metadata keys by which alarms find the members. */
+  readonly tags: readonly string[];
+  sizes(properties: ValueMap): ValueMap;
+  readonly refuses?: NonNullable<ResourceType['refuses']>;
+}
+
+const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
+const size = { ...inPlace, constraints: [{ range: { min: 0, max: 1_000 } }] };
+const duration = 'PT(?:(\\d+)H)?(?:(\\d+)M)?(?:(\\d+)S)?';
+
+const rollingUpdate = map({
+  MaxBatchSize: integer({ default: 1, ...atLeast(1) }),
+  MinInstancesInService: integer({ default: 0, ...atLeast(0) }),
+  PauseTime: text({
+    default: 'PT0S',
+    constraints: [{ allowed_pattern: duration, description: 'PauseTime has the form PT#H#M#S' }],
+  }),
+});
+
+function rollingOf(policy: Value | undefined): ValueMap | undefined {
+  if (!isMap(policy)) return undefined;
+  const [, hours = 0, minutes = 0, seconds = 0] =
+    new RegExp(duration).exec(textOf(policy.PauseTime ?? '')) ?? [];
+  const pause = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
+  if (pause > 3_600) throw problem('Maximum PauseTime is 1 hour.');
+  return given({
+    ...{ max_batch_size: policy.MaxBatchSize, min_in_service: policy.MinInstancesInService },
+    pause_time: pause,
+  });
+}
+
+/** What is looked up once for a group: its zone, and the server that its members are like. */
+async function originOf(thing: Thing): Promise<ValueMap> {
+  const { AvailabilityZones: listed, InstanceId: server } = thing.properties;
+  const answer = await thing.ask({
+    service: 'compute',
+    method: 'GET',
+    path: '/os-availability-zone',
+  });
+  const zones = mapsIn(answer?.availabilityZoneInfo).map(({ zoneName }) => zoneName);
+  return {
+    // Heat does not read the list, so templates name zones of other clouds too.
+    ...given({
+      AvailabilityZone: (isList(listed) ? listed : []).find((one) => zones.includes(one)),
+    }),
+    ...(server === undefined ? {} : await likeServer(thing, server)),
+  };
+}
+
+function memberOf(group: Group, thing: Thing): ValueMap {
+  const {
+    LaunchConfigurationName: name,
+    VPCZoneIdentifier: subnets,
+    Tags: tags,
+  } = thing.properties;
+  const launched = name === undefined ? undefined : launchedBy(thing, textOf(name));
+  const isMetered = mapsIn(tags).some(({ Key: key = '' }) => textOf(key).startsWith('metering.'));
+  const added = [...(isMetered ? [] : ['metering.groupname']), ...group.tags];
+  const properties = {
+    ...(isMap(thing.data.origin) ? thing.data.origin : {}),
+    ...launched?.properties,
+    ...given({ SubnetId: isList(subnets) ? subnets[0] : undefined }),
+    Tags: [...mapsIn(tags), ...added.map((key) => ({ Key: key, Value: thing.id }))],
+  };
+  return given({ type: ec2Instance.name, properties, metadata: launched?.metadata ?? undefined });
+}
+
+/** The same resource with the properties of an `OS::Heat::AutoScalingGroup`. */
+function asScalingGroup(group: Group, thing: Thing): Thing {
+  const { properties, before, data, policy } = thing;
+  const own = given({
+    resource: memberOf(group, thing),
+    rolling_updates: rollingOf(policy[group.policy]),
+  });
+  // After a failed update the members have either definition.
+  const isSure = (before.LaunchConfigurationName ?? before.InstanceId) !== undefined;
+  const former = given({ ...group.sizes(before), resource: isSure ? data.resource : undefined });
+  return Object.create(thing, {
+    properties: { value: { ...group.sizes(properties), ...own } },
+    before: { value: Object.keys(before).length === 0 ? {} : former },
+  }) as Thing;
+}
+
+async function settleGroup(group: Group, thing: Thing): Promise<Progress> {
+  if (thing.data.origin === undefined) return waiting({ data: { origin: await originOf(thing) } });
+  const scaling = asScalingGroup(group, thing);
+  const news = await autoScalingGroup.create(scaling);
+  const resource = scaling.properties.resource ?? null;
+  return news.done ? { ...news, data: { ...news.data, resource } } : news;
+}
+
+const groupType = (group: Group): ResourceType => ({
+  name: group.name,
+  properties: {
+    AvailabilityZones: list(undefined, needed),
+    LoadBalancerNames: list(undefined, unsupported('this cloud has no load balancers')),
+    Tags: list(map({ Key: text(needed), Value: text(needed) })),
+    ...group.properties,
+  },
+  attributes: { InstanceList: 'The IP addresses of the members, separated by commas.' },
+  policies: { [group.policy]: rollingUpdate },
+  ...(group.refuses === undefined ? {} : { refuses: group.refuses }),
+  ...stackActs((thing) => settleGroup(group, thing)),
+  withinAfter: async (thing) =>
+    (await autoScalingGroup.withinAfter?.(asScalingGroup(group, thing))) ?? {
+      ...{ template: {}, parameters: {} },
+    },
+  asScaling: (properties, { resource = {} }) => ({ ...group.sizes(properties), resource }),
+  attribute: async (thing) => {
+    const found = await autoScalingGroup.attribute?.(thing, 'outputs_list', ['PublicIp']);
+    const addresses = isMap(found) ? found.PublicIp : undefined;
+    return (isList(addresses) ? addresses.map(textOf).join(',') : '') || null;
+  },
+});
+
+export const instanceGroup = groupType({
+  ...{ name: 'OS::Heat::InstanceGroup', policy: 'RollingUpdate', tags: [] },
+  properties: {
+    LaunchConfigurationName: text({ ...needed, ...inPlace }),
+    Size: integer({ ...needed, ...size }),
+  },
+  sizes: ({ Size: count }) => given({ min_size: count, max_size: count }),
+});
+
+const scalingSizes = (properties: ValueMap): ValueMap =>
+  given({
+    ...{ min_size: properties.MinSize, max_size: properties.MaxSize },
+    ...{ desired_capacity: properties.DesiredCapacity, cooldown: properties.Cooldown },
+  });
+
+export const awsScalingGroup = groupType({
+  ...{ name: 'AWS::AutoScaling::AutoScalingGroup', policy: 'AutoScalingRollingUpdate' },
+  tags: ['metering.AutoScalingGroupName'],
+  properties: {
+    Cooldown: integer(inPlace),
+    DesiredCapacity: integer(size),
+    HealthCheckGracePeriod: integer(noEquivalent),
+    HealthCheckType: text(noEquivalent),
+    InstanceId: found('nova.server'),
+    LaunchConfigurationName: text(inPlace),
+    MaxSize: integer({ ...needed, ...inPlace, ...atLeast(0) }),
+    MinSize: integer({ ...needed, ...size }),
+    VPCZoneIdentifier: list(text(), {
+      constraints: [{ length: { max: 1 }, description: 'VPCZoneIdentifier takes one subnet' }],
+    }),
+  },
+  sizes: scalingSizes,
+  refuses: (properties) =>
+    (properties.InstanceId === undefined) === (properties.LaunchConfigurationName === undefined)
+      ? "Either 'InstanceId' or 'LaunchConfigurationName' must be provided."
+      : autoScalingGroup.refuses?.(scalingSizes(properties)),
+});
+
+const adjustments: ValueMap = {
+  ChangeInCapacity: 'change_in_capacity',
+  ExactCapacity: 'exact_capacity',
+  PercentChangeInCapacity: 'percent_change_in_capacity',
+};
+
+export const awsScalingPolicy: ResourceType = {
+  ...scalingPolicy,
+  name: 'AWS::AutoScaling::ScalingPolicy',
+  properties: {
+    AdjustmentType: oneOf(Object.keys(adjustments), { ...needed, ...inPlace }),
+    AutoScalingGroupName: text(needed),
+    Cooldown: integer(inPlace),
+    MinAdjustmentStep: integer({ ...inPlace, ...atLeast(0) }),
+    ScalingAdjustment: integer({ ...needed, ...inPlace }),
+  },
+  attributes: { AlarmUrl: 'The URL that an alarm signals.' },
+  refuses: ({ AdjustmentType: type, MinAdjustmentStep: step }) =>
+    step !== undefined && type !== 'PercentChangeInCapacity'
+      ? 'MinAdjustmentStep property should only be specified for AdjustmentType with value PercentChangeInCapacity.'
+      : undefined,
+  reference: (thing) => thing.signalling().guestUrl,
+  asScaling: (properties) =>
+    given({
+      adjustment_type: adjustments[textOf(properties.AdjustmentType ?? '')],
+      auto_scaling_group_id: properties.AutoScalingGroupName,
+      cooldown: properties.Cooldown,
+      min_adjustment_step: properties.MinAdjustmentStep,
+      scaling_adjustment: properties.ScalingAdjustment,
+    }),
+};

@@ -1,0 +1,68 @@
+/** What the servers of a group are created from. It exists only in its stack, where groups look it up by its reference. */
+import { createHash } from 'node:crypto';
+import { problem } from '../../template/problem.ts';
+import { isEqual, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { gone } from '../entity.ts';
+import { found, list, map, needed, text } from '../schema.ts';
+import { done, type ResourceType, type Thing } from '../type.ts';
+import { blockDeviceMappings, given, mapsIn, noEquivalent } from './ec2.ts';
+
+/** The properties of an `AWS::EC2::Instance` like this server. */
+export async function likeServer(thing: Thing, id: Value): Promise<ValueMap> {
+  const path = `/servers/${encodeURIComponent(textOf(id))}`;
+  const server = (await thing.ask({ service: 'compute', method: 'GET', path }))?.server;
+  if (!isMap(server)) throw gone(`server ${textOf(id)}`);
+  const { image, flavor, key_name: key, security_groups: groups } = server;
+  return given({
+    ImageId: isMap(image) ? image.id : undefined,
+    InstanceType: isMap(flavor) ? flavor.id : undefined,
+    KeyName: key || undefined,
+    SecurityGroups: [...new Set(mapsIn(groups).map(({ name = '' }) => name))],
+  });
+}
+
+export const launchConfiguration: ResourceType = {
+  name: 'AWS::AutoScaling::LaunchConfiguration',
+  properties: {
+    BlockDeviceMappings: blockDeviceMappings,
+    ImageId: found('glance.image'),
+    InstanceId: found('nova.server'),
+    InstanceType: found('nova.flavor'),
+    KernelId: text(noEquivalent),
+    KeyName: found('nova.keypair'),
+    NovaSchedulerHints: list(map({ Key: text(needed), Value: text(needed) })),
+    RamDiskId: text(noEquivalent),
+    SecurityGroups: list(),
+    UserData: text(),
+  },
+  attributes: {},
+  refuses: ({ InstanceId: server, ImageId: image, InstanceType: flavor }) =>
+    server || (image && flavor)
+      ? undefined
+      : 'If without InstanceId, ImageId and InstanceType are required.',
+  create: async (thing) => {
+    const { InstanceId: server } = thing.properties;
+    const inherited = server === undefined ? {} : await likeServer(thing, server);
+    return done({ physicalId: thing.physicalName, data: { inherited } });
+  },
+  remove: async () => done(),
+  // Other metadata gives another reference, so that groups pass it on to their members.
+  reference: ({ physicalId = '', metadata }) =>
+    metadata === null || isEqual(metadata, {})
+      ? physicalId
+      : `${physicalId}@${createHash('sha256').update(jsonOf(metadata)).digest('hex').slice(0, 8)}`,
+};
+
+/** The properties and metadata of the servers that the configuration with this reference describes. */
+export function launchedBy(thing: Thing, reference: string) {
+  const configuration = thing
+    .othersWith(reference.replace(/@[0-9a-f]{8}$/, ''))
+    .find(({ type }) => type === launchConfiguration.name);
+  if (configuration === undefined)
+    throw problem(
+      `LaunchConfigurationName (${reference}) reference can not be found. Use Ref or get_resource of a launch configuration in this stack.`,
+    );
+  const { properties, data, metadata } = configuration;
+  const { InstanceId: _server, KernelId: _kernel, RamDiskId: _ramDisk, ...own } = properties;
+  return { properties: { ...(isMap(data.inherited) ? data.inherited : {}), ...own }, metadata };
+}

@@ -1,0 +1,58 @@
+/** One port of a floating IP, forwarded to a port of a fixed IP. */
+import { isList, isMap, textOf } from '../../template/value.ts';
+import { entityType, gone } from '../entity.ts';
+import { found, inPlace, integer, needed, oneOf, text } from '../schema.ts';
+import type { Act, ResourceType, Thing } from '../type.ts';
+
+const portNumber = { ...inPlace, constraints: [{ range: { min: 1, max: 65_535 } }] };
+
+const byId = entityType({
+  ...{ name: 'OS::Neutron::FloatingIPPortForward', entity: 'port_forwarding', named: false },
+  path: ({ floating_ip: id = '' }) =>
+    `/v2.0/floatingips/${encodeURIComponent(textOf(id))}/port_forwardings`,
+  properties: {
+    external_port: integer({ ...needed, ...portNumber }),
+    floating_ip: text(needed),
+    internal_ip_address: text({ ...needed, ...inPlace }),
+    internal_port: found('neutron.port', { ...needed, ...inPlace }),
+    internal_port_number: integer(portNumber),
+    protocol: oneOf(['tcp', 'udp', 'icmp', 'icmp6', 'sctp', 'dccp'], { ...needed, ...inPlace }),
+  },
+  attributes: {},
+  body: ({ floating_ip: _, internal_port: port, internal_port_number: number, ...rest }) => ({
+    ...rest,
+    ...{ internal_port_id: port ?? null, internal_port: number ?? rest.external_port ?? null },
+  }),
+});
+
+/** A template may name the floating IP by its address. Undefined if no floating IP has it. */
+async function withId(thing: Thing): Promise<Thing | undefined> {
+  const named = textOf(thing.properties.floating_ip ?? '');
+  if (!/^[0-9.]+$/.test(named)) return thing;
+  const path = `/v2.0/floatingips?floating_ip_address=${named}`;
+  const all = (await thing.ask({ service: 'network', method: 'GET', path }))?.floatingips;
+  const id = isList(all) ? all.find(isMap)?.id : undefined;
+  if (id === undefined) return undefined;
+  const value = { ...thing.properties, floating_ip: id };
+  return Object.create(thing, { properties: { value } }) as Thing;
+}
+
+const existing =
+  <T>(act: ((thing: Thing) => Promise<T>) | undefined, otherwise: T) =>
+  async (thing: Thing): Promise<T> => {
+    const known = await withId(thing);
+    if (known === undefined) throw gone('floating IP');
+    return (await act?.(known)) ?? otherwise;
+  };
+
+const finished = { done: true };
+const remove: Act = async (thing) => byId.remove((await withId(thing)) ?? thing);
+
+export const portForward: ResourceType = {
+  ...{ ...byId, remove },
+  create: existing(byId.create, finished),
+  update: existing(byId.update, finished),
+  check: existing(byId.check, finished),
+  drift: existing(byId.drift, {}),
+  show: existing(byId.show, undefined),
+};

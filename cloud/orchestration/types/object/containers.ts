@@ -1,0 +1,174 @@
+/** Containers of the object store, by Swift's name and by S3's. */
+import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { mapsIn } from '../cfn/ec2.ts';
+import { gone } from '../entity.ts';
+import { boolean, list, map, needed, oneOf, text } from '../schema.ts';
+import { type Act, done, type ResourceType, type Thing } from '../type.ts';
+import { adoptContainer, claim, release, sharersOf } from './ownership.ts';
+import { askSwift, type Headers, headersIn, showContainer } from './swift.ts';
+
+const metadata = (prefix: string, given: Value | undefined): Headers =>
+  Object.fromEntries(
+    Object.entries(headersIn(given)).map(([key, value]) => [prefix + key.toLowerCase(), value]),
+  );
+
+const stated = (headers: Readonly<Record<string, Value | undefined>>): Headers =>
+  Object.fromEntries(
+    Object.entries(headers).flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, textOf(value)]],
+    ),
+  );
+
+function headerProblem(headers: Headers): string | undefined {
+  for (const [name, value] of Object.entries(headers)) {
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name))
+      return `${JSON.stringify(name)} is not a valid header name: use letters, digits and hyphens`;
+    if (/(?!\t)\p{Cc}/u.test(value))
+      return `The value of ${name} contains a line break or another control character`;
+  }
+  return undefined;
+}
+
+const shownOf = (thing: Thing) => showContainer(thing, thing.physicalId ?? '');
+
+const common = {
+  adopt: adoptContainer,
+  check: async (thing) => {
+    if ((await shownOf(thing)) === undefined) throw gone('container');
+    return done();
+  },
+  attribute: async (thing, name) => {
+    const shown = await shownOf(thing);
+    if (shown === undefined) return null;
+    const { accountUrl, headers } = shown;
+    const values: ValueMap = {
+      BytesUsed: Number(headers['x-container-bytes-used']),
+      DomainName: new URL(accountUrl).hostname,
+      HeadContainer: headers,
+      ObjectCount: Number(headers['x-container-object-count']),
+      RootURL: accountUrl,
+      WebsiteURL: `${accountUrl}/${encodeURIComponent(thing.physicalId ?? '')}`,
+    };
+    return values[name] ?? null;
+  },
+  show: async (thing) => (await shownOf(thing))?.headers,
+} satisfies Partial<ResourceType>;
+
+const containerHeaders = (properties: ValueMap): Headers => ({
+  ...metadata('x-container-meta-', properties['X-Container-Meta']),
+  ...stated({
+    'x-container-read': properties['X-Container-Read'],
+    'x-container-write': properties['X-Container-Write'],
+  }),
+});
+
+const accountHeaders = (properties: ValueMap): Headers =>
+  metadata('x-account-meta-', properties['X-Account-Meta']);
+
+const createContainer: Act = async (thing) => {
+  const { properties, physicalId, physicalName } = thing;
+  const name = physicalId ?? (textOf(properties.name ?? '') || physicalName.replaceAll('/', '-'));
+  const news = await claim(thing, name, containerHeaders(properties));
+  const headers = accountHeaders(properties);
+  if (news.done && Object.keys(headers).length > 0)
+    await askSwift(thing, { method: 'POST', headers });
+  return news;
+};
+
+export const container: ResourceType = {
+  ...common,
+  name: 'OS::Swift::Container',
+  holds: {
+    what: ({ PurgeOnDelete: purges }) =>
+      purges === true ? 'the objects in the container' : undefined,
+    isTakenOver: (before, after) => Boolean(before.name) && before.name === after.name,
+  },
+  properties: {
+    PurgeOnDelete: boolean({ default: false }),
+    'X-Account-Meta': map(undefined, { default: {} }),
+    'X-Container-Meta': map(undefined, { default: {} }),
+    'X-Container-Read': text(),
+    'X-Container-Write': text(),
+    name: text({
+      constraints: [
+        { allowed_pattern: '[^/]*', description: 'A container name cannot contain a slash' },
+      ],
+    }),
+  },
+  attributes: {
+    BytesUsed: 'The size of all objects in the container.',
+    DomainName: 'The host name of the object store.',
+    HeadContainer: 'The headers of the container.',
+    ObjectCount: 'The number of objects in the container.',
+    RootURL: 'The URL of the account.',
+    WebsiteURL: 'The URL of the container.',
+  },
+  refuses: (properties) =>
+    headerProblem({ ...containerHeaders(properties), ...accountHeaders(properties) }),
+  create: createContainer,
+  reclaim: createContainer,
+  remove: (thing) =>
+    release(thing, {
+      // After a failed update two resources can name one container. Both must ask for the purge.
+      purges: [thing, ...sharersOf(thing, thing.physicalId ?? '')].every(
+        ({ properties }) => properties.PurgeOnDelete === true,
+      ),
+      remedy: 'Delete its objects, or set PurgeOnDelete or the deletion policy Retain.',
+    }),
+};
+
+function bucketHeaders(properties: ValueMap, projectId: string): Headers {
+  const { AccessControl: access, WebsiteConfiguration: site, Tags: tags } = properties;
+  const { IndexDocument: index, ErrorDocument: error } = isMap(site) ? site : {};
+  const readers: Headers = {
+    AuthenticatedRead: `${projectId}:*`,
+    PublicRead: '.r:*',
+    PublicReadWrite: '.r:*',
+  };
+  const tagged = mapsIn(tags).map(({ Key: key = '', Value: value = '' }) => [textOf(key), value]);
+  return {
+    ...metadata('x-container-meta-s3-tag-', Object.fromEntries(tagged)),
+    ...stated({
+      'x-container-meta-web-index': index,
+      'x-container-meta-web-error': error,
+      'x-container-read': readers[textOf(access ?? 'Private')],
+      // Swift has no ACL for anonymous writes.
+      'x-container-write': access === 'PublicReadWrite' ? '*:*' : undefined,
+    }),
+  };
+}
+
+/** S3 clients insist on a DNS label. The end of a physical name is what makes it unique. */
+const bucketName = ({ physicalName }: Thing): string =>
+  physicalName
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .slice(-63)
+    .replace(/^-/, '');
+
+export const bucket: ResourceType = {
+  ...common,
+  name: 'AWS::S3::Bucket',
+  // Its deletion fails while it has objects, so no change loses them.
+  holds: { what: () => undefined },
+  properties: {
+    AccessControl: oneOf([
+      ...['Private', 'PublicRead', 'PublicReadWrite', 'AuthenticatedRead'],
+      ...['BucketOwnerRead', 'BucketOwnerFullControl'],
+    ]),
+    Tags: list(map({ Key: text(needed), Value: text(needed) })),
+    WebsiteConfiguration: map({ ErrorDocument: text(), IndexDocument: text() }),
+  },
+  attributes: {
+    DomainName: 'The host name of the object store.',
+    WebsiteURL: 'The URL of the bucket.',
+  },
+  refuses: (properties) => headerProblem(bucketHeaders(properties, '')),
+  create: (thing) =>
+    claim(thing, bucketName(thing), bucketHeaders(thing.properties, thing.stack.projectId)),
+  remove: (thing) =>
+    release(thing, {
+      purges: false,
+      remedy: 'Delete its objects, or set the deletion policy Retain.',
+    }),
+};

@@ -1,0 +1,153 @@
+/** Wait conditions by way of the object store. A handle is a temporary URL of an object in a container of its own; each version is a signal. */
+import { createHmac } from 'node:crypto';
+import { Failure } from '#common';
+import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { gone } from '../entity.ts';
+import { integer, needed, number, text } from '../schema.ts';
+import { done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { claim, release } from './ownership.ts';
+import {
+  accountOf,
+  askSwift,
+  listVersions,
+  refused,
+  showContainer,
+  versionQuery,
+} from './swift.ts';
+
+const object = 'signal';
+const signalsMax = 1_000;
+const signalsBytesMax = 2 ** 20;
+/** As in Heat: in 2038. */
+const expires = 2 ** 31 - 61;
+
+export const swiftSignalHandle: ResourceType = {
+  name: 'OS::Heat::SwiftSignalHandle',
+  properties: {},
+  attributes: {
+    curl_cli: 'The beginning of a curl command that sends a signal; add --data-binary.',
+    endpoint: 'The temporary URL that takes signals by PUT.',
+    token: 'Empty: a temporary URL needs no token.',
+  },
+  adopts: false,
+  create: async (thing) => {
+    const container = `signals-${thing.id}`;
+    const key = thing.secretBytes('temp-url', 32).toString('hex');
+    const news = await claim(thing, container, {
+      'x-container-meta-temp-url-key': key,
+      'x-versions-enabled': 'true',
+    });
+    if (!news.done) return news;
+    const shown = await showContainer(thing, container);
+    if (shown === undefined) throw gone('container');
+    const signed = `PUT\n${expires}\n/v1/${accountOf(thing)}/${container}/${object}`;
+    const signature = createHmac('sha256', key).update(signed).digest('hex');
+    const query = `temp_url_sig=${signature}&temp_url_expires=${expires}`;
+    return done({ data: { endpoint: `${shown.accountUrl}/${container}/${object}?${query}` } });
+  },
+  remove: async (thing) => {
+    const container = thing.physicalId;
+    if (container === undefined) return done();
+    // Signals are the handle's own; anything else that was put there is not.
+    const entries = await listVersions(thing, container, signalsMax);
+    const purges = entries.every(({ name }) => name === object);
+    return await release(thing, { purges, remedy: 'Delete the objects that are not signals.' });
+  },
+  check: async (thing) => {
+    if ((await showContainer(thing, thing.physicalId ?? '')) === undefined) throw gone('container');
+    return done();
+  },
+  reference: ({ data }) => data.endpoint ?? null,
+  attribute: async ({ data }, name) => {
+    if (name === 'token') return '';
+    const endpoint = textOf(data.endpoint ?? '');
+    return name === 'endpoint' ? endpoint : `curl -i -X PUT '${endpoint}'`;
+  },
+};
+
+async function containerOf(thing: Thing): Promise<string> {
+  const url = textOf(thing.properties.handle ?? '');
+  const [, container, id = ''] = /\/(signals-([^/]+))\/signal\?/.exec(url) ?? [];
+  if (container !== undefined && (await thing.dataOf(id))?.endpoint === url) return container;
+  throw refused('The handle is not the URL of an OS::Heat::SwiftSignalHandle of this stack');
+}
+
+/** The bodies by version id, oldest first. Those in the resource's data are not read again. */
+async function bodiesOf(thing: Thing): Promise<Record<string, string>> {
+  const container = await containerOf(thing);
+  const listed = await listVersions(thing, container, signalsMax + 1);
+  const versions = listed.filter(({ name }) => name === object).reverse();
+  const bytes = versions.reduce((sum, one) => sum + Number(one.bytes), 0);
+  if (versions.length > signalsMax || bytes > signalsBytesMax)
+    throw refused(`A handle takes ${signalsMax} signals of ${signalsBytesMax} bytes in all`);
+  const known = isMap(thing.data.bodies) ? thing.data.bodies : {};
+  const bodies: Record<string, string> = {};
+  for (const version of versions) {
+    const query = versionQuery(version);
+    const body =
+      at(known, query) ??
+      (await askSwift(thing, { method: 'GET', container, object, query }))?.text;
+    if (body !== undefined) bodies[query] = textOf(body);
+  }
+  return bodies;
+}
+
+function parsed(body: string): ValueMap {
+  const why = `The signal is not a JSON object: ${body.slice(0, 200)}`;
+  let signal: Value;
+  try {
+    signal = JSON.parse(body || '{}') as Value;
+  } catch (cause) {
+    throw new Failure('invalid', 'stack-validation', why, { cause, worded: true });
+  }
+  if (!isMap(signal)) throw refused(why);
+  return signal;
+}
+
+/** By id; a later signal replaces an earlier one with the same id. */
+function signalsIn(bodies: Readonly<Record<string, string>>) {
+  const signals = Object.values(bodies).map((body, index) => {
+    const { id = index + 1, status = 'SUCCESS', data = null, reason } = parsed(body);
+    const said = textOf(reason ?? `Signal ${textOf(id)} received`);
+    return [textOf(id), { status, data, reason: said }] as const;
+  });
+  return new Map(signals);
+}
+
+const failed = (code: string, why: string) => new Failure('invalid', code, why, { worded: true });
+
+export const swiftSignal: ResourceType = {
+  name: 'OS::Heat::SwiftSignal',
+  properties: {
+    count: integer({ default: 1, constraints: [{ range: { min: 1, max: signalsMax } }] }),
+    handle: text(needed),
+    timeout: number({ ...needed, constraints: [{ range: { min: 1, max: 43_200 } }] }),
+  },
+  attributes: { data: 'The data of the signals by their ids, as JSON text.' },
+  adopts: false,
+  create: async (thing) => {
+    const { count = 1, timeout } = thing.properties;
+    const bodies = await bodiesOf(thing);
+    const signals = [...signalsIn(bodies).values()];
+    const reasons = (status: string) =>
+      signals.flatMap((one) => (one.status === status ? [one.reason] : [])).join(';');
+    const odd = signals.find(({ status }) => status !== 'SUCCESS');
+    if (odd?.status === 'FAILURE') throw failed('wait-condition-failed', reasons('FAILURE'));
+    if (odd !== undefined) throw refused(`Unknown status: ${textOf(odd.status)}`);
+    const physicalId = thing.physicalName;
+    if (signals.length >= Number(count)) return done({ physicalId, data: { bodies } });
+    if (thing.nowMs - thing.begunMs > Number(timeout) * 1_000) {
+      const received = `${signals.length} of ${textOf(count)} received`;
+      const why = signals.length === 0 ? received : `${received} - ${reasons('SUCCESS')}`;
+      throw failed('wait-condition-timeout', why);
+    }
+    const isNews = jsonOf(bodies) !== jsonOf(thing.data.bodies ?? {});
+    return waiting({ physicalId, ...(isNews ? { data: { bodies } } : {}) });
+  },
+  remove: async () => done(),
+  attribute: async (thing) => {
+    const signals = [...signalsIn(await bodiesOf(thing))];
+    const data = Object.fromEntries(signals.map(([id, signal]) => [id, signal.data]));
+    return jsonOf(signals.length === 0 ? null : data);
+  },
+};

@@ -1,0 +1,92 @@
+/** Requests to the stack's own account in the object store. */
+import { Failure } from '#common';
+import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import type { ServiceRequest, Thing } from '../type.ts';
+
+export type Headers = Readonly<Record<string, string>>;
+
+export interface SwiftRequest extends Pick<ServiceRequest, 'method' | 'headers'> {
+  /** Without it, the request is for the account. */
+  readonly container?: string;
+  readonly object?: string;
+  readonly query?: string;
+}
+
+export interface SwiftAnswer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+  readonly accountUrl: string;
+}
+
+export const refused = (why: string): Failure =>
+  new Failure('invalid', 'stack-validation', why, { worded: true });
+
+export const headersIn = (value: Value | undefined): Headers =>
+  Object.fromEntries(
+    Object.entries(isMap(value) ? value : {}).map(([name, one]) => [name, textOf(one)]),
+  );
+
+export const accountOf = ({ stack }: Thing): string => `AUTH_${stack.projectId}`;
+
+/** Undefined when a GET or DELETE finds nothing. */
+export async function askSwift(
+  thing: Thing,
+  { container, object, query, ...request }: SwiftRequest,
+): Promise<SwiftAnswer | undefined> {
+  // Such a name would address the account, or an object. Adopted resources can have any.
+  if (container === '' || container?.includes('/'))
+    throw refused(`"${container}" is not a container name: it is empty or contains a slash`);
+  const names = [accountOf(thing), container, object].filter((name) => name !== undefined);
+  const path = `/${names.map(encodeURIComponent).join('/')}${query === undefined ? '' : `?${query}`}`;
+  const answer = await thing.ask({ ...request, service: 'object_store', path });
+  if (answer === undefined) return undefined;
+  return {
+    status: Number(answer.status),
+    headers: headersIn(answer.headers),
+    text: textOf(answer.text ?? ''),
+    accountUrl: `${textOf(answer.url ?? '')}/${accountOf(thing)}`,
+  };
+}
+
+export const showContainer = (thing: Thing, container: string) =>
+  askSwift(thing, { method: 'GET', container, query: 'limit=0' });
+
+/** The first objects with their older versions and delete markers, the newest version of each first. */
+export async function listVersions(
+  thing: Thing,
+  container: string,
+  limit: number,
+): Promise<ValueMap[]> {
+  const query = `versions&format=json&limit=${limit}`;
+  const answer = await askSwift(thing, { method: 'GET', container, query });
+  const entries = JSON.parse(answer?.text || '[]') as Value;
+  return isList(entries) ? entries.filter(isMap) : [];
+}
+
+export const versionQuery = ({ version_id: id = 'null' }: ValueMap): string =>
+  `version-id=${textOf(id)}`;
+
+const purgedAtOnce = 16;
+const purgedPerStep = 256;
+
+/** Deletes the next few objects, and tells how many there were. */
+export async function purgeSome(thing: Thing, container: string, { headers }: SwiftAnswer) {
+  // Otherwise each deletion would move an object out of, or into, the archive container.
+  if ('x-versions-location' in headers || 'x-history-location' in headers)
+    await askSwift(thing, { method: 'POST', container, headers: { 'x-versions-location': '' } });
+  const entries = await listVersions(thing, container, purgedPerStep);
+  const remove = (entry: ValueMap) =>
+    askSwift(thing, {
+      ...{ method: 'DELETE', container, object: textOf(entry.name ?? '') },
+      ...('x-versions-enabled' in headers ? { query: versionQuery(entry) } : {}),
+    });
+  const objects = [...Map.groupBy(entries, ({ name }) => name).values()];
+  for (let first = 0; first < objects.length; first += purgedAtOnce)
+    await Promise.all(
+      objects.slice(first, first + purgedAtOnce).map(async (versions) => {
+        for (const version of versions) await remove(version);
+      }),
+    );
+  return entries.length;
+}

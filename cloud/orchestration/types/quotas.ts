@@ -1,0 +1,166 @@
+/**
+ * A project's quotas in the compute, volume and network services. The limits that the project had of its own are recorded first. A limit that the
+ * stack no longer sets returns to that value, or else to the default; limits that it never set are left alone.
+ */
+import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { driftBetween } from './drift.ts';
+import { gone } from './entity.ts';
+import { idOf } from './identity/accounts.ts';
+import { inPlace, integer, needed, text } from './schema.ts';
+import {
+  done,
+  type Progress,
+  type ResourceType,
+  type Service,
+  type Thing,
+  waiting,
+} from './type.ts';
+
+interface QuotaApi {
+  readonly name: string;
+  readonly service: Service;
+  readonly path: string;
+  readonly defaultsPath: string;
+  /** The key around the limits in bodies. */
+  readonly entity: string;
+  readonly limits: readonly string[];
+}
+
+const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
+const limitsOf = ({ project: _, ...limits }: ValueMap): ValueMap => limits;
+const managedIn = ({ managed }: ValueMap): string[] => (isList(managed) ? managed.map(textOf) : []);
+
+async function read(api: QuotaApi, thing: Thing, below: string): Promise<ValueMap> {
+  const path = `${api.path}/${below}`;
+  const answer = await thing.ask({ service: api.service, method: 'GET', path });
+  if (answer === undefined) throw gone('project');
+  return mapIn(at(answer, api.entity));
+}
+
+/** `own` has the limits that differ from the defaults. */
+async function quotaOf(api: QuotaApi, thing: Thing, project: string) {
+  const current = await read(api, thing, project);
+  const defaults = await read(api, thing, `${project}/${api.defaultsPath}`);
+  const own = Object.entries(current).filter(
+    ([name, limit]) => typeof limit === 'number' && limit !== at(defaults, name),
+  );
+  return { current, defaults, own: Object.fromEntries(own) };
+}
+
+async function write(api: QuotaApi, thing: Thing, project: string, limits: ValueMap) {
+  const place = { service: api.service, path: `${api.path}/${project}` };
+  await thing.ask({ ...place, method: 'PUT', body: { [api.entity]: limits } });
+}
+
+/** The volume service refuses a limit below what is in use. */
+async function floorsOf(api: QuotaApi, thing: Thing, project: string): Promise<ValueMap> {
+  if (api.service !== 'volume') return {};
+  const usage = Object.entries(await read(api, thing, `${project}?usage=true`));
+  return Object.fromEntries(usage.map(([name, one]) => [name, mapIn(one).in_use ?? 0]));
+}
+
+/** Gives up these limits, in one request. */
+async function restore(api: QuotaApi, thing: Thing, project: string, names: readonly string[]) {
+  const others = thing.othersWith(project).filter(({ type }) => type === api.name);
+  const managedBy = (isGoing: boolean) =>
+    others.flatMap((one) => (one.isGoing === isGoing ? managedIn(one.data) : []));
+  const released = names.filter((name) => !managedBy(false).includes(name));
+  if (released.length === 0) return;
+  const former = mapIn(thing.data.former);
+  const { current, defaults, own } = await quotaOf(api, thing, project);
+  const target = (name: string) => Number(at(former, name) ?? at(defaults, name));
+  const changed = released.filter((name) => at(current, name) !== target(name));
+  if (changed.length === 0) return;
+  const leaving = [...released, ...managedBy(true)];
+  const hasOwn = Object.keys(own).some((name) => !leaving.includes(name));
+  if (!hasOwn && leaving.every((name) => at(former, name) === undefined)) {
+    // Nothing of its own is left, so the project follows the defaults again, also when they change.
+    await thing.ask({ service: api.service, method: 'DELETE', path: `${api.path}/${project}` });
+    return;
+  }
+  const floors = await floorsOf(api, thing, project);
+  const allowed = (name: string) =>
+    target(name) < 0 ? -1 : Math.max(target(name), Number(at(floors, name) ?? 0));
+  await write(api, thing, project, Object.fromEntries(changed.map((one) => [one, allowed(one)])));
+}
+
+async function apply(api: QuotaApi, thing: Thing): Promise<Progress> {
+  const project =
+    thing.physicalId ?? (await idOf(thing, 'projects', thing.properties.project ?? ''));
+  const limits = limitsOf(thing.properties);
+  const [names, managed] = [Object.keys(limits), managedIn(thing.data)];
+  const added = names.filter((name) => !managed.includes(name));
+  if (added.length > 0) {
+    const { own } = await quotaOf(api, thing, project);
+    const others = thing.othersWith(project).filter(({ type }) => type === api.name);
+    const formerOf = (name: string) => {
+      const setter = [thing, ...others].find(({ data }) => managedIn(data).includes(name));
+      const limit = at(setter === undefined ? own : mapIn(setter.data.former), name);
+      return limit === undefined ? [] : [[name, limit] as const];
+    };
+    const all = [...managed, ...added];
+    const former = Object.fromEntries(all.flatMap(formerOf));
+    return waiting({ physicalId: project, data: { former, managed: all } });
+  }
+  await write(api, thing, project, limits);
+  const dropped = managed.filter((name) => !names.includes(name));
+  await restore(api, thing, project, dropped);
+  return done({ data: { managed: names } });
+}
+
+function quotaType(api: QuotaApi): ResourceType {
+  const limit = integer({ ...inPlace, constraints: [{ range: { min: -1 } }] });
+  const properties = {
+    project: text(needed),
+    ...Object.fromEntries(api.limits.map((name) => [name, limit])),
+  };
+  const show = (thing: Thing) => read(api, thing, thing.physicalId ?? '');
+  const set = (thing: Thing) => apply(api, thing);
+  return {
+    ...{ name: api.name, properties, attributes: {}, show },
+    ...{ create: set, update: set, reclaim: set },
+    refuses: (given) =>
+      Object.keys(limitsOf(given)).length === 0
+        ? `At least one of the following properties must be specified: ${api.limits.join(', ')}.`
+        : undefined,
+    remove: async (thing) => {
+      const project = thing.physicalId;
+      if (project === undefined) return done();
+      const path = `/projects/${project}`;
+      if ((await thing.ask({ service: 'identity', method: 'GET', path })) !== undefined)
+        await restore(api, thing, project, managedIn(thing.data));
+      return done();
+    },
+    check: async (thing) => {
+      await show(thing);
+      return done();
+    },
+    drift: async (thing) => driftBetween(properties, thing.properties, await show(thing), limitsOf),
+  };
+}
+
+const quotaSets = { path: '/os-quota-sets', defaultsPath: 'defaults', entity: 'quota_set' };
+
+export const quotaTypes: readonly ResourceType[] = [
+  quotaType({
+    ...{ ...quotaSets, name: 'OS::Nova::Quota', service: 'compute' },
+    limits: [
+      ...['cores', 'fixed_ips', 'floating_ips', 'injected_file_content_bytes'],
+      ...['injected_file_path_bytes', 'injected_files', 'instances', 'key_pairs'],
+      ...['metadata_items', 'ram', 'security_group_rules', 'security_groups'],
+      ...['server_group_members', 'server_groups'],
+    ],
+  }),
+  quotaType({
+    ...{ ...quotaSets, name: 'OS::Cinder::Quota', service: 'volume' },
+    limits: ['backup_gigabytes', 'backups', 'gigabytes', 'snapshots', 'volumes'],
+  }),
+  quotaType({
+    ...{ name: 'OS::Neutron::Quota', service: 'network', path: '/v2.0/quotas' },
+    ...{ defaultsPath: 'default', entity: 'quota' },
+    limits: [
+      ...['floatingip', 'network', 'port', 'rbac_policy', 'router', 'security_group'],
+      ...['security_group_rule', 'subnet', 'subnetpool'],
+    ],
+  }),
+];

@@ -1,0 +1,60 @@
+/** Orders: keys that the key manager generates. */
+import { Failure } from '#common';
+import { isList, isMap, textOf } from '../../template/value.ts';
+import { integer, needed, oneOf, text, unsupported } from '../schema.ts';
+import { done, type ResourceType, waiting } from '../type.ts';
+import { actsOf, get, pathOf, service } from './references.ts';
+
+const ofCertificates = text(unsupported('the key manager issues no certificates'));
+
+export const order: ResourceType = {
+  ...actsOf('order'),
+  name: 'OS::Barbican::Order',
+  properties: {
+    algorithm: text(needed),
+    bit_length: integer(needed),
+    ca_id: ofCertificates,
+    expiration: text(),
+    mode: text(),
+    name: text(),
+    pass_phrase: text(unsupported('the key manager does not encrypt keys with a passphrase')),
+    payload_content_type: text(),
+    profile: ofCertificates,
+    request_data: ofCertificates,
+    request_type: ofCertificates,
+    source_container_ref: ofCertificates,
+    subject_dn: ofCertificates,
+    type: oneOf(['key', 'asymmetric'], needed),
+  },
+  attributes: {
+    certificate: 'Null: the key manager issues no certificates.',
+    container_ref: 'The URL of the container of an asymmetric key.',
+    intermediates: 'Null: the key manager issues no certificates.',
+    order_ref: 'The URL of the order.',
+    private_key: 'The private key of an asymmetric key.',
+    public_key: 'The public key of an asymmetric key.',
+    secret_ref: 'The URL of a symmetric key.',
+    status: 'The status of the order.',
+  },
+  create: async (thing) => {
+    if (thing.physicalId === undefined) {
+      const { type, ...meta } = thing.properties;
+      const body = { type, meta };
+      const answer = await thing.ask({ service, method: 'POST', path: '/v1/orders', body });
+      return waiting({ physicalId: textOf(answer?.order_ref ?? '') });
+    }
+    const { status, error_reason: reason = '' } = await get(thing, 'order');
+    if (status !== 'ERROR') return status === 'ACTIVE' ? done() : waiting();
+    const why = `The order failed: ${textOf(reason)}`;
+    throw new Failure('invalid', 'resource-in-error', why, { worded: true });
+  },
+  attribute: async (thing, name) => {
+    const shown = await get(thing, 'order');
+    if (!name.endsWith('_key') || shown.container_ref === undefined) return shown[name] ?? null;
+    const { secret_refs: members } = await get(thing, 'container', shown.container_ref);
+    const key = (isList(members) ? members.filter(isMap) : []).find((one) => one.name === name);
+    if (key === undefined) return null;
+    const path = `${pathOf('secrets', key.secret_ref)}/payload`;
+    return (await thing.ask({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;
+  },
+};
