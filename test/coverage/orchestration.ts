@@ -1,4 +1,5 @@
 /** Every operation of Heat's API v1 and the types of resources that are there. */
+import { readFileSync } from 'node:fs';
 import type { Route } from '../../cloud/api/index.ts';
 import type { StackCaller } from '../../cloud/orchestration/caller.ts';
 import { resourceTypes } from '../../cloud/orchestration/types/all.ts';
@@ -15,7 +16,25 @@ const notes: Readonly<Record<string, string>> = {
     'those below; `name` is a pattern, or a part of the name; `version` is refused (400)',
 };
 
+const groupNote =
+  'members are in the first of `AvailabilityZones` that exists; `LoadBalancerNames` is refused';
+
 const typeNotes: Readonly<Record<string, string>> = {
+  'AWS::AutoScaling::AutoScalingGroup': groupNote,
+  'AWS::CloudFormation::Stack':
+    '`TemplateURL` names a file of the stack, or what `template_url` may name; it is read when the resource is created or changed',
+  'AWS::EC2::InternetGateway':
+    'stands for the one external network; as in Heat, its `Tags` are kept only in the stack',
+  'AWS::EC2::Subnet': 'spans all zones; as in Heat, `AvailabilityZone` only sets the attribute',
+  'AWS::S3::Bucket':
+    '`PublicReadWrite` lets every user with a token write; `AuthenticatedRead` lets the project’s users read',
+  'OS::Barbican::Order': 'keys and key pairs; certificates and `pass_phrase` are refused',
+  'OS::Heat::InstanceGroup': groupNote,
+  'OS::Heat::SwiftSignalHandle':
+    'a container of its own for each handle; guests need a route to the object store',
+  'OS::Neutron::FloatingIPPortForward': '`tcp` and `udp`',
+  'OS::Nova::Quota':
+    'as in Nova, the limits on IP addresses and security groups are only stored: use `OS::Neutron::Quota`',
   'AWS::EC2::Instance': 'images with cloud-init call their user `ec2-user`',
   'AWS::IAM::AccessKey': 'opens nothing: what guests ask at the metadata address needs no key',
   'OS::Heat::SoftwareDeployment':
@@ -39,3 +58,43 @@ export function stackRows(routes: readonly Route<StackCaller>[]): string[][] {
 
 export const typeRows = (): string[][] =>
   [...resourceTypes.keys()].sort().map((name) => [`\`${name}\``, typeNotes[name] ?? '']);
+
+/** The first pattern that fits counts. */
+const absences: readonly (readonly [types: RegExp, reason: string])[] = [
+  [
+    /^OS::(Monasca|Sahara|Senlin|Vitrage|Neutron::(LBaaS|Pool|HealthMonitor|LoadBalancer)|Aodh::(Combination)?Alarm$|Heat::(HARestarter|CWLiteAlarm)|Designate::(Domain|Record)$|Magnum::Bay)/,
+    'Heat has retired them',
+  ],
+  [/Octavia|LoadBalanc|LBMember/, 'there are no load balancers'],
+  [/^OS::Aodh::PrometheusAlarm/, 'there are no alarms on Prometheus queries'],
+  [
+    /^OS::(Blazar|Designate|Ironic|Magnum|Manila|Mistral|Trove|Zaqar|Zun)::/,
+    'there is no such service',
+  ],
+  [
+    /^OS::Neutron::(Firewall|FlowClassifier|IKE|IPsec|VPN|L2Gateway|Metering|NetworkGateway|PortChain|PortPair|QoSMinimumPacket|Segment|TaaS)/,
+    'the network API lacks their extensions',
+  ],
+  [
+    /^OS::Heat::AccessPolicy/,
+    'it limits what an `AWS::IAM::AccessKey` opens, and here that opens nothing',
+  ],
+  [
+    /^OS::Heat::DeployedServer/,
+    'agents get deployments at the metadata address, which only this cloud’s servers reach',
+  ],
+];
+
+/** Heat's types that are not here, by reason. */
+export function absentTypeRows(): string[][] {
+  const golden = `${import.meta.dirname}/../../cloud/orchestration/types/golden/heat-flags.json`;
+  const absent = Object.keys(JSON.parse(readFileSync(golden, 'utf8')).types).filter(
+    (name) => !resourceTypes.has(name),
+  );
+  const byReason = Map.groupBy(absent, (name) => {
+    const reason = absences.find(([types]) => types.test(name))?.[1];
+    if (reason === undefined) throw new Error(`No reason is given for the absence of ${name}`);
+    return reason;
+  });
+  return [...byReason].map(([why, names]) => [names.map((one) => `\`${one}\``).join(', '), why]);
+}

@@ -18,7 +18,7 @@ import { identityOperations } from './identity.ts';
 import { imageRows } from './image.ts';
 import { meteringRows } from './metering.ts';
 import { networkRows } from './network.ts';
-import { stackRows, typeRows } from './orchestration.ts';
+import { absentTypeRows, stackRows, typeRows } from './orchestration.ts';
 import { placementRows } from './placement.ts';
 import { s3Rows, s3Sections } from './s3.ts';
 import { secretRows } from './secret.ts';
@@ -114,6 +114,10 @@ export function renderCoverage(): string {
     table(['Operation', 'State', 'Rule or note'], stackRows(stackApiRoutes(hollow()))),
     '### Types of resources',
     table(['Type', 'Note'], typeRows()),
+    'As in Heat’s default environment, `OS::Quantum*` stands for `OS::Neutron*`, and `OS::Ceilometer::Gnocchi*` for `OS::Aodh::Gnocchi*`.',
+    '### Missing types of resources',
+    'A template that names one is refused. So are the other names in Heat’s default environment: `OS::Metering::Alarm`, `OS::Ceilometer::Alarm`, `OS::Ceilometer::CombinationAlarm` and `AWS::CloudWatch::Alarm`, which need retired alarm types, and `AWS::RDS::DBInstance`, a template that installs MySQL in a Fedora guest.',
+    table(['Types', 'Reason'], absentTypeRows()),
     '## Measures (Gnocchi v1)',
     '[metering.md](metering.md) tells how measures are kept and read.',
     table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(hollow()))),
