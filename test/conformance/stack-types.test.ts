@@ -271,7 +271,11 @@ test.concurrent.each([
 ] as const)('a %s quota gives back what the project had', async (service, base, key, [a, b, c]) => {
   const made = await client.call<Parsed>('POST', '/v3/projects', { project: { name: service } });
   const path = `${base}/${made.project.id}`;
-  const limits = async () => (await read(path))[key];
+  // The volume type of another test comes and goes, with limits of its own.
+  const limits = async () =>
+    Object.fromEntries(
+      Object.entries((await read(path))[key]).filter(([name]) => !name.endsWith('_limited')),
+    );
   const quota = (set: Json) => of(`${service}::Quota`, { project: service, ...set });
   const defaults = await limits();
   const plain = stackNamed(`plain${service}`);
