@@ -2,13 +2,14 @@
  * An open volume: a disk of sectors with the promises of NBD. A write is acknowledged when it is in memory; what a FLUSH (or FUA) answered
  * survives the loss of this process and of the machine's power; after a crash the content is that of a prefix of the writes.
  */
-import { Failure, Gate, isFailure, type RunningWorker, startWorker } from '#common';
+import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
 import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
 import type { Durability, VolumeHead } from './head/head.ts';
 import { HeadKeeper } from './head/head-keeper.ts';
 import { Lease } from './head/lease.ts';
+import { Terms } from './head/terms.ts';
 import { Backlog } from './log/backlog.ts';
 import { type MayOpen, type Opened, openVolume } from './log/recovery.ts';
 import { Checkpointer } from './map/checkpointer.ts';
@@ -16,7 +17,7 @@ import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/di
 import { Pace } from './pace.ts';
 import type { Pin } from './points/pin-rows.ts';
 import { Pinning, type PinRequest } from './points/pinning.ts';
-import { QosLimits } from './qos.ts';
+import type { QosLimits } from './qos.ts';
 import { BootSet } from './reading/boot-set.ts';
 import { ReadAhead } from './reading/read-ahead.ts';
 import type { ReadOnlyVolume } from './reading/read-only-volume.ts';
@@ -45,14 +46,8 @@ export class Volume {
   readonly leftPins: readonly Pin[];
   readonly epoch: number;
   private readonly keeper: HeadKeeper;
-  /** One at a time: the end of a change puts its head into force, and would undo what the next has begun. */
-  private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
+  private readonly terms: Terms;
   private readonly pinning: Pinning;
-  private readonly resized = new Set<() => void>();
-  /** What its clients may ask of it. */
-  limits: QosLimits;
-  /** The head whose limits and size were last put into force; a change that failed may be in the keeper's already. */
-  private inForce: VolumeHead;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
   private readonly lease: Lease;
@@ -85,8 +80,6 @@ export class Volume {
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
     this.keeper = new HeadKeeper(context.tables, pins, head);
-    this.limits = this.limitsNow(context);
-    this.inForce = head;
     this.epoch = epoch;
     this.context = context;
     this.state = state;
@@ -146,6 +139,9 @@ export class Volume {
     const { writer } = this;
     this.freer = new SpaceFreer({ ...shared, queue, checkpointer, writer, mover: this.movers[1] });
     this.backlog = new Backlog({ ...shared, queue, unfinished });
+    const { keeper, backlog } = this;
+    const check = () => this.check(0, 0);
+    this.terms = new Terms({ clock: context.clock, keeper, queue, backlog, check });
     this.worker = this.startReclaim();
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
@@ -345,49 +341,17 @@ export class Volume {
 
   /** Changes what the head says of the volume; a larger size, a retained past and the `durability` that it sets are in force at once. */
   change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
-    return this.changes.within(async () => {
-      this.check(0, 0);
-      // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
-      if (durability === 'replicated') await this.backlog.stored().then(() => this.replicate());
-      return await this.changeNow(change);
-    });
-  }
-
-  private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
-    const { keeper, queue } = this;
-    const head = await keeper.change((present) => {
-      const changed = change(present);
-      // From this moment, and whether or not the row's answer comes.
-      if ((changed.retentionS ?? 0) > 0) queue.timed = true;
-      return changed;
-    });
-    if (head.durability === 'local') queue.replicated = false;
-    else await this.replicate();
-    queue.timed = (head.retentionS ?? 0) > 0;
-    const before = this.inForce;
-    this.inForce = head;
-    const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
-    if (limited(head) !== limited(before)) this.limits = this.limitsNow(this.context);
-    if (head.sizeBytes !== before.sizeBytes) for (const tell of this.resized) tell();
-    return head;
-  }
-
-  /** FLUSH waits for storage nodes from now on. A segment's log lies in one place as a whole: those that began with a local one go to the store. */
-  private async replicate(): Promise<void> {
-    const { queue } = this;
-    queue.replicated = true;
-    if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
+    return this.terms.change(change, durability);
   }
 
   /** Calls when the size has changed; returns how to end that. */
   onResize(tell: () => void): () => void {
-    this.resized.add(tell);
-    return () => this.resized.delete(tell);
+    return this.terms.onResize(tell);
   }
 
-  private limitsNow(context: EngineContext): QosLimits {
-    const { qos = {}, sizeBytes } = this.keeper.now;
-    return new QosLimits(context.clock, qos, sizeBytes);
+  /** What its clients may ask of it. */
+  get limits(): QosLimits {
+    return this.terms.limits;
   }
 
   /** Where the range may differ from what it was at a point. */

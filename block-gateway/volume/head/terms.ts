@@ -1,0 +1,80 @@
+/** Changes to the head of an open volume, and putting them into force: size, limits, retention and durability. */
+import { type Clock, Gate } from '#common';
+import type { Backlog } from '../log/backlog.ts';
+import { QosLimits } from '../qos.ts';
+import type { SegmentQueue } from '../segments/segment-queue.ts';
+import type { Durability, VolumeHead } from './head.ts';
+import type { HeadKeeper } from './head-keeper.ts';
+
+export interface TermsOptions {
+  readonly clock: Clock;
+  readonly keeper: HeadKeeper;
+  readonly queue: SegmentQueue;
+  readonly backlog: Backlog;
+  /** Throws when the volume is closed or lost. */
+  readonly check: () => void;
+}
+
+export class Terms {
+  /** What its clients may ask of the volume. */
+  limits: QosLimits;
+  private readonly options: TermsOptions;
+  /** One at a time: the end of a change puts its head into force, and would undo what the next has begun. */
+  private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
+  private readonly resized = new Set<() => void>();
+  /** The head whose limits and size were last put into force; a change that failed may be in the keeper's already. */
+  private inForce: VolumeHead;
+
+  constructor(options: TermsOptions) {
+    this.options = options;
+    this.limits = this.limitsNow();
+    this.inForce = options.keeper.now;
+  }
+
+  change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
+    const { check, backlog } = this.options;
+    return this.changes.within(async () => {
+      check();
+      // The row may be written and its answer lost, so the volume keeps the promise before the head makes it.
+      if (durability === 'replicated') await backlog.stored().then(() => this.replicate());
+      return await this.changeNow(change);
+    });
+  }
+
+  private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
+    const { keeper, queue } = this.options;
+    const head = await keeper.change((present) => {
+      const changed = change(present);
+      // From this moment, and whether or not the row's answer comes.
+      if ((changed.retentionS ?? 0) > 0) queue.timed = true;
+      return changed;
+    });
+    if (head.durability === 'local') queue.replicated = false;
+    else await this.replicate();
+    queue.timed = (head.retentionS ?? 0) > 0;
+    const before = this.inForce;
+    this.inForce = head;
+    const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
+    if (limited(head) !== limited(before)) this.limits = this.limitsNow();
+    if (head.sizeBytes !== before.sizeBytes) for (const tell of this.resized) tell();
+    return head;
+  }
+
+  /** FLUSH waits for storage nodes from now on. A segment's log lies in one place as a whole: those that began with a local one go to the store. */
+  private async replicate(): Promise<void> {
+    const { queue } = this.options;
+    queue.replicated = true;
+    if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
+  }
+
+  /** Calls when the size has changed; returns how to end that. */
+  onResize(tell: () => void): () => void {
+    this.resized.add(tell);
+    return () => this.resized.delete(tell);
+  }
+
+  private limitsNow(): QosLimits {
+    const { qos = {}, sizeBytes } = this.options.keeper.now;
+    return new QosLimits(this.options.clock, qos, sizeBytes);
+  }
+}
