@@ -54,13 +54,16 @@ export async function whileFull<T>(
   }
 }
 
-/** The length of all blobs on all devices. Rows are left out: their space comes back with compaction. */
-export async function blobBytesOn(machines: readonly Machine[]): Promise<number> {
+/** The length of all blobs, or of those with these ids, on all devices. Rows are left out: their space comes back with compaction. */
+export async function blobBytesOn(
+  machines: readonly Machine[],
+  ids?: ReadonlySet<string>,
+): Promise<number> {
   let bytes = 0;
   const limit = 1000;
   for (const { store } of machines)
     for (let page = await store?.listBlobs({ limit }); page !== undefined; ) {
-      for (const { length } of page) bytes += length;
+      for (const { id, length } of page) if (ids?.has(id) !== false) bytes += length;
       const after = page.length < limit ? undefined : page.at(-1);
       page = after && (await store?.listBlobs({ limit, after }));
     }

@@ -1,5 +1,6 @@
 /** What must succeed while every disk is full and nothing else is wrong: trims free space, volumes open and are read, deletions end. */
 import { randomUuid } from '#common';
+import { segmentBlobId } from '../../../block-gateway/volume/segments/blob-names.ts';
 import { blobBytesOn, whileFull } from '../simulation/full-disks.ts';
 import type { Controllers } from './controllers.ts';
 import type { Gateway } from './gateway.ts';
@@ -22,6 +23,8 @@ export interface FullCheckParts extends TenantParts {
 const replicas = 3;
 const scratchBytes = 512 * 1024;
 const pieceBytes = 16 * 1024;
+const segmentsMax = 100;
+const epochsMax = 10;
 const freeingMs = 20_000;
 /** So little that memory has room for all of it. */
 const writersMax = 2;
@@ -70,7 +73,7 @@ export class FullChecks {
 
   /** Three quarters of every piece, so that no segment dies by itself. */
   private async trim(id: string, home: Gateway): Promise<void> {
-    await this.expectFreed('a trim', scratchBytes / 2, async () => {
+    await this.expectFreed('a trim', { id, bytes: scratchBytes / 2 }, async () => {
       const disk = await this.connect(id, home);
       for (let at = 0; at < scratchBytes; at += pieceBytes)
         await disk.zero(at, (pieceBytes * 3) / 4, at % (2 * pieceBytes) === 0 ? 'trim' : 'zeroes');
@@ -81,18 +84,26 @@ export class FullChecks {
   }
 
   private async delete(id: string, home: Gateway): Promise<void> {
-    await this.expectFreed('a deletion', scratchBytes / 8, async () => {
+    await this.expectFreed('a deletion', { id, bytes: scratchBytes / 8 }, async () => {
       await this.parts.controllers.operate('delete the scratch volume', { id, home }, (service) =>
         service.delete(id, { force: true }),
       );
     });
   }
 
-  private async expectFreed(what: string, bytes: number, work: () => Promise<void>): Promise<void> {
+  private async expectFreed(
+    what: string,
+    { id, bytes }: { readonly id: string; readonly bytes: number },
+    work: () => Promise<void>,
+  ): Promise<void> {
     const { machines, report } = this.parts;
-    const before = await blobBytesOn(machines);
+    // Other volumes and the replicator take some of the room at once, so only this volume's segments count.
+    const ids = new Set<string>();
+    for (let number = 1; number <= segmentsMax; number++)
+      for (let epoch = 1; epoch <= epochsMax; epoch++) ids.add(segmentBlobId(id, number, epoch));
+    const before = await blobBytesOn(machines, ids);
     await work();
-    const freed = (before - (await blobBytesOn(machines))) / replicas;
+    const freed = (before - (await blobBytesOn(machines, ids))) / replicas;
     if (freed < bytes) report(`${what} on full disks frees ${freed} bytes, not ${bytes}`);
   }
 
