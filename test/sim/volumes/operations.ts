@@ -26,7 +26,7 @@ const habits: readonly (readonly string[])[] = [
   [],
   ['backup', 'revert'],
   ['clone', 'restore', 'forget', 'delete'],
-  ['make', 'restore', 'delete'],
+  ['make', 'restore', 'replace', 'delete'],
   ['limit', 'cut', 'extend'],
 ];
 const habitShare = 8;
@@ -64,6 +64,7 @@ export class Operations {
       clone: [3, (volume) => this.clone(volume)],
       make: [2, (volume) => this.make(volume)],
       revert: [1, (volume) => this.revert(volume)],
+      replace: [1, (volume) => this.replace(volume)],
       extend: [4, (volume) => this.extend(volume)],
       limit: [4, (volume) => this.limit(volume)],
       forget: [2, (volume) => this.forget(volume)],
@@ -312,6 +313,38 @@ export class Operations {
       );
       if ('value' in outcome) volume.become(point);
       else if (outcome.refused.code !== 'volume-in-use') this.unexpected(what, outcome.refused);
+    });
+  }
+
+  /** Its content is replaced by a clone of one of its snapshots. Some of these operations are undone after the swap. */
+  private async replace(volume: KnownVolume): Promise<void> {
+    const { random, controllers, moments } = this.parts;
+    const points = [...volume.points.values()];
+    const point = this.one(points);
+    if (point === undefined) return;
+    const { id, number, durability, retentionS, home, sectors } = volume;
+    const replace = { id: randomUuid(random), snapshots: points.map((one) => one.id) };
+    const keep = random.below(3) === 0 ? 'old' : 'new';
+    await this.apart(volume, async () => {
+      volume.points.clear();
+      const what = `replace volume ${number} by ${point.id}`;
+      const made = await controllers.operate(what, { id, home }, (service) =>
+        service.create({
+          ...{ id, name: `v${number}`, project, durability, retentionS, replace },
+          sizeBytes: sectors * sectorBytes,
+          from: { volume: id, snapshot: point.id },
+        }),
+      );
+      if ('refused' in made) return this.unexpected(what, made.refused);
+      const settled = await controllers.operate(`${what}: keep ${keep}`, { id, home }, (service) =>
+        service.settleReplacement(id, replace.id, keep),
+      );
+      if ('refused' in settled) return this.unexpected(what, settled.refused);
+      if (keep === 'old') for (const one of points) volume.points.set(one.id, one);
+      else {
+        volume.become(point);
+        volume.madeAt = moments.next();
+      }
     });
   }
 
