@@ -31,6 +31,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
     ...{ ring: () => ({}), networks: { status: () => ({ state: 'off' }) } },
     ...{ shards: { moving: async () => [] }, links: { problems: () => [] } },
     ...{ lacks: async () => [], restored: () => [], notes: async () => [] },
+    recovery: async () => [],
   } as unknown as StatusParts);
   const metrics = createMetrics();
   meterWork(() => failing, metrics, systemClock);
