@@ -22,6 +22,8 @@ export * from './random.ts';
 export * from './server-tls.ts';
 export * from './settings.ts';
 export * from './settings-reference.ts';
+export * from './shares/fair-gate.ts';
+export * from './shares/shares.ts';
 export * from './snappy.ts';
 export { returnFreeMemory } from './system/free-memory.ts';
 export * from './tallies.ts';

@@ -1,0 +1,147 @@
+/**
+ * A gate that tenants share, with one queue for each tenant.
+ *
+ * Places are divided as in `Shares`. A free place goes to the waiting tenant that holds the fewest; equals take turns.
+ * When the queues are full, the tenant with the longest queue loses its newest waiter.
+ */
+import type { GateOptions } from '../bounds.ts';
+import { Failure } from '../failure.ts';
+import { Shares } from './shares.ts';
+
+interface Waiter {
+  admit(): void;
+  refuse(failure: Failure): void;
+}
+
+export class FairGate {
+  private readonly options: GateOptions;
+  private readonly shares: Shares;
+  /** No queue is empty. The tenant that was served longest ago comes first. */
+  private readonly queues = new Map<string, Waiter[]>();
+  private waiters = 0;
+
+  constructor(options: GateOptions) {
+    this.options = options;
+    this.shares = new Shares(options.inFlightMax);
+  }
+
+  get inUse(): number {
+    return this.shares.inUse;
+  }
+
+  get waiting(): number {
+    return this.waiters;
+  }
+
+  /**
+   * Waits for a place. Fails `busy` when the tenant has too many waiters, and `closed` when `signal` aborts first.
+   * Each success needs one `leave` by the same tenant.
+   */
+  enter(tenant: string, signal?: AbortSignal): Promise<void> {
+    if (signal?.aborted === true) return Promise.reject(this.aborted(signal));
+    if (this.tryEnter(tenant)) return Promise.resolve();
+    if (this.waiters >= this.options.waitingMax && !this.evictFor(tenant))
+      return Promise.reject(this.busy());
+    return new Promise((resolve, reject) => {
+      const abort = () => {
+        this.remove(tenant, waiter);
+        reject(this.aborted(signal));
+      };
+      const waiter: Waiter = {
+        admit: () => {
+          signal?.removeEventListener('abort', abort);
+          resolve();
+        },
+        refuse: (failure) => {
+          signal?.removeEventListener('abort', abort);
+          reject(failure);
+        },
+      };
+      signal?.addEventListener('abort', abort, { once: true });
+      const queue = this.queues.get(tenant);
+      if (queue === undefined) this.queues.set(tenant, [waiter]);
+      else queue.push(waiter);
+      this.waiters++;
+    });
+  }
+
+  /** Takes a place only if the tenant need not wait for it. */
+  tryEnter(tenant: string): boolean {
+    return !this.queues.has(tenant) && this.shares.tryTake(tenant);
+  }
+
+  leave(tenant: string): void {
+    this.shares.release(tenant);
+    this.moveToBack(tenant);
+    for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
+      const waiter = this.queues.get(next)?.[0];
+      // A tenant that holds more places has no room either.
+      if (waiter === undefined || !this.shares.tryTake(next)) return;
+      this.remove(next, waiter);
+      this.moveToBack(next);
+      waiter.admit();
+    }
+  }
+
+  /** Runs `work` inside the gate. */
+  async within<T>(tenant: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    await this.enter(tenant, signal);
+    try {
+      return await work();
+    } finally {
+      this.leave(tenant);
+    }
+  }
+
+  private neediest(): string | undefined {
+    let found: string | undefined;
+    let fewest = Number.POSITIVE_INFINITY;
+    for (const tenant of this.queues.keys()) {
+      const held = this.shares.heldBy(tenant);
+      if (held === 0) return tenant;
+      if (held < fewest) [found, fewest] = [tenant, held];
+    }
+    return found;
+  }
+
+  /** Refuses the newest waiter of the longest queue, unless that would make the queue of `tenant` the longest. */
+  private evictFor(tenant: string): boolean {
+    let victim: readonly [string, Waiter[]] | undefined;
+    let longest = (this.queues.get(tenant)?.length ?? 0) + 1;
+    for (const entry of this.queues)
+      if (entry[1].length > longest) [victim, longest] = [entry, entry[1].length];
+    const waiter = victim?.[1].at(-1);
+    if (victim === undefined || waiter === undefined) return false;
+    this.remove(victim[0], waiter);
+    waiter.refuse(this.busy());
+    return true;
+  }
+
+  private remove(tenant: string, waiter: Waiter): void {
+    const queue = this.queues.get(tenant) ?? [];
+    queue.splice(queue.indexOf(waiter), 1);
+    if (queue.length === 0) this.queues.delete(tenant);
+    this.waiters--;
+  }
+
+  private moveToBack(tenant: string): void {
+    const queue = this.queues.get(tenant);
+    if (queue === undefined) return;
+    this.queues.delete(tenant);
+    this.queues.set(tenant, queue);
+  }
+
+  private busy(): Failure {
+    const facts = { gate: this.options.name, waiting: this.waiters };
+    return new Failure('busy', 'too-many-waiting', 'Too many requests are waiting; retry later', {
+      facts,
+    });
+  }
+
+  private aborted(signal: AbortSignal | undefined): Failure {
+    return new Failure('closed', 'wait-aborted', 'The request was cancelled while it waited', {
+      facts: { gate: this.options.name },
+      cause: signal?.reason,
+    });
+  }
+}
