@@ -1,13 +1,23 @@
 /** Changes an object's fields, or where its bytes lie; never the bytes. */
 import type { RowValue, StoredRow } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
+import {
+  byPresentContainer,
+  containerChanged,
+  type PresentContainer,
+} from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
 import { encryptionField, encryptionFields } from './encryption/object-encryption.ts';
 import { openMetadata } from './encryption/sealed-metadata.ts';
 import { objectFailure } from './failures.ts';
 import { checkName, infoOf, isExpired, liveRow, missing } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
-import { type BodyBlob, encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
+import {
+  type BodyBlob,
+  decodeRowVersion,
+  encodeObjectRow,
+  type ObjectRow,
+} from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
 import { versioningOf } from './versions/versioning.ts';
@@ -30,7 +40,6 @@ export async function updateObject(
   }: UpdateOptions & { readonly blobs?: ChangedBlobs },
 ): Promise<ObjectInfo> {
   checkName(ref.name);
-  const isVersioned = versioningOf(ref.container) !== 'off';
   let info: ObjectInfo | undefined;
   let locked: ObjectInfo | undefined;
   const decide = (old: ObjectRow): ObjectRow => {
@@ -56,27 +65,28 @@ export async function updateObject(
       blobs: blobs?.to ?? old.blobs,
     };
   };
-  // If versioning was enabled meanwhile the row is a head, whose version and pending changes stay as they are.
-  const decideRow = (present: StoredRow | undefined): RowValue => {
-    const meta = encodeObjectRow(decide(liveRow(context, ref, present)));
-    return { meta, bytes: present?.bytes ?? 0, body: present?.body ?? Buffer.alloc(0) };
+  const write = async ({ container, isPresent }: PresentContainer) => {
+    if (versioningOf(container) !== 'off')
+      return await changeVersion(context, { container, name: ref.name, versionId, frees }, decide);
+    if (versionId !== undefined && versionId !== 'null')
+      throw versionMissing({ ...ref, versionId });
+    const decideRow = (present: StoredRow | undefined): RowValue => {
+      if (!isPresent() || (present !== undefined && decodeRowVersion(present) !== undefined))
+        throw containerChanged();
+      const meta = encodeObjectRow(decide(liveRow(context, ref, present)));
+      return { meta, bytes: present?.bytes ?? 0, body: present?.body ?? Buffer.alloc(0) };
+    };
+    await context.tables.update(objectRef(container, ref.name), decideRow, { body: true, frees });
   };
-  if (versionId !== undefined && !isVersioned && versionId !== 'null')
-    throw versionMissing({ ...ref, versionId });
-  const write = async () => {
-    if (isVersioned) await changeVersion(context, { ...ref, versionId, frees }, decide);
-    else
-      await context.tables.update(objectRef(ref.container, ref.name), decideRow, {
-        body: true,
-        frees,
-      });
+  const takeLocked = () => {
+    const found = locked;
+    locked = undefined;
+    return found;
   };
-  await context.cache.writing(ref.container, () =>
-    withKeyAtHand(context, write, () => {
-      const found = locked;
-      locked = undefined;
-      return found;
-    }),
+  await byPresentContainer(context, ref, (present) =>
+    context.cache.writing(present.container, () =>
+      withKeyAtHand(context, () => write(present), takeLocked),
+    ),
   );
   if (info === undefined) throw missing(ref);
   return info;

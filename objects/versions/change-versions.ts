@@ -78,6 +78,8 @@ export async function changeVersions<T>(
     };
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const versions = await NameVersions.read(context, ref, true);
+      // A write from before versioning must not replace the head once its entry is in the table.
+      if (versions.head?.version.legacy === true && !(await holds(versions))) continue;
       const top = await migrate(versions);
       const decision = await decide(versions, top).catch(async (error: unknown) => {
         if (!isRefusal(error) || (await holds(versions))) throw error;

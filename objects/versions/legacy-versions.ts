@@ -14,7 +14,10 @@ export function isLeftover(
   head: RowVersion | undefined,
   hasNull: boolean,
 ): boolean {
-  if (row.legacy !== true || row.order === head?.order) return false;
+  if (row.order === head?.order) return false;
+  // A write from before versioning took effect late, and replaced a head that had been copied already.
+  if (row.isNull && head?.legacy === true && head.isNull) return true;
+  if (row.legacy !== true) return false;
   if (row.kind === 'none' || (row.isNull && hasNull)) return true;
   if (row.kind === 'object' || head === undefined) return false;
   // The marker of a deletion that never removed the current version.

@@ -10,6 +10,8 @@ import type { Container } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
+import { decodeObjectRow, encodeObjectRow } from '../rows/object-row.ts';
+import { objectRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
 import { withVersioning } from './versioning.ts';
@@ -40,7 +42,7 @@ class World {
     return world;
   }
 
-  private container(): Promise<Container> {
+  container(): Promise<Container> {
     return this.service.containers.open('AUTH_v', 'box');
   }
 
@@ -95,6 +97,22 @@ class World {
       if (error !== broken) throw error;
     });
     return left < -(diesAfter ?? 0);
+  }
+
+  /** As a request does that began when the container was `container`. */
+  async touch(container: Container): Promise<void> {
+    await this.clock.advance(1);
+    await this.service.objects.update({ container, name }, (present) => present);
+  }
+
+  /** A write from before versioning takes effect, unless a head has outvoted it. */
+  async writeLate(container: Container): Promise<void> {
+    await this.cluster.tables.update(objectRef(container, name), (stored) => {
+      const row = stored && decodeObjectRow(stored);
+      if (row === undefined || row.version !== undefined) return 'keep';
+      const info = { ...row.info, modifiedUs: row.info.modifiedUs + 1 };
+      return { meta: encodeObjectRow({ ...row, info }), bytes: 2, body: Buffer.from('h0') };
+    });
   }
 
   async comeAndGo(): Promise<void> {
@@ -236,6 +254,21 @@ test('a marker stays when a version comes and goes while it is written', async (
     expect(await world.listed(), `at ${call}`).toBe('marker-1,marker2,h1');
   }
 });
+
+test.each(['touch', 'writeLate'] as const)(
+  'a deleted `null` version stays deleted after %s crossed the first versioned PUT',
+  async (cross) => {
+    for (let call = 0; ; call++) {
+      const world = await World.after(['put']);
+      const before = await world.container();
+      await world.change('enabled', '');
+      if (!(await world.interrupt('put', call, () => world[cross](before)))) break;
+      expect(await world.listed()).toBe('first,h0');
+      await world.change(0, '');
+      expect(await world.seen()).toEqual(['first: first', 'last,first']);
+    }
+  },
+);
 
 test('a version whose deletion was repeated is not copied back by a slow writer', async () => {
   const wrong: string[] = [];
