@@ -347,7 +347,10 @@ export class ObjectClient {
 
   /** At once: writes the name again, or takes its newest version away. */
   disturb(name: ObjectName): Promise<void> {
-    if (this.parts.random.below(2) === 0) return this.write(name);
+    return this.parts.random.below(2) === 0 ? this.write(name) : this.removeNewest(name);
+  }
+
+  removeNewest(name: ObjectName): Promise<void> {
     return name.isFull ? Promise.resolve() : this.busy(() => this.removeVersion(name, true));
   }
 

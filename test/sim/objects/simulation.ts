@@ -17,6 +17,7 @@ import {
   type SimulationReport,
   smallRing,
 } from '../simulation/simulation.ts';
+import { type MomentParts, overtakeWriter, writeLate } from './bad-moments.ts';
 import { Borrowers, borrowersBox } from './borrowers.ts';
 import { Box, type BoxPlan, boxPlans } from './box.ts';
 import { BriefBoxes } from './brief-boxes.ts';
@@ -69,6 +70,7 @@ class ObjectSimulation {
   private readonly checks: ObjectChecks;
   private readonly moments: Random;
   private readonly modes: ModeChangesParts;
+  private readonly arranged: MomentParts;
   private names: readonly ObjectName[] = [];
   private crowded: readonly ObjectName[] = [];
   private boxes = 0;
@@ -121,6 +123,7 @@ class ObjectSimulation {
       (front) => new ObjectClient({ ...parts, fronts: [front], random: random() }),
     );
     this.modes = { time, random: random(), fronts, note };
+    this.arranged = { time, random: random(), network, doubts, clients: this.ready };
     this.faults = new Faults({
       ...{ time, random: random(), network, machines: [...machines.values()], note },
       ...{ fronts: fronts.map(({ front }) => front), frontSkewMs: 1_000 },
@@ -224,20 +227,27 @@ class ObjectSimulation {
   }
 
   private async turnOn(): Promise<void> {
-    const { time, modes, ready } = this;
-    const names = freshNames;
+    const { time, modes, ready, arranged } = this;
     for (let count = 0; count < freshBoxes; count++) {
       const name = `new-${this.boxes++}`;
-      const box = await this.open({ name, mode: 'off', names, changes: 'turned-on' });
+      const box = await this.open({ name, mode: 'off', names: freshNames, changes: 'turned-on' });
       this.crowded = this.namesOf(box);
       await time.sleep(chaosMs / freshBoxes / 2);
       // Every process knows the container as it was when it is changed, and whoever waited for that replaces at once what is there, by whichever.
       await time.sleep(containerKnownMs);
       for (const name of this.crowded)
         await Promise.all(ready.map(async (client) => client.write(name)));
-      await changeMode(modes, this.crowded, 'on');
+      const names = this.crowded;
+      const turnOn = () => changeMode(modes, names, 'on');
+      const [first] = names;
+      if (count % 3 === 2 && first !== undefined) {
+        // Any other write would outvote the late one.
+        this.crowded = names.slice(1);
+        await writeLate(arranged, first, turnOn);
+      } else await turnOn();
       for (const client of ready) this.aside(client.write(client.some(this.crowded)));
       await time.sleep(chaosMs / freshBoxes / 2);
+      if (first !== undefined) await overtakeWriter(arranged, first);
     }
     this.crowded = [];
   }
