@@ -1,4 +1,4 @@
-/** The first release of this program, out of the repository's history; it runs on the packages that are installed here. */
+/** A release of this program, out of the repository's history; it runs on the packages that are installed here. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -10,10 +10,12 @@ import {
   runOk,
 } from '../../support/cloud.ts';
 
-export const release = '196d9d5';
-const folder = join(root, '.cache', 'released', release);
+export const releases = ['196d9d5', '9fb59517'] as const;
 
-export async function releasedProgram(): Promise<ReleasedProgram> {
+export async function releasedProgram(
+  release: (typeof releases)[number],
+): Promise<ReleasedProgram> {
+  const folder = join(root, '.cache', 'released', release);
   if (!fs.existsSync(folder)) {
     const draft = `${folder}.new`;
     fs.rmSync(draft, { recursive: true, force: true });
@@ -22,14 +24,18 @@ export async function releasedProgram(): Promise<ReleasedProgram> {
     fs.symlinkSync(join(root, 'node_modules'), join(draft, 'node_modules'));
     fs.renameSync(draft, folder);
   }
-  return new ReleasedProgram();
+  return new ReleasedProgram(folder);
 }
 
 export class ReleasedProgram {
-  readonly folder = folder;
+  readonly folder: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
 
   run(args: readonly string[], options?: RunOptions): Promise<Ran> {
-    const main = join(folder, 'cli/main.ts');
+    const main = join(this.folder, 'cli/main.ts');
     return run(process.execPath, ['--disable-warning=ExperimentalWarning', main, ...args], options);
   }
 

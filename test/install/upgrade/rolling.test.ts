@@ -21,7 +21,7 @@ compute: { hypervisor: fake }
 let program: ReleasedProgram;
 
 beforeAll(async () => {
-  program = await releasedProgram();
+  program = await releasedProgram('196d9d5');
   const file = join(scratch, 'settings.yaml');
   fs.writeFileSync(file, settings);
   const size = ['--zones', '3', '--nodes', '1', '--part-power', '6', '--settings', file];

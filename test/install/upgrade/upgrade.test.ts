@@ -1,8 +1,8 @@
-/** What the first release stored opens whole with today's program, and goes on; the release then refuses the folder before it touches anything. */
+/** What each release stored opens whole with today's program, and goes on; the release then refuses the folder before it touches anything. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import {
   type CloudInfo,
@@ -15,127 +15,129 @@ import {
 import { S3Client } from '../../support/s3-client.ts';
 import { type Filled, fill, settings } from './filling.ts';
 import { changes, inventoryOf } from './inventory.ts';
-import { type ReleasedProgram, release, releasedProgram } from './released.ts';
+import { type ReleasedProgram, releasedProgram, releases } from './released.ts';
 
 interface Made extends Filled {
   readonly inventory: Record<string, unknown>;
 }
 
-const scratch = scratchFolder('upgrade');
-const data = join(scratch, 'data');
-let program: ReleasedProgram;
-let made: Made;
+describe.each(releases)('a data folder of %s', (release) => {
+  const scratch = scratchFolder('upgrade');
+  const data = join(scratch, 'data');
+  let program: ReleasedProgram;
+  let made: Made;
 
-/** Once for each text of what makes it: the folder as an archive, and what was in it. */
-async function makeData(archive: string): Promise<void> {
-  const draft = join(scratch, 'draft');
-  fs.mkdirSync(draft);
-  fs.writeFileSync(join(draft, 'settings.yaml'), settings);
-  const info = await program.up(draft, '--port-base', `${await freePortBase()}`);
-  const content = await fill(program, draft, info)
-    .then(async (filled) => ({ ...filled, inventory: await inventoryOf(info) }))
-    .finally(() => program.run(['down', '--data', draft]));
-  fs.writeFileSync(join(draft, 'log/made.json'), JSON.stringify(content));
-  await runOk('tar', ['czf', `${archive}.new`, '-C', draft, '.']);
-  fs.renameSync(`${archive}.new`, archive);
-  fs.rmSync(draft, { recursive: true });
-}
-
-beforeAll(async () => {
-  program = await releasedProgram();
-  const makers = ['filling.ts', 'inventory.ts'].map((name) =>
-    fs.readFileSync(join(import.meta.dirname, name)),
-  );
-  const version = createHash('sha256').update(Buffer.concat(makers)).digest('hex').slice(0, 12);
-  const archive = join(root, '.cache/released', `${release}-${version}.tar.gz`);
-  if (!fs.existsSync(archive)) await makeData(archive);
-  fs.mkdirSync(data);
-  await runOk('tar', ['xzf', archive, '-C', data]);
-  made = JSON.parse(fs.readFileSync(join(data, 'log/made.json'), 'utf8')) as Made;
-});
-afterAll(async () => {
-  await pileus(['down', '--data', data]);
-  fs.rmSync(scratch, { recursive: true, force: true });
-});
-
-const up = async (...args: string[]) =>
-  JSON.parse(
-    await runOk(join(root, 'pileus'), ['up', '--json', '--data', data, ...args]),
-  ) as CloudInfo;
-
-async function readVolume(name: string): Promise<Buffer> {
-  const shown = await runOk(join(root, 'pileus'), [
-    'volume',
-    'show',
-    name,
-    '--json',
-    '--data',
-    data,
-  ]);
-  const path = join(scratch, 'volume');
-  fs.rmSync(path, { force: true });
-  await runOk('nbdcopy', [(JSON.parse(shown) as { nbd: string }).nbd, path]);
-  return fs.readFileSync(path);
-}
-
-test('everything is there as it was, and what was begun is ended', async () => {
-  const info = await up('--port-base', `${await freePortBase()}`);
-  expect(changes(made.inventory, await inventoryOf(info))).toEqual([]);
-  for (const [name, seed] of Object.entries(made.volumes))
-    expect([name, (await readVolume(name)).equals(Buffer.alloc(1024 * 1024, seed))]).toEqual([
-      name,
-      true,
-    ]);
-
-  const s3 = new S3Client(info.endpoints.s3, info.s3);
-  const id = encodeURIComponent(made.upload.id);
-  const second = await s3.send({
-    method: 'PUT',
-    path: `/sealed/upload?partNumber=2&uploadId=${id}`,
-    body: 'end',
-  });
-  const parts = [made.upload.part, second.headers.etag ?? ''].map(
-    (etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${etag}</ETag></Part>`,
-  );
-  const whole = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`;
-  await s3.send({ method: 'POST', path: `/sealed/upload?uploadId=${id}`, body: whole });
-  const { status, body } = await s3.send({ method: 'GET', path: '/sealed/upload' });
-  s3.close();
-  expect([status, body.length, body.subarray(-3).toString()]).toEqual([
-    200,
-    5 * 1024 * 1024 + 3,
-    'end',
-  ]);
-});
-
-test('a settings file with everything that the release had to set is taken', async () => {
-  const page = fs.readFileSync(join(program.folder, 'docs/settings.md'), 'utf8');
-  const sections = new Map<string, Record<string, unknown>>();
-  for (const part of page.split('\n## ').slice(1)) {
-    const rows = [...part.matchAll(/^\| `(\w+)` \| `(.*?)` \|/gm)];
-    const values = rows.map(([, name = '', value = '']) => [
-      name,
-      /^(true|false|-?[\d.]+)$/.test(value) ? JSON.parse(value) : value,
-    ]);
-    sections.set(part.slice(0, part.indexOf('\n')), Object.fromEntries(values));
+  /** Once for each text of what makes it: the folder as an archive, and what was in it. */
+  async function makeData(archive: string): Promise<void> {
+    const draft = join(scratch, 'draft');
+    fs.mkdirSync(draft);
+    fs.writeFileSync(join(draft, 'settings.yaml'), settings);
+    const info = await program.up(draft, '--port-base', `${await freePortBase()}`);
+    const content = await fill(program, draft, info)
+      .then(async (filled) => ({ ...filled, inventory: await inventoryOf(info) }))
+      .finally(() => program.run(['down', '--data', draft]));
+    fs.writeFileSync(join(draft, 'log/made.json'), JSON.stringify(content));
+    await runOk('tar', ['czf', `${archive}.new`, '-C', draft, '.']);
+    fs.renameSync(`${archive}.new`, archive);
+    fs.rmSync(draft, { recursive: true });
   }
-  expect(sections.size).toBeGreaterThan(15);
-  const folder = join(scratch, 'all-settings');
-  fs.mkdirSync(folder);
-  fs.writeFileSync(join(folder, 'settings.yaml'), stringify(Object.fromEntries(sections)));
-  await runOk(join(root, 'pileus'), ['settings', 'show', '--data', folder]);
-});
 
-test('the release refuses the folder in one sentence and changes nothing in it', async () => {
-  await runOk(join(root, 'pileus'), ['down', '--data', data]);
-  // But for the copies that it keeps of small files.
-  const files = [data, '-type', 'f', '-not', '-path', '*/kept/*', '-printf', '%p %s %T@\n'];
-  const listed = () => runOk('find', files);
-  const before = await listed();
-  const refused = await program.run(['up', '--data', data]);
-  expect(refused.stderr).toMatch(
-    /^pileus: The data folder was written by a newer version of Pileus/,
-  );
-  expect(refused.code).toBe(3);
-  expect(await listed()).toBe(before);
+  beforeAll(async () => {
+    program = await releasedProgram(release);
+    const makers = ['filling.ts', 'inventory.ts'].map((name) =>
+      fs.readFileSync(join(import.meta.dirname, name)),
+    );
+    const version = createHash('sha256').update(Buffer.concat(makers)).digest('hex').slice(0, 12);
+    const archive = join(root, '.cache/released', `${release}-${version}.tar.gz`);
+    if (!fs.existsSync(archive)) await makeData(archive);
+    fs.mkdirSync(data);
+    await runOk('tar', ['xzf', archive, '-C', data]);
+    made = JSON.parse(fs.readFileSync(join(data, 'log/made.json'), 'utf8')) as Made;
+  });
+  afterAll(async () => {
+    await pileus(['down', '--data', data]);
+    fs.rmSync(scratch, { recursive: true, force: true });
+  });
+
+  const up = async (...args: string[]) =>
+    JSON.parse(
+      await runOk(join(root, 'pileus'), ['up', '--json', '--data', data, ...args]),
+    ) as CloudInfo;
+
+  async function readVolume(name: string): Promise<Buffer> {
+    const shown = await runOk(join(root, 'pileus'), [
+      'volume',
+      'show',
+      name,
+      '--json',
+      '--data',
+      data,
+    ]);
+    const path = join(scratch, 'volume');
+    fs.rmSync(path, { force: true });
+    await runOk('nbdcopy', [(JSON.parse(shown) as { nbd: string }).nbd, path]);
+    return fs.readFileSync(path);
+  }
+
+  test('everything is there as it was, and what was begun is ended', async () => {
+    const info = await up('--port-base', `${await freePortBase()}`);
+    expect(changes(made.inventory, await inventoryOf(info))).toEqual([]);
+    for (const [name, seed] of Object.entries(made.volumes))
+      expect([name, (await readVolume(name)).equals(Buffer.alloc(1024 * 1024, seed))]).toEqual([
+        name,
+        true,
+      ]);
+
+    const s3 = new S3Client(info.endpoints.s3, info.s3);
+    const id = encodeURIComponent(made.upload.id);
+    const second = await s3.send({
+      method: 'PUT',
+      path: `/sealed/upload?partNumber=2&uploadId=${id}`,
+      body: 'end',
+    });
+    const parts = [made.upload.part, second.headers.etag ?? ''].map(
+      (etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${etag}</ETag></Part>`,
+    );
+    const whole = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`;
+    await s3.send({ method: 'POST', path: `/sealed/upload?uploadId=${id}`, body: whole });
+    const { status, body } = await s3.send({ method: 'GET', path: '/sealed/upload' });
+    s3.close();
+    expect([status, body.length, body.subarray(-3).toString()]).toEqual([
+      200,
+      5 * 1024 * 1024 + 3,
+      'end',
+    ]);
+  });
+
+  test('a settings file with everything that the release had to set is taken', async () => {
+    const page = fs.readFileSync(join(program.folder, 'docs/settings.md'), 'utf8');
+    const sections = new Map<string, Record<string, unknown>>();
+    for (const part of page.split('\n## ').slice(1)) {
+      const rows = [...part.matchAll(/^\| `(\w+)` \| `(.*?)` \|/gm)];
+      const values = rows.map(([, name = '', value = '']) => [
+        name,
+        /^(true|false|-?[\d.]+)$/.test(value) ? JSON.parse(value) : value,
+      ]);
+      sections.set(part.slice(0, part.indexOf('\n')), Object.fromEntries(values));
+    }
+    expect(sections.size).toBeGreaterThan(15);
+    const folder = join(scratch, 'all-settings');
+    fs.mkdirSync(folder);
+    fs.writeFileSync(join(folder, 'settings.yaml'), stringify(Object.fromEntries(sections)));
+    await runOk(join(root, 'pileus'), ['settings', 'show', '--data', folder]);
+  });
+
+  test('the release refuses the folder in one sentence and changes nothing in it', async () => {
+    await runOk(join(root, 'pileus'), ['down', '--data', data]);
+    // But for the copies that it keeps of small files.
+    const files = [data, '-type', 'f', '-not', '-path', '*/kept/*', '-printf', '%p %s %T@\n'];
+    const listed = () => runOk('find', files);
+    const before = await listed();
+    const refused = await program.run(['up', '--data', data]);
+    expect(refused.stderr).toMatch(
+      /^pileus: The data folder was written by a newer version of Pileus/,
+    );
+    expect(refused.code).toBe(3);
+    expect(await listed()).toBe(before);
+  });
 });

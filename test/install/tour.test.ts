@@ -1,0 +1,65 @@
+/** The README's examples run as they are printed: on a new cloud, and on the data folder of each release. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '#common';
+import { endProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
+import {
+  type CloudInfo,
+  freePortBase,
+  launcher,
+  root,
+  run,
+  runOk,
+  scratchFolder,
+} from '../support/cloud.ts';
+import { until } from '../support/until.ts';
+import { AdminClient } from './admin-client.ts';
+import { releasedProgram, releases } from './upgrade/released.ts';
+
+const readme = fs.readFileSync(join(root, 'README.md'), 'utf8');
+const tour = [...readme.slice(readme.indexOf('The examples below')).matchAll(/```sh\n(.*?)```/gs)]
+  .flatMap(([, block = '']) => block.split('\n'))
+  // The tests have installed the clients.
+  .filter((line) => !line.startsWith('apt-get'))
+  .join('\n');
+
+async function guestImageOf(info: CloudInfo): Promise<void> {
+  const admin = await AdminClient.open(info);
+  const list = () => admin.ask('image', 'GET', '/v2/images?name=pileus-guest');
+  await until(list, ({ images }) => images[0]?.status === 'active', 600);
+}
+
+/** What a clone has of the tour, and an `ssh` that leaves the user's known hosts alone. */
+function prepare(cwd: string): Record<string, string> {
+  fs.symlinkSync(launcher, join(cwd, 'pileus'));
+  fs.writeFileSync(join(cwd, 'README.md'), readme);
+  fs.mkdirSync(join(cwd, 'bin'));
+  const ssh = `#!/bin/sh\nexec /usr/bin/ssh -o UserKnownHostsFile='${cwd}/hosts' "$@" 'echo guest $((6 * 7))'\n`;
+  fs.writeFileSync(join(cwd, 'bin/ssh'), ssh, { mode: 0o755 });
+  return { PATH: `${cwd}/bin:${process.env.PATH}`, AWS_EC2_METADATA_DISABLED: 'true' };
+}
+
+test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => {
+  const cwd = scratchFolder('tour');
+  const data = join(cwd, 'data');
+  onTestFinished(async () => {
+    for (const pid of runningGuests(join(data, 'guests'))) await endProcess(pid, systemClock);
+    await run(launcher, ['down', '--data', data]);
+    fs.rmSync(cwd, { recursive: true, force: true });
+  });
+  const ports = ['--port-base', `${await freePortBase()}`];
+  const release = releases.find((one) => one === start);
+  if (release !== undefined) {
+    const program = await releasedProgram(release);
+    await guestImageOf(await program.up(data, ...ports));
+    expect((await program.run(['down', '--data', data])).code).toBe(0);
+  }
+  const options = { cwd, env: prepare(cwd), timeoutMs: 600_000 };
+  await guestImageOf(JSON.parse(await runOk('./pileus', ['up', '--json', ...ports], options)));
+  const printed = await runOk('bash', ['-e', '-c', tour], options);
+  expect(printed).toContain(readme);
+  expect(printed).toContain('export-size: 1073741824');
+  expect(printed).toContain('guest 42');
+  expect(await runOk('./pileus', ['status'], options)).toMatch(/^.*\bhealthy\b/);
+});
