@@ -152,7 +152,7 @@ export const bugs: readonly Bug[] = [
     only: 'objects',
     file: 'objects/containers/present-container.ts',
     from: 'const found = await find(context, container, tries === 1);',
-    to: 'const found = { container, isPresent: () => true };',
+    to: 'const found = { container, isPresent: () => true, renew: async () => {} };',
   },
   {
     name: 'turning versions on is acknowledged before other processes know',

@@ -6,6 +6,7 @@ import type { Doubts } from '../simulation/doubts.ts';
 import type { Network } from '../simulation/network.ts';
 import type { ObjectClient } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
+import type { ServiceFront } from './service-front.ts';
 
 export interface MomentParts {
   readonly time: VirtualClock;
@@ -14,6 +15,7 @@ export interface MomentParts {
   readonly doubts: Doubts;
   /** One for each API node, which it alone uses. */
   readonly clients: readonly ObjectClient[];
+  readonly fronts: readonly ServiceFront[];
 }
 
 /** Shorter than a call's timeout. */
@@ -26,9 +28,9 @@ const isHeadOf = (name: ObjectName) => (row: RowKey) =>
 
 /** A writer stalls after it has asked for the head. Meanwhile the other API node deletes that head's version, and writes again. */
 export async function overtakeWriter(parts: MomentParts, name: ObjectName): Promise<void> {
-  const { time, random, network, clients } = parts;
+  const { time, random, network, clients, fronts } = parts;
   const [slow, fast] = random.below(2) === 0 ? clients : clients.toReversed();
-  const front = slow?.parts.fronts[0]?.front;
+  const front = slow && fronts[clients.indexOf(slow)]?.front;
   if (slow === undefined || fast === undefined || front === undefined) return;
   await fast.write(name);
   let overtaking: Promise<unknown> | undefined;

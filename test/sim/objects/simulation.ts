@@ -123,7 +123,7 @@ class ObjectSimulation {
       (front) => new ObjectClient({ ...parts, fronts: [front], random: random() }),
     );
     this.modes = { time, random: random(), fronts, note };
-    this.arranged = { time, random: random(), network, doubts, clients: this.ready };
+    this.arranged = { time, random: random(), network, doubts, fronts, clients: this.ready };
     this.faults = new Faults({
       ...{ time, random: random(), network, machines: [...machines.values()], note },
       ...{ fronts: fronts.map(({ front }) => front), frontSkewMs: 1_000 },
