@@ -32,5 +32,14 @@ export * from './time/iso-time.ts';
 export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
+export { Budget, type BudgetLimits, type Usage } from './work/budget.ts';
+export {
+  inProcessPool,
+  type Task,
+  type TaskContext,
+  type TaskOptions,
+  type TaskPool,
+} from './work/task.ts';
+export { threadPool } from './work/thread-pool.ts';
 export * from './work/work-health.ts';
 export * from './work/workers.ts';

@@ -96,6 +96,8 @@ const common = {
     status: 429,
     say: (facts) => `Too many requests. Try again in ${facts.waitS} s.`,
   },
+  'limit-exceeded': stated('invalid', 400),
+  overloaded: stated('busy', 503),
   'over-quota': {
     kind: 'conflict',
     status: 413,

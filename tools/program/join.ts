@@ -21,6 +21,7 @@ const entries = [
   'cloud/billing/invoices/pdf-thread.ts',
   'cloud/image/content/digest-thread.ts',
   'cloud/state/sqlite/worker.ts',
+  'common/work/task-thread.ts',
   'proxy/fronts/front-thread.ts',
 ];
 
