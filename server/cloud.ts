@@ -20,8 +20,6 @@ import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './
 import type { RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
 import { openFront } from './roles/front.ts';
-import { prepareHost } from './roles/hosts/host-packages.ts';
-import { registerGuest } from './roles/images/guest-image.ts';
 import { nodeConnections } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { type Place, placeOf, type StartChoice } from './start-check.ts';
@@ -94,16 +92,13 @@ export async function openCloud(
     };
     onStep('opening the services');
     const parts = { folder, place, membership, openDevice, salt, soleCoordinator: true };
-    const front = await openFront(parts, context, opened);
+    const front = await openFront({ ...parts, preparesMachine: true }, context, opened);
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, cluster, place);
-    opened.add(front.access.follow());
-    if (settings.image.guest) await registerGuest(front);
-    await prepareHost(front.operations, settings);
     log.info({ cluster: cluster.clusterId, place }, 'up');
     return {
-      info: await front.access.info(),
+      info: await front.info(),
       status: front.status,
       close: async () => {
         log.info('closing');

@@ -23,3 +23,9 @@ export type Service = keyof typeof offsets;
 export function portOf(base: number, service: Service): number {
   return base + offsets[service];
 }
+
+/** Where a service of a cloud listens. */
+export const addressOf = (
+  place: { readonly host: string; readonly portBase: number },
+  service: Service,
+) => ({ host: place.host, port: portOf(place.portBase, service) });

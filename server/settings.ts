@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { blockGatewaySettings } from '#block-gateway/settings';
-import { alarmSettings } from '#cloud/alarm';
+import { alarmSettings } from '#cloud/alarm/settings';
 import { apiSettings } from '#cloud/api/settings';
 import { identitySettings } from '#cloud/identity/settings';
 import { imageSettings } from '#cloud/image/settings';

@@ -5,6 +5,7 @@ import type { NodeWork } from '#membership/peer-work';
 import { buildRing, parseRingSpec } from '#ring';
 import { World } from '../replicator/testing/world.ts';
 import { adminRoutes } from './roles/admin-listener.ts';
+import { joinStatus } from './roles/plane-interfaces.ts';
 import { type StatusParts, usableSpace, watchStatus } from './status.ts';
 import { meterWork } from './work-metrics.ts';
 
@@ -28,10 +29,10 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
   const status = watchStatus({
     ...{ cluster, replicator, policies: [], failingWork: () => failing },
     membership: { map, view: ring, devices: world.devices, nodeOf: () => undefined },
-    ...{ ring: () => ({}), networks: { status: () => ({ state: 'off' }) } },
+    ...{ ring: () => ({}) },
     ...{ shards: { moving: async () => [] }, links: { problems: () => [] } },
-    ...{ lacks: async () => [], restored: () => [], notes: async () => [] },
-    recovery: async () => [],
+    ...{ restored: () => [], notes: () => [] },
+    control: async () => joinStatus([]),
   } as unknown as StatusParts);
   const metrics = createMetrics();
   meterWork(() => failing, metrics, systemClock);

@@ -1,6 +1,5 @@
 /** How the cloud is: the devices' own words, and what follows for those who use it. */
 
-import type { Networks } from '#cloud/network';
 import type { Cluster } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { weightedDevices, widthProblems } from '#membership/code-width';
@@ -12,11 +11,9 @@ import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
-import type { CloudStatus, CopiesLine, DeviceLine, Endpoints, Lack } from './cloud-types.ts';
+import type { CloudStatus, CopiesLine, DeviceLine, Endpoints } from './cloud-types.ts';
 import { workProblem } from './failing-work.ts';
-import { networkMends, networkProblems } from './roles/calls/network-calls.ts';
-import { networkBar } from './roles/hosts/network-host.ts';
-import { refusedNetworks } from './roles/hosts/server-requirements.ts';
+import type { ControlStatus } from './roles/plane-interfaces.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf'>;
@@ -24,17 +21,14 @@ export interface StatusParts {
   readonly cluster: Cluster;
   readonly endpoints: Endpoints;
   readonly replicator: Replicator;
-  readonly networks: Pick<Networks, 'status'>;
   readonly shards: Pick<ContainerShards, 'moving'>;
   readonly links: Pick<Links, 'problems'>;
   readonly policies: readonly CodingPolicy[];
   failingWork(): readonly NodeWork[];
-  lacks(): Promise<readonly Lack[]>;
   /** Files of the data folder that had rotted. */
   restored(): readonly string[];
-  notes(): Promise<readonly string[]>;
-  /** What an operator has to decide after a restore; the cloud serves meanwhile. */
-  recovery(): Promise<readonly string[]>;
+  notes(): readonly string[];
+  control(): Promise<ControlStatus>;
 }
 
 const irreparableShown = 20;
@@ -49,6 +43,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         device === undefined ? [] : [lineOf(parts, device)],
       ),
     );
+    const control = await parts.control();
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const problems = devices.flatMap((device) => problemsOf(device, devices));
@@ -60,9 +55,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         problems.push(`device ${nameOf(parts, device)} keeps failing and is not waited for`);
     }
     const containers = await movingContainers(parts, problems);
-    // Why, and what to do, stands with all that this machine has not.
-    if (networkBar() === undefined && refusedNetworks(parts.networks).length > 0)
-      problems.push('networks are needed and not connected');
+    problems.push(...control.faults);
     const { membership, policies } = parts;
     const stored = parts.replicator.status().fragments.codes;
     const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
@@ -76,17 +69,11 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isImpaired,
       // One project's network says nothing about the health of the whole.
-      problems: [
-        ...problems,
-        ...narrow,
-        ...failingWork.map(workProblem),
-        ...networkProblems(parts.networks),
-        ...(await parts.recovery()),
-      ],
+      problems: [...problems, ...narrow, ...failingWork.map(workProblem), ...control.problems],
       failingWork,
       replicas: membership.map.ring.replicaCount,
-      mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...networkMends(parts.networks)],
-      notes: await parts.notes(),
+      mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...control.mended],
+      notes: [...control.notes, ...parts.notes()],
       uptimeSeconds: Math.round((performance.now() - startedMs) / 100) / 10,
       pid: process.pid,
       version,
@@ -94,7 +81,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       copies,
       ring: parts.ring(),
       containers,
-      lacks: await parts.lacks(),
+      lacks: control.lacks,
       endpoints: parts.endpoints,
     };
   };

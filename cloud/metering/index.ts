@@ -4,4 +4,3 @@ export { meteringMigrations } from './migrations/index.ts';
 export type { Meter, Monitor, Sample } from './monitors/monitor.ts';
 export type { Reading, Readings } from './readings.ts';
 export { type MeteringSettings, meteringSettings } from './settings.ts';
-export { measureReferrers } from './store/measure-store.ts';

@@ -9,8 +9,8 @@ import type { Compute } from '#compute-hooks';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy';
 import type { Gateway } from '../roles/gateway.ts';
-import { serviceProject } from '../roles/images/image.ts';
 import { imageContainer } from '../roles/images/image-store.ts';
+import { serviceProject } from '../roles/service-project.ts';
 import { backupCatalog } from './backup-catalog.ts';
 import type { StoredKeys } from './stored-keys.ts';
 

@@ -83,7 +83,6 @@ export async function openCompute(
     projects: { exists: (id) => identity.hasProject(id) },
   });
   opened.add(() => compute.close());
-  gateway.askWhere((host, disk) => compute.isDiskAt(host, disk));
   const members = await parts.members.list();
   for (const { name } of [...hosts, ...members]) await gateway.admit(name);
   networks.metadata.serve((request, response, who) => {

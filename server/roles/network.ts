@@ -21,7 +21,7 @@ import { hostNames } from './compute.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 import { networkBar, prepareNetworkHost } from './hosts/network-host.ts';
-import { claimRange } from './range-claims.ts';
+import { claimRange } from './hosts/range-claims.ts';
 
 export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events' | 'members'> {
   readonly folder: DataFolder;

@@ -173,6 +173,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
         membership,
         salt,
         soleCoordinator: false,
+        preparesMachine: false,
         controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls: tlsOf(config),
       },

@@ -1,7 +1,7 @@
 /** Keeps copies whole, beside the devices: its cursors lie in the data folder. */
 import * as fs from 'node:fs';
 import { volumeReferrers } from '#block-gateway';
-import { measureReferrers } from '#cloud/metering';
+import { measureReferrers } from '#cloud/metering/referrers';
 import { type Cluster, joinReferrers } from '#cluster';
 import { replaceWhole, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { volumeReferrers } from '#block-gateway';
-import { measureReferrers } from '#cloud/metering';
+import { measureReferrers } from '#cloud/metering/referrers';
 import { type Blobs, joinReferrers, type Tables } from '#cluster';
 import { objectReferrers } from '#objects';
 import { controlReferrers } from '#server/recovery/control-records';

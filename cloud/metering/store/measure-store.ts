@@ -25,9 +25,6 @@ import { dayOf, lastPart, nameOf, pageRows, placeOf, refOf, table, timeUsMax } f
 import { deleteRows, expire, type Retention } from './retention.ts';
 import type { Value } from './varints.ts';
 
-/** For whoever frees blobs: these rows need none. */
-export const measureReferrers = { [table]: 'nothing' } as const;
-
 export interface MeasureRange {
   readonly fromUs: number;
   /** Exclusive. */

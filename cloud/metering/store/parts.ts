@@ -1,8 +1,9 @@
 /** The names of the rows that hold a group's measures: a day, and a part of that day. */
 import type { RowRef } from '#cluster';
+import { table } from '../referrers.ts';
 import { dayUs } from './block.ts';
 
-export const table = 'measure';
+export { table };
 export const pageRows = 1_000;
 export const lastPart = 9_999;
 

@@ -9,8 +9,8 @@ import { accountOf } from '#proxy';
 import type { VolumeLine } from '../../control/answers.ts';
 import { parseArguments } from '../../control/arguments.ts';
 import type { ControlHandler, Progress } from '../../control/protocol.ts';
-import { serviceProject } from '../images/image.ts';
 import { findOwnObject, openObject } from '../images/image-objects.ts';
+import { serviceProject } from '../service-project.ts';
 import { markBytes, refuseCompressed, refuseNoDisk } from '../volumes/disk-files.ts';
 import { storedBytes } from '../volumes/volume-objects.ts';
 import {

@@ -19,9 +19,7 @@ import { accountOf, type Identity as Caller, mayReadObject, type SwiftSettings }
 import type { Endpoints } from '../../cloud-types.ts';
 import { adaptIdentity } from '../authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';
-
-/** Beside the images': what volumes were made of. */
-export const holdContainer = 'volumes';
+import { holdContainer } from '../volumes/blob-holds.ts';
 
 export interface UserObjectsParts {
   readonly objects: ObjectService;

@@ -10,6 +10,7 @@ import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import type { Gateway } from '../gateway.ts';
 import { hostPackagesWorkflow } from '../hosts/host-packages.ts';
+import { serviceProject } from '../service-project.ts';
 import { readVolume } from '../volumes/volume-bytes.ts';
 import { guestWorkflow } from './guest-image.ts';
 import { userObjects } from './image-objects.ts';
@@ -57,12 +58,6 @@ export async function openImages(
     hostPackagesWorkflow,
   ]);
   return images;
-}
-
-export async function serviceProject(identity: Identity): Promise<string> {
-  const project = await identity.projectId('service');
-  if (project !== undefined) return project;
-  throw new Failure('missing', 'no-service-project', 'There is no project called service');
 }
 
 /** Volumes of images have the id of their content, so that a half-made one is found again; nobody may write to them. */

@@ -16,6 +16,11 @@ export interface TrafficParts {
   readonly isMeasured: boolean;
 }
 
+export interface ObjectTrafficParts extends TrafficParts {
+  /** Takes what S3 and Swift have counted. */
+  collect(): Promise<TrafficByContainer>;
+}
+
 type Containers = ReadonlyMap<string, Traffic>;
 
 const writeEveryMs = 60_000;
@@ -24,13 +29,13 @@ const prefix = accountOf('');
 const accountsAtOnce = 200;
 
 export class ObjectTraffic {
-  /** Where the doors count. */
-  readonly counts = new TrafficCounts();
+  /** Collected and not yet written. */
+  private readonly counts = new TrafficCounts();
   /** What no measure tells of yet. */
   private readonly untold = new TrafficCounts();
-  private readonly parts: TrafficParts;
+  private readonly parts: ObjectTrafficParts;
 
-  constructor(parts: TrafficParts) {
+  constructor(parts: ObjectTrafficParts) {
     this.parts = parts;
   }
 
@@ -56,6 +61,7 @@ export class ObjectTraffic {
   }
 
   async write(): Promise<void> {
+    this.counts.add(await this.parts.collect());
     const taken = [...this.counts.take()];
     for (let at = 0; at < taken.length; at += accountsAtOnce) {
       const next = at + accountsAtOnce;

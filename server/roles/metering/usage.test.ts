@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { listUsage, usageMigrations } from '#cloud/usage';
 import { silentLogger, systemClock } from '#common';
+import { TrafficCounts } from '#proxy';
 import { TestDatabase } from '../../../cloud/state/testing/engines.ts';
 import { OutsideWatch } from './outside.ts';
 import { ObjectTraffic } from './traffic.ts';
@@ -66,9 +67,11 @@ it('traffic is added to the day of its project, and of each floating address and
       return Object.fromEntries(sums);
     };
 
-    const traffic = new ObjectTraffic({ ...parts, isMeasured: true });
+    const counts = new TrafficCounts();
+    const collect = async () => counts.take();
+    const traffic = new ObjectTraffic({ ...parts, isMeasured: true, collect });
     const count = (account: string, container: string) => {
-      const counting = traffic.counts.of(account, container);
+      const counting = counts.of(account, container);
       counting.requests += 1;
       counting.outgoingBytes += 10;
     };

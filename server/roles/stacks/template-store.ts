@@ -7,9 +7,9 @@ import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy';
 import type { Endpoints } from '../../cloud-types.ts';
 import type { RoleContext } from '../context.ts';
-import { serviceProject } from '../images/image.ts';
 import { userObjects } from '../images/image-objects.ts';
 import { imageContainer } from '../images/image-store.ts';
+import { serviceProject } from '../service-project.ts';
 
 export interface TemplateStoreParts {
   readonly objects: ObjectService;

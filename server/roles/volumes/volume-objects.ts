@@ -1,35 +1,16 @@
 /** Objects as the content of volumes: their blobs, kept by a borrowing object of the `service` project for as long as a volume or its clones need them. */
-import type { BlobHolds, StoredBytes } from '#block-gateway';
-import type { Identity } from '#cloud/identity';
+import type { StoredBytes } from '#block-gateway';
 import type { SourceObject } from '#cloud/image';
 import type { VolumeObjects } from '#cloud/volume';
-import { isFailure } from '#common';
-import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
-import { serviceProject } from '../images/image.ts';
 import {
   containerFor,
-  holdContainer,
   openObject,
   openSource,
   piecesOf,
   type UserObjectsParts,
   userObjects,
 } from '../images/image-objects.ts';
-
-export function blobHolds(objects: ObjectService, identity: Identity): BlobHolds {
-  return {
-    release: async (name) => {
-      const account = accountOf(await serviceProject(identity));
-      try {
-        const container = await objects.containers.open(account, holdContainer);
-        await objects.objects.delete({ container, name });
-      } catch (error) {
-        if (!isFailure(error, 'missing')) throw error;
-      }
-    },
-  };
-}
+import { holdContainer } from './blob-holds.ts';
 
 /** Of the first bytes: every format's mark is in them. */
 const headBytes = 1_024;

@@ -1,0 +1,129 @@
+/** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
+import { systemClock, type Undo } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import { doubtfulS3Documents } from '#proxy';
+import { AdminAccess } from '../admin-access.ts';
+import type { CloudInfo } from '../cloud-types.ts';
+import { handedOn } from '../control/handed-on.ts';
+import type { ControlHandler } from '../control/protocol.ts';
+import { addressOf } from '../ports.ts';
+import { Services } from '../services/services.ts';
+import type { Place } from '../start-check.ts';
+import { adaptIdentity } from './authenticator.ts';
+import { doctorCalls } from './calls/doctor-calls.ts';
+import { containerFinder } from './calls/find-containers.ts';
+import { operationCalls } from './calls/operation-calls.ts';
+import { userCalls } from './calls/user-calls.ts';
+import type { RoleContext } from './context.ts';
+import { openController } from './controller.ts';
+import { dashboardOf } from './dashboard.ts';
+import { catalogAt } from './endpoints.ts';
+import { ObjectTraffic } from './metering/traffic.ts';
+import { followStoredBytes } from './metering/usage.ts';
+import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
+import { writeAuthority } from './public-tls.ts';
+import { serviceProject } from './service-project.ts';
+
+export interface ControlPlaneParts {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly salt: Buffer;
+  /** It was started by `pileus up`: it installs what servers need, and keeps `openrc` and `clouds.yaml` current. */
+  readonly preparesMachine: boolean;
+}
+
+/** Identity works at once; the three steps follow in this order. */
+export interface OpenedControlPlane {
+  readonly control: ControlPlane;
+  info(): Promise<CloudInfo>;
+  openServices(): Promise<void>;
+  /** Operations continue; the hosts' port, the API and the dashboard listen. */
+  listen(): Promise<void>;
+  /** The services' work that needs the API. */
+  startWork(): Promise<void>;
+}
+
+/** Everything that is opened is registered with `opened`, which closes it in reverse. */
+export async function openControlPlane(
+  parts: ControlPlaneParts,
+  data: DataPlane,
+  context: RoleContext,
+  opened: Undo,
+): Promise<OpenedControlPlane> {
+  const { folder, place, salt } = parts;
+  const { settings, log } = context;
+  const { endpoints, objects, tls } = data;
+  const controller = await openController(folder, context, catalogAt(endpoints), opened);
+  const { identity, state } = controller;
+  const common = { state, clock: systemClock, log };
+  followStoredBytes({ ...common, identity, objects }, opened);
+  const isMeasured = settings.metering.sweepSeconds > 0;
+  const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
+  traffic.follow(opened);
+  const access = new AdminAccess({
+    ...{ folder, log, identity, admin: controller.admin },
+    cloud: {
+      ...{ endpoints, data: folder.root, pid: process.pid },
+      ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
+    },
+  });
+  const services = new Services({ ...parts, controller, data, traffic, context }, opened);
+  const calls: Record<string, ControlHandler> = {
+    info: () => access.info(),
+    ...userCalls(identity, access),
+    ...operationCalls(controller),
+  };
+  // Nobody follows before the dashboard listens.
+  let hearStored = (_account: string): void => {};
+  const secure = tls === undefined ? {} : { tls: tls.tls };
+  return {
+    control: {
+      calls,
+      authenticator: adaptIdentity(identity),
+      findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
+      serviceProject: () => serviceProject(identity),
+      isDiskAt: async (host, disk) =>
+        (await services.find('compute')?.isDiskAt(host, disk)) === true,
+      stored: (account) => hearStored(account),
+      status: () => services.status(),
+    },
+    info: () => access.info(),
+    openServices: async () => {
+      await services.open();
+      const doubtful = {
+        ...services.joined('doubtful'),
+        'S3 policies and lifecycle rules': (signal: AbortSignal) =>
+          doubtfulS3Documents(objects, () => identity.projectIds(), signal),
+      };
+      Object.assign(calls, services.joined('calls'), doctorCalls(doubtful, systemClock));
+      // Before commands hear that the cloud is there: the next thing that people type reads them.
+      await access.write();
+      if (parts.preparesMachine) opened.add(access.follow());
+    },
+    listen: async () => {
+      await services.listen();
+      const api = await controller.listen({
+        ...{ ...addressOf(place, 'identity'), ...secure },
+        services: services.joined('apis'),
+        // The object store answers at its own ports, and here too: one address serves the whole cloud.
+        doors: { '/object-store': data.swift, '/s3': data.s3, ...services.joined('doors') },
+        upgrades: services.joined('upgrades'),
+        ofControl: {
+          call: handedOn({ ...calls, ...data.calls }),
+          emptying: services.get('compute').emptying,
+          findContainers: containerFinder({ identity, objects, swift: settings.swift }),
+        },
+      });
+      opened.add(() => api.close());
+      const dashboard = await dashboardOf(controller, context, {
+        ...{ address: addressOf(place, 'dashboard'), ...secure, salt },
+        signOnsPath: folder.path('single-sign-on.yaml'),
+        followStores: (hear) => {
+          hearStored = hear;
+        },
+      });
+      opened.add(() => dashboard.close());
+    },
+    startWork: () => services.startWork(),
+  };
+}

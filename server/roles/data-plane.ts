@@ -1,0 +1,233 @@
+/**
+ * The data plane: the cluster over the devices, the replicator, objects with S3 and Swift, and volumes with NBD.
+ * It imports nothing of the control plane, and reaches it only through `ControlPlane`.
+ */
+import assert from 'node:assert/strict';
+import { availableParallelism } from 'node:os';
+import { type Cluster, createCluster } from '#cluster';
+import { systemClock, type Undo } from '#common';
+import { changeIn } from '#membership/change-file';
+import { weightedDevices } from '#membership/code-width';
+import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
+import { DeviceIds } from '#membership/device-ids';
+import { restoredFiles } from '#membership/kept-files';
+import { Links } from '#membership/links';
+import type { Membership } from '#membership/membership';
+import { RingChange } from '#membership/ring-change';
+import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
+import { createS3Server, createSwiftServer, Fronts, frontsMax, TrafficCounts } from '#proxy';
+import type { DeviceService } from '#wire';
+import { serveControl } from '../control/server.ts';
+import { addressOf } from '../ports.ts';
+import { StoredKeys } from '../recovery/stored-keys.ts';
+import type { Place } from '../start-check.ts';
+import { watchStatus } from '../status.ts';
+import { meterWork } from '../work-metrics.ts';
+import { listenAdmin } from './admin-listener.ts';
+import { containerCalls, startContainerWork } from './calls/container-calls.ts';
+import { keyCalls } from './calls/key-calls.ts';
+import { admit, nodeCalls } from './calls/node-calls.ts';
+import { ringCalls } from './calls/ring-calls.ts';
+import type { RoleContext } from './context.ts';
+import { endpointsAt } from './endpoints.ts';
+import { openGateway } from './gateway.ts';
+import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
+import { openPublicTls, type PublicTls } from './public-tls.ts';
+import { openReplicator } from './replicator.ts';
+import { blobHolds } from './volumes/blob-holds.ts';
+
+export interface DataPlaneParts {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly membership: Membership;
+  /** Opens one more device of this process, where it keeps any. */
+  readonly openDevice?: (id: number) => Promise<DeviceService>;
+  /** The secret that placement hashes are salted with. */
+  readonly salt: Buffer;
+  /** No other process coordinates reads and writes over these devices. */
+  readonly soleCoordinator: boolean;
+  /** Of an API node that follows a controller: that one runs a release without this ability. */
+  readonly controllerLacks?: (ability: string) => boolean;
+  /** This process's certificate, where somebody has prepared one. */
+  readonly tls?: PublicTls;
+}
+
+/** Its listeners start one by one, each when what it needs of the control plane is there. */
+export interface OpenedDataPlane {
+  readonly data: DataPlane;
+  /** S3 and Swift. */
+  listenForObjects(authenticator: ControlPlane['authenticator']): Promise<void>;
+  /** NBD. */
+  listenForVolumes(): Promise<void>;
+  /** The admin listener and the control socket; then a ring change continues. */
+  listenForOperators(): Promise<void>;
+}
+
+/** Everything that is opened is registered with `opened`, which closes it in reverse. */
+export async function openDataPlane(
+  parts: DataPlaneParts,
+  control: () => ControlPlane,
+  context: RoleContext,
+  opened: Undo,
+): Promise<OpenedDataPlane> {
+  const { folder, place, membership, salt } = parts;
+  const { settings, random, log, metrics } = context;
+  const common = { clock: systemClock, random, log, metrics };
+  const cluster = createCluster({
+    ring: membership.view,
+    devices: membership.devices,
+    salt,
+    coordinator: random.bytes(4).readUInt32BE(),
+    settings: settings.cluster,
+    ...common,
+  });
+  opened.add(() => cluster.close());
+  const replicator = await openReplicator({ folder, membership, cluster }, context, opened);
+  membership.followedBy([cluster, replicator]);
+  const change = new RingChange({
+    ...{ kept: changeIn(folder), membership, replicator, log },
+    partitionsMax: settings.cloud.waveMovesMax,
+  });
+  const tls = settings.api.tls
+    ? await openPublicTls({ folder, place, prepared: parts.tls }, context, opened)
+    : undefined;
+  const endpoints = endpointsAt(place, tls !== undefined);
+  const links = new Links(membership, log);
+  const objects = openObjects({ ...parts, cluster, links }, context, opened);
+  const keySources = {
+    secrets: { find: (keyId: string) => control().findVolumeKey(keyId) },
+    copies: new StoredKeys('operator-key', { tables: cluster.tables, secret: salt, random }),
+  };
+  const holds = blobHolds(objects, () => control().serviceProject());
+  const gateway = await openGateway(folder, cluster, context, opened, keySources, holds);
+  gateway.askWhere((host, disk) => control().isDiskAt(host, disk));
+  const policies = parseCodingPolicies(settings.proxy.erasurePolicies);
+  const failingWork = () => [
+    ...context.work.failing().map((work) => ({ ...work, node: context.name })),
+    ...links.work.failing(),
+  ];
+  meterWork(failingWork, metrics, systemClock);
+  const status = watchStatus({
+    ...{ policies, failingWork, membership, cluster, endpoints, replicator, links },
+    ring: () => change.progress(),
+    restored: () => restoredFiles(folder),
+    shards: objects.shards,
+    notes: () => tls?.notes() ?? [],
+    control: () => control().status(),
+  });
+  opened.add(() => links.close());
+  membership.tells([links]);
+  const nodeParts = {
+    ...{ folder, random, membership, links, replicator, change, clusterId: context.clusterId },
+    deviceIds: new DeviceIds(folder),
+    address: addressOf(place, 'hosts'),
+  };
+  const calls = {
+    status: () => status(),
+    ...containerCalls(objects),
+    ...keyCalls(objects),
+    ...nodeCalls(nodeParts),
+    ...ringCalls({
+      ...{ folder, membership, replicator, policies, change, deviceIds: nodeParts.deviceIds },
+      partitionsMax: settings.cloud.waveMovesMax,
+      bytesPerSecond: settings.replicator.copyBytesPerSecond,
+      openDevice: parts.openDevice,
+    }),
+  };
+  const traffic = new TrafficCounts();
+  let doors: Pick<DataPlane, 'swift' | 's3'> | undefined;
+  const listening = () => {
+    assert(doors !== undefined, 'S3 and Swift listen before the API port does');
+    return doors;
+  };
+  const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
+  return {
+    data: {
+      ...{ endpoints, tls, objects, gateway, calls, status, tables: cluster.tables },
+      swift: (...call) => listening().swift(...call),
+      s3: (...call) => listening().s3(...call),
+      nodes: {
+        welcome: (socket) => links.welcome(socket),
+        admit: (socket) => admit(socket, nodeParts),
+      },
+      peerWork: links.work,
+      takeTraffic: async () => traffic.take(),
+    },
+    listenForObjects: async (authenticator) => {
+      const stored = (account: string) => control().stored(account);
+      const served = { objects, authenticator, stored, traffic };
+      doors = await listenForObjects({ place, salt, tls, served }, context, opened);
+    },
+    listenForVolumes: async () => keep(await gateway.listen(addressOf(place, 'nbd'))),
+    listenForOperators: async () => {
+      const metricsToken = ensureSecret(folder, 'metrics-token', () => randomSecret(random));
+      keep(await listenAdmin(addressOf(place, 'admin'), { metrics, status, metricsToken }));
+      const all = { ...control().calls, ...calls };
+      keep(await serveControl(folder.path('run', 'control.sock'), all, log));
+      change.start(opened);
+    },
+  };
+}
+
+function openObjects(
+  parts: DataPlaneParts & { readonly cluster: Cluster; readonly links: Links },
+  { settings, random, log, metrics }: RoleContext,
+  opened: Undo,
+): ObjectService {
+  const { cluster, links, membership } = parts;
+  const common = { clock: systemClock, random, log, metrics };
+  const objects = createObjectService({
+    tables: cluster.tables,
+    blobs: cluster.blobs,
+    settings: settings.proxy,
+    soleCoordinator: parts.soleCoordinator,
+    secret: parts.salt,
+    withoutShards: () =>
+      // The controller alone knows what the others can do.
+      membership.isFollower ? undefined : links.frontsWithout('container-shards'),
+    // The controller is upgraded last.
+    withoutVersionHeads: () =>
+      parts.controllerLacks?.('version-heads')
+        ? ['the controller']
+        : links.frontsWithout('version-heads'),
+    deviceCount: () => weightedDevices(membership.view),
+    ...common,
+  });
+  opened.add(() => objects.close());
+  startContainerWork(objects, common, opened);
+  return objects;
+}
+
+interface ObjectListenerParts extends Pick<DataPlaneParts, 'place' | 'salt'> {
+  readonly tls: DataPlane['tls'];
+  readonly served: Pick<
+    Parameters<typeof createS3Server>[0],
+    'objects' | 'authenticator' | 'stored' | 'traffic'
+  >;
+}
+
+async function listenForObjects(
+  { place, salt, tls, served }: ObjectListenerParts,
+  { settings, random, log, metrics }: RoleContext,
+  opened: Undo,
+): Promise<Pick<DataPlane, 'swift' | 's3'>> {
+  const common = { clock: systemClock, random, log, metrics, ...(tls && { tls: tls.tls }) };
+  const frontThreads = frontsMax(settings.proxy.frontThreads, availableParallelism());
+  const proxy = { ...settings.proxy, frontThreads };
+  const hasFronts = frontThreads + proxy.frontThreadsKept > 0;
+  const fronts = hasFronts ? new Fronts({ settings: proxy, ...common }) : undefined;
+  const shared = { ...served, ...common, settings: proxy, fronts };
+  const s3 = await createS3Server({
+    ...{ ...shared, address: addressOf(place, 's3') },
+    ...{ s3: settings.s3, secret: salt },
+  });
+  opened.add(() => s3.close());
+  const swift = await createSwiftServer({
+    ...{ ...shared, address: addressOf(place, 'swift') },
+    swift: settings.swift,
+  });
+  opened.add(() => swift.close());
+  fronts?.watch();
+  opened.add(async () => await fronts?.close());
+  return { swift: swift.serve, s3: s3.serve };
+}

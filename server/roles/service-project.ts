@@ -1,0 +1,9 @@
+/** The project that owns what the cloud stores for itself, such as images. */
+import type { Identity } from '#cloud/identity';
+import { Failure } from '#common';
+
+export async function serviceProject(identity: Pick<Identity, 'projectId'>): Promise<string> {
+  const project = await identity.projectId('service');
+  if (project !== undefined) return project;
+  throw new Failure('missing', 'no-service-project', 'There is no project called service');
+}

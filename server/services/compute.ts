@@ -1,0 +1,40 @@
+/** The compute service (Nova and Placement), with the consoles of servers. */
+import { openCompute } from '../roles/compute.ts';
+import { prepareHost } from '../roles/hosts/host-packages.ts';
+import { lacksOf, notesOf } from '../roles/hosts/server-requirements.ts';
+import { serviceCalls } from '../roles/hosts/service-calls.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'compute'> = async (parts) => {
+  const { controller, data, folder, services, context, opened } = parts;
+  const { settings } = context;
+  const { operations } = controller;
+  const { gateway, endpoints, status } = data;
+  const images = services.get('image');
+  const volumes = services.get('volume');
+  const { networks } = services.get('network');
+  const compute = await openCompute(
+    {
+      ...{ ...controller, folder, gateway, images, networks, status, api: endpoints.api },
+      services: serviceCalls(endpoints, controller.ask),
+      volumes: volumes.forServers,
+    },
+    context,
+    opened,
+  );
+  volumes.onGrown((volumeId, sizeGib) => compute.diskGrown(volumeId, sizeGib));
+  return {
+    provides: compute,
+    apis: { '/compute': compute.service, '/placement': compute.placement },
+    doors: { '/compute-console': compute.consoles.serve },
+    upgrades: { '/compute-console': compute.consoles.upgrade },
+    status: async () => ({
+      lacks: await lacksOf({ settings, networks, images: images.local, operations }),
+      notes: await notesOf(controller.state),
+    }),
+    startWork: async () => {
+      await compute.reconcile();
+      if (parts.preparesMachine) await prepareHost(operations, settings);
+    },
+  };
+};

@@ -1,0 +1,21 @@
+/** The image service (Glance), with the guest image that a new cloud starts with. */
+import { imageCalls } from '../roles/calls/image-calls.ts';
+import { registerGuest } from '../roles/images/guest-image.ts';
+import { openImages } from '../roles/images/image.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'image'> = async (parts) => {
+  const { controller, data, folder, context, opened } = parts;
+  const { objects, gateway, endpoints } = data;
+  const stores = { folder, objects, gateway, endpoints };
+  const images = await openImages({ ...controller, ...stores }, context, opened);
+  return {
+    provides: images,
+    apis: { '/image': images.service },
+    calls: imageCalls(images.local, controller),
+    startWork: async () => {
+      if (parts.preparesMachine && context.settings.image.guest)
+        await registerGuest({ ...controller, images });
+    },
+  };
+};

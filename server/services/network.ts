@@ -1,0 +1,33 @@
+/** The network service (Neutron). */
+import { systemClock } from '#common';
+import { networkCalls, networkMends, networkProblems } from '../roles/calls/network-calls.ts';
+import { networkBar } from '../roles/hosts/network-host.ts';
+import { refusedNetworks } from '../roles/hosts/server-requirements.ts';
+import { OutsideWatch } from '../roles/metering/outside.ts';
+import { openNetworks } from '../roles/network.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'network'> = async (parts) => {
+  const { controller, folder, place, context, opened } = parts;
+  const { settings, log } = context;
+  const networks = await openNetworks({ ...controller, folder, place }, context, opened);
+  const outside = new OutsideWatch({
+    ...{ state: controller.state, clock: systemClock, log, networks },
+    isMeasured: settings.metering.sweepSeconds > 0,
+  });
+  outside.follow(opened);
+  return {
+    provides: { networks, outside },
+    apis: { '/network': networks.service },
+    calls: networkCalls(networks, settings.network),
+    status: async () => ({
+      // The cause and the remedy are among the lacks.
+      faults:
+        networkBar() === undefined && refusedNetworks(networks).length > 0
+          ? ['networks are needed and not connected']
+          : [],
+      problems: networkProblems(networks),
+      mended: networkMends(networks),
+    }),
+  };
+};

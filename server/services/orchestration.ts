@@ -1,0 +1,26 @@
+/** The orchestration service (Heat). */
+import { stackCalls } from '../roles/calls/stack-calls.ts';
+import { openStacks } from '../roles/stacks/stacks.ts';
+import type { OpenService } from './service.ts';
+
+export const open: OpenService<'orchestration'> = async (parts) => {
+  const { controller, data, services, context, opened } = parts;
+  const stacks = openStacks(
+    {
+      ...{ ...controller, objects: data.objects, swiftDoor: data.swift },
+      billing: services.get('rating'),
+      readings: services.get('metric').readings,
+    },
+    context,
+    data.endpoints,
+    opened,
+  );
+  controller.onSignal((signal) => stacks.takeSignal(signal));
+  controller.onDeploymentsAsked((guest) => stacks.deploymentsFor(guest));
+  return {
+    provides: undefined,
+    apis: { '/orchestration': stacks.service },
+    calls: stackCalls(stacks.operators),
+    doubtful: { stacks: stacks.doubtfulStacks },
+  };
+};

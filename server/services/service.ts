@@ -1,0 +1,69 @@
+/** What the function that opens a service gets, and what it returns. */
+import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
+import type { Images } from '#cloud/image';
+import type { Metering } from '#cloud/metering';
+import type { Networks } from '#cloud/network';
+import type { Secrets } from '#cloud/secret';
+import type { BlockStorage } from '#cloud/volume';
+import type { DoubtfulSource, Undo } from '#common';
+import type { Compute } from '#compute-hooks';
+import type { StoredKeys } from '../recovery/stored-keys.ts';
+import type { RoleContext } from '../roles/context.ts';
+import type { ControlPlaneParts } from '../roles/control-plane.ts';
+import type { Controller } from '../roles/controller.ts';
+import type { Billing } from '../roles/metering/billing.ts';
+import type { OutsideWatch } from '../roles/metering/outside.ts';
+import type { ObjectTraffic } from '../roles/metering/traffic.ts';
+import type { ControlCalls, ControlStatus, DataPlane } from '../roles/plane-interfaces.ts';
+
+/** What each service offers to those that are opened after it. */
+export interface Provided {
+  readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
+  readonly image: Images;
+  readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
+  readonly volume: BlockStorage;
+  readonly compute: Compute;
+  readonly hosts: undefined;
+  readonly metric: Metering;
+  readonly rating: Billing;
+  readonly orchestration: undefined;
+  readonly alarming: undefined;
+  readonly recovery: undefined;
+}
+
+export type ServiceName = keyof Provided;
+
+export interface OtherServices {
+  find<Name extends ServiceName>(name: Name): Provided[Name] | undefined;
+  /** Fails when the service is not running. */
+  get<Name extends ServiceName>(name: Name): Provided[Name];
+}
+
+export interface ServiceParts extends ControlPlaneParts {
+  readonly controller: Controller;
+  readonly data: DataPlane;
+  readonly traffic: ObjectTraffic;
+  readonly context: RoleContext;
+  readonly services: OtherServices;
+  readonly opened: Undo;
+}
+
+export interface OpenedService<Name extends ServiceName> {
+  readonly provides: Provided[Name];
+  /** By path prefix on the API port, as are `doors` and `upgrades`. */
+  readonly apis?: Readonly<Record<string, MountableService>>;
+  readonly doors?: Readonly<Record<string, Door>>;
+  readonly upgrades?: Readonly<Record<string, UpgradeDoor>>;
+  readonly calls?: ControlCalls;
+  /** What `doctor` scans. */
+  readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;
+  status?(): Promise<Partial<ControlStatus>>;
+  /** Opens its own port, before operations continue. */
+  listen?(): Promise<void>;
+  /** Called when the API listens. */
+  startWork?(): Promise<void>;
+}
+
+export type OpenService<Name extends ServiceName> = (
+  parts: ServiceParts,
+) => Promise<OpenedService<Name>>;
