@@ -1,4 +1,5 @@
 /** Finds operations that are due, works on a bounded number of them at once, and keeps their leases alive. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   type Clock,
   isFailure,
@@ -7,6 +8,7 @@ import {
   reportSuccess,
   type Timer,
 } from '#common';
+import { type CountedGroup, type Group, limitsOf, planStarts } from './pools.ts';
 import type { OperationRow } from './record.ts';
 import { Runner, type RunnerParts, type StopReason } from './runner.ts';
 import type { Workflow } from './workflow.ts';
@@ -19,15 +21,34 @@ export interface ExecutorParts extends Omit<RunnerParts, 'childrenCancelled'> {
   mayWork(): boolean;
 }
 
+interface Place extends Group {
+  readonly id: string;
+  readonly runner: Runner;
+  /** Operations whose end its step waits for. */
+  awaited: number;
+}
+
+/** The place of the operation on whose behalf code runs, also in another service that its step calls. */
+const currentPlace = new AsyncLocalStorage<Place>();
+
 const pruneEveryMs = 3_600_000;
 const pruneMax = 500;
+
+const totalOf = (groups: readonly CountedGroup[]) =>
+  groups.reduce((sum, { count }) => sum + count, 0);
 
 export class Executor {
   private readonly parts: ExecutorParts;
   private readonly runnerParts: RunnerParts;
   private readonly clock: Clock;
   private readonly log: Logger;
-  private readonly running = new Map<string, { runner: Runner; ended: Promise<void> }>();
+  private readonly running = new Map<string, Place>();
+  private readonly ends = new Set<Promise<void>>();
+  /** Only projects with due operations are remembered. */
+  private servedAt = new Map<string | null, number>();
+  private served = 0;
+  /** Due operations were left without a place at the last look. */
+  private hasBacklog = false;
   private readonly timers = new Set<Timer>();
   private looking: Promise<void> | undefined;
   private lookAgain = false;
@@ -78,14 +99,36 @@ export class Executor {
     return this.running.size;
   }
 
+  /** Whether the caller runs on behalf of an operation that this process works on. */
+  get isInOperation(): boolean {
+    return this.ownPlace() !== undefined;
+  }
+
+  /** Runs `wait`. A step that calls this frees its place meanwhile, since what it waits for may need one. */
+  async parked<T>(wait: () => Promise<T>): Promise<T> {
+    const place = this.ownPlace();
+    if (place === undefined) return await wait();
+    place.awaited++;
+    this.wake();
+    try {
+      return await wait();
+    } finally {
+      place.awaited--;
+    }
+  }
+
+  private ownPlace(): Place | undefined {
+    const place = currentPlace.getStore();
+    return place !== undefined && this.running.get(place.id) === place ? place : undefined;
+  }
+
   /** Ends what runs and gives the leases back, so that the next holder need not wait for them to run out. */
   async close(): Promise<void> {
     this.closed = true;
     for (const timer of this.timers) timer.cancel();
     await this.looking;
-    const running = [...this.running.values()];
-    for (const { runner } of running) runner.stop('closing');
-    await Promise.all(running.map(({ ended }) => ended));
+    for (const { runner } of this.running.values()) runner.stop('closing');
+    await Promise.all(this.ends);
   }
 
   private every(delayMs: number, work: () => Promise<void>): void {
@@ -113,27 +156,47 @@ export class Executor {
     await this.guard(async () => {
       await this.prune();
       const { store, settings, owner, workflows } = this.parts;
-      const free = settings.inFlightMax - this.running.size;
-      if (free <= 0 || workflows.size === 0 || this.closed) return;
-      const nowUs = this.clock.nowUs();
-      const rows = await store.claim({
-        owner,
-        workflows: [...workflows.keys()],
-        except: [...this.running.keys()],
-        max: free,
-        nowUs,
-        leaseUntilUs: nowUs + settings.leaseMs * 1000,
-      });
-      for (const row of rows) this.begin(row);
+      if (workflows.size === 0 || this.closed) return;
+      const filter = { except: [...this.running.keys()], nowUs: this.clock.nowUs() };
+      const due = await store.countDue({ ...filter, workflows: [...workflows.keys()] });
+      const planned = this.plan(due);
+      this.hasBacklog = totalOf(planned) < totalOf(due);
+      for (const group of planned) {
+        const leaseUntilUs = this.clock.nowUs() + settings.leaseMs * 1000;
+        const rows = await store.claim(group, { ...filter, owner, leaseUntilUs });
+        for (const row of rows) this.begin(row);
+        this.servedAt.set(group.projectId, ++this.served);
+      }
     });
   }
 
+  private plan(due: readonly CountedGroup[]): CountedGroup[] {
+    const { settings, workflows } = this.parts;
+    const poolOf = ({ workflow }: Group) => workflows.get(workflow)?.pool ?? 'general';
+    const servedAt = new Map(
+      due.map(({ projectId }) => [projectId, this.servedAt.get(projectId) ?? 0]),
+    );
+    this.servedAt = servedAt;
+    const holders = Map.groupBy(this.running.values(), poolOf);
+    return [...Map.groupBy(due, poolOf)].flatMap(([pool, groups]) =>
+      planStarts({
+        ...{ placesMax: limitsOf(settings, pool).placesMax, due: groups, servedAt },
+        holders: (holders.get(pool) ?? []).map((one) => ({ ...one, isParked: one.awaited > 0 })),
+      }),
+    );
+  }
+
   private begin(row: OperationRow): void {
+    const { id, project_id: projectId } = row;
     const workflow = this.parts.workflows.get(row.workflow);
-    if (workflow === undefined || this.running.has(row.id)) return;
+    if (workflow === undefined || this.running.has(id)) return;
     const runner = new Runner(this.runnerParts, workflow, row);
-    const ended = this.work(runner, row.id);
-    this.running.set(row.id, { runner, ended });
+    const place: Place = { id, projectId, workflow: workflow.name, runner, awaited: 0 };
+    this.running.set(id, place);
+    const ended = currentPlace
+      .run(place, () => this.work(runner, id))
+      .finally(() => this.ends.delete(ended));
+    this.ends.add(ended);
     if (this.closed) runner.stop('closing');
   }
 
@@ -151,8 +214,8 @@ export class Executor {
       }
     } finally {
       this.running.delete(id);
-      if (dueMs === undefined) this.wake();
-      else this.wakeAfter(dueMs);
+      if (dueMs === undefined || this.hasBacklog) this.wake();
+      if (dueMs !== undefined) this.wakeAfter(dueMs);
     }
   }
 

@@ -1,9 +1,9 @@
 /** Operations as the rest of the program sees them. */
-import type { Transaction } from 'kysely';
 import { Value } from 'typebox/value';
 import type { Page } from '#cloud/api';
 import { type AnyTransaction, roomOf, type State } from '#cloud/state';
 import { type Clock, Failure, type Logger, type Metrics, type Random, randomUuid } from '#common';
+import { Backlog } from './backlog.ts';
 import { childStarter } from './children.ts';
 import { Executor } from './executor.ts';
 import { dropHeld, releaseHeld } from './held.ts';
@@ -81,7 +81,7 @@ export interface Operations {
   release(id: string): Promise<Operation>;
   /** An operation that waits looks again once `transaction` has committed: what it waits for may have come. */
   hasten(id: string, transaction: AnyTransaction): Promise<void>;
-  /** Resolves when it has ended. */
+  /** Resolves when it has ended. A step that waits here holds no place meanwhile. */
   outcome(id: string, signal?: AbortSignal): Promise<Operation>;
   /** Another controller says that something is due. */
   wake(): void;
@@ -91,7 +91,6 @@ export interface Operations {
 }
 
 const inputCharactersMax = 65_536;
-const countEveryMs = 1_000;
 
 export function createOperations(options: OperationsOptions): Operations {
   return new OperationRoom(options);
@@ -103,8 +102,7 @@ class OperationRoom implements Operations {
   private readonly store: OperationStore;
   private readonly workflows = new Map<string, Workflow>();
   private readonly executor: Executor;
-  private active = 0;
-  private countedMs = Number.NEGATIVE_INFINITY;
+  private readonly backlog: Backlog;
   private readonly meters: ReturnType<typeof operationMeters>;
 
   constructor(options: OperationsOptions) {
@@ -113,6 +111,7 @@ class OperationRoom implements Operations {
     this.meters = operationMeters(options.metrics, this.store);
     const { settings, clock, owner } = options;
     const log = options.log.child({ room: 'operations' });
+    this.backlog = new Backlog({ store: this.store, workflows: this.workflows, settings, clock });
     this.restore = new RestoreState({
       ...{ store: this.store, workflows: this.workflows, clock },
       needsCheck: options.needsCheck === true,
@@ -155,24 +154,10 @@ class OperationRoom implements Operations {
     return operationOf(row);
   }
 
-  /** Counted now and then: the bound is against floods, not exact. */
-  private async checkRoom(transaction: Transaction<OperationTables>): Promise<void> {
-    const { clock, settings } = this.options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.countedMs > countEveryMs) {
-      this.countedMs = nowMs;
-      this.active = await this.store.countActive(transaction);
-    }
-    this.active++;
-    if (this.active > settings.activeMax)
-      throw new Failure('busy', 'too-many-operations', 'Too many operations are on their way', {
-        facts: { activeMax: settings.activeMax },
-      });
-  }
-
   private async write(transaction: AnyTransaction, row: OperationRow): Promise<void> {
     const room = roomOf<OperationTables>(transaction);
-    await this.checkRoom(room);
+    // An operation that was admitted must be able to start what it needs to end.
+    if (!this.executor.isInOperation) await this.backlog.admit(room, row);
     await room.insertInto('operation').values(row).execute();
     await this.options.observe?.(transaction, operationOf(row));
     this.options.state.afterCommit(transaction, () => this.wakeAll());
@@ -297,7 +282,11 @@ class OperationRoom implements Operations {
     this.options.state.afterCommit(transaction, () => this.wakeAll());
   }
 
-  async outcome(id: string, signal?: AbortSignal): Promise<Operation> {
+  outcome(id: string, signal?: AbortSignal): Promise<Operation> {
+    return this.executor.parked(() => this.pollOutcome(id, signal));
+  }
+
+  private async pollOutcome(id: string, signal?: AbortSignal): Promise<Operation> {
     for (;;) {
       const operation = await this.find(id);
       if (operation === undefined)

@@ -4,17 +4,41 @@ import { declareSettings, type SettingsOf } from '#common';
 export const operationSettings = declareSettings({
   inFlightMax: {
     type: 'integer',
-    default: 16,
+    default: 24,
     min: 1,
     max: 1_000,
-    about: 'Operations that this process works on at once.',
+    about:
+      'Operations that this process works on at once, besides alarm actions and image imports. One project can use three quarters.',
+  },
+  callsInFlightMax: {
+    type: 'integer',
+    default: 128,
+    min: 1,
+    max: 1_000,
+    about: 'Alarm actions that this process calls at once. One project can use three quarters.',
+  },
+  importsInFlightMax: {
+    type: 'integer',
+    default: 24,
+    min: 1,
+    max: 1_000,
+    about: 'Image imports that this process works on at once. One project can use three quarters.',
   },
   activeMax: {
     type: 'integer',
     default: 20_000,
     min: 1,
     max: 10_000_000,
-    about: 'Operations that may be on their way in the whole cloud; one more is answered busy.',
+    about:
+      'Unfinished operations in the whole cloud; one more is answered 503. One project can use three quarters.',
+  },
+  callsActiveMax: {
+    type: 'integer',
+    default: 8_000,
+    min: 1,
+    max: 10_000_000,
+    about:
+      'Alarm actions that may wait for delivery in the whole cloud. One project can use three quarters.',
   },
   leaseMs: {
     type: 'integer',

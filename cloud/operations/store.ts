@@ -7,6 +7,7 @@
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
 import type { State } from '#cloud/state';
 import { Failure } from '#common';
+import type { CountedGroup } from './pools.ts';
 import { holds, type OperationRow, type OperationStepRow, type OperationTables } from './record.ts';
 
 export type Tx = Transaction<OperationTables>;
@@ -19,7 +20,22 @@ export interface Lease {
 /** What `due_at_us` says while somebody works on an operation and nobody has asked for another look: it is due if he dies. */
 export const notAsked = 0;
 
+export interface DueFilter {
+  readonly workflows: readonly string[];
+  /** What this process works on already, though its lease may have run out while the process stood still. */
+  readonly except: readonly string[];
+  readonly nowUs: number;
+}
+
 export const leaseOf = (row: OperationRow): Lease => ({ id: row.id, epoch: row.lease_epoch });
+
+const groupOf = (
+  row: Pick<OperationRow, 'project_id' | 'workflow'> & { readonly count: number },
+): CountedGroup => ({
+  projectId: row.project_id,
+  workflow: row.workflow,
+  count: Number(row.count),
+});
 
 export class OperationStore {
   readonly db: Kysely<OperationTables>;
@@ -49,28 +65,42 @@ export class OperationStore {
       .execute();
   }
 
-  /** Takes the leases of operations that are due and belong to nobody alive. */
-  async claim(options: {
-    readonly owner: string;
-    readonly workflows: readonly string[];
-    /** What this process works on already, though its lease may have run out while the process stood still. */
-    readonly except: readonly string[];
-    readonly max: number;
-    readonly nowUs: number;
-    readonly leaseUntilUs: number;
-  }): Promise<OperationRow[]> {
-    let query = this.db
+  /** Operations that are due and belong to nobody alive. */
+  private due({ workflows, except, nowUs }: DueFilter) {
+    const query = this.db
       .selectFrom('operation')
-      .select(['id', 'lease_epoch', 'undoing'])
       .where('ended_at_us', 'is', null)
-      .where('due_at_us', '<=', options.nowUs)
-      .where('lease_until_us', '<=', options.nowUs)
+      .where('due_at_us', '<=', nowUs)
+      .where('lease_until_us', '<=', nowUs)
       .where('held', '<>', holds.held)
-      .where('workflow', 'in', options.workflows)
+      .where('workflow', 'in', workflows);
+    return except.length === 0 ? query : query.where('id', 'not in', except);
+  }
+
+  /** The group with the oldest due operation comes first. */
+  async countDue(filter: DueFilter): Promise<CountedGroup[]> {
+    const rows = await this.due(filter)
+      .select((select) => ['project_id', 'workflow', select.fn.countAll<number>().as('count')])
+      .groupBy(['project_id', 'workflow'])
+      .orderBy((order) => order.fn.min('due_at_us'))
+      .execute();
+    return rows.map(groupOf);
+  }
+
+  /** Takes the leases of the oldest due operations of a group. */
+  async claim(
+    { projectId, workflow, count }: CountedGroup,
+    options: Omit<DueFilter, 'workflows'> & {
+      readonly owner: string;
+      readonly leaseUntilUs: number;
+    },
+  ): Promise<OperationRow[]> {
+    const due = await this.due({ ...options, workflows: [workflow] })
+      .select(['id', 'lease_epoch', 'undoing'])
+      .where('project_id', projectId === null ? 'is' : '=', projectId)
       .orderBy('due_at_us')
-      .limit(options.max);
-    if (options.except.length > 0) query = query.where('id', 'not in', options.except);
-    const due = await query.execute();
+      .limit(count)
+      .execute();
     const claimed: OperationRow[] = [];
     for (const { id, lease_epoch, undoing } of due) {
       // Another controller may have been faster: then its epoch is another.
@@ -212,13 +242,14 @@ export class OperationStore {
     return child !== undefined;
   }
 
-  async countActive(db: Kysely<OperationTables> = this.db): Promise<number> {
-    const row = await db
+  async countActive(db: Kysely<OperationTables>): Promise<CountedGroup[]> {
+    const rows = await db
       .selectFrom('operation')
-      .select((select) => select.fn.countAll<number>().as('count'))
+      .select((select) => ['project_id', 'workflow', select.fn.countAll<number>().as('count')])
       .where('ended_at_us', 'is', null)
-      .executeTakeFirstOrThrow();
-    return Number(row.count);
+      .groupBy(['project_id', 'workflow'])
+      .execute();
+    return rows.map(groupOf);
   }
 
   countByState() {

@@ -2,6 +2,7 @@
 import type { Transaction } from 'kysely';
 import type { Static, TSchema } from 'typebox';
 import type { Clock } from '#common';
+import type { PoolName } from './pools.ts';
 import type { Operation } from './record.ts';
 
 /** What steps find out and later ones need; kept with the operation as JSON. Never a secret. */
@@ -54,7 +55,8 @@ export function askAgain({ createdAtUs }: Operation, clock: Clock): StepResult {
 
 /**
  * Invariant: `run` and `undo` may be called again after having worked, in part or whole, by another process: they create
- * or adopt, remove or find removed. A step never sleeps until another operation has ended: that one may need its place. Names of what they make derive from `operation.id` and are never drawn at random.
+ * or adopt, remove or find removed. A step waits for another operation by `askAgain` or `operations.outcome`, which free its place, and never by `outcome` for one of its own workflow.
+ * Names of what they make derive from `operation.id` and are never drawn at random.
  */
 export interface Step<I> {
   readonly name: string;
@@ -81,6 +83,8 @@ export interface WorkflowDeclaration<S extends TSchema> {
    * held after a restore.
    */
   readonly destroys?: boolean;
+  /** Whose places it runs in; `general` when left out. */
+  readonly pool?: PoolName;
   /** In the transaction of the end, whichever it is: set the resource free, write down why. A held operation can end `cancelled` at any step. */
   ended?(transaction: Transaction<unknown>, operation: Operation, input: Static<S>): Promise<void>;
 }
@@ -92,6 +96,7 @@ export interface Workflow {
   readonly steps: readonly Step<unknown>[];
   readonly pointOfNoReturn: number;
   readonly destroys: boolean;
+  readonly pool: PoolName;
   ended(transaction: Transaction<unknown>, operation: Operation, input: unknown): Promise<void>;
 }
 
@@ -110,6 +115,7 @@ export function declareWorkflow<const S extends TSchema>(
     steps: steps as readonly Step<unknown>[],
     pointOfNoReturn: at < 0 ? steps.length : at,
     destroys: declaration.destroys ?? true,
+    pool: declaration.pool ?? 'general',
     ended: async (transaction, operation, given) =>
       declaration.ended?.(transaction, operation, given as Static<S>),
   };

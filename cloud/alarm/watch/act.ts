@@ -19,6 +19,7 @@ export function actWorkflow(core: AlarmCore): Workflow {
   return declareWorkflow({
     name: actionWorkflow,
     destroys: false,
+    pool: 'calls',
     input,
     steps: [
       {

@@ -56,6 +56,7 @@ const timeoutMs = 86_400_000;
 export function importWorkflow(core: ImageCore): Workflow {
   return declareWorkflow({
     name: 'image.import',
+    pool: 'imports',
     input: Input,
     steps: [
       {
