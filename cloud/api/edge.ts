@@ -2,14 +2,15 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import {
+  asTenant,
   type Clock,
   type Counter,
   Failure,
-  type Gate,
   type Histogram,
   isFailure,
   type Logger,
 } from '#common';
+import { type Admission, tenantOf } from './admission.ts';
 import type { Creations } from './creations/creations.ts';
 import { findMade } from './creations/find-made.ts';
 import { commonFailure, type Dialect, failureOf, renderFailure } from './failures.ts';
@@ -63,7 +64,7 @@ export interface AuditRecord {
   readonly service: string;
   readonly action: string;
   readonly method: string;
-  /** Without the query: filters may hold what is nobody's business in a log. */
+  /** Without the query: filters may hold what is nobody's business in a log. A secret parameter is not filled in. */
   readonly path: string;
   readonly status: number;
   readonly userId: string | undefined;
@@ -85,10 +86,7 @@ export interface ApiServerParts {
   readonly log: Logger;
   readonly durations: Histogram;
   readonly requests: Counter;
-  /** What bounds the requests that one service works on, those that only read apart from the others. */
-  gateOf(service: string, use: 'reads' | 'changes'): Gate;
-  /** Requests whose bodies stream: they take as long as their clients, so they have a gate of their own. */
-  readonly streamGate: Gate;
+  readonly admission: Admission;
   readonly rates: RateLimiter;
   audit(record: AuditRecord): void;
   /** Service → rules that replace its own. */
@@ -109,8 +107,6 @@ export class Edge<C extends Caller> {
   private readonly prefix: string;
   private readonly policy: Policy;
   private readonly parts: ApiServerParts;
-  private readonly reads: Gate;
-  private readonly changes: Gate;
 
   constructor(
     service: ApiService<C>,
@@ -123,8 +119,6 @@ export class Edge<C extends Caller> {
     this.prefix = prefix;
     this.policy = service.policy.with(parts.policies[service.name] ?? {});
     this.parts = parts;
-    this.reads = parts.gateOf(service.name, 'reads');
-    this.changes = parts.gateOf(service.name, 'changes');
   }
 
   register(scope: FastifyInstance): void {
@@ -201,14 +195,7 @@ export class Edge<C extends Caller> {
   ): Promise<void> {
     const startedMs = this.parts.clock.monotonicMs();
     let actor: Actor | undefined;
-    const gate = this.gateFor(route);
-    try {
-      await gate?.enter();
-    } catch (error) {
-      await this.fail(error, request, reply);
-      if (route.streams) drain(request, this.parts.clock, this.parts.bounds.drainMs);
-      return;
-    }
+    let leave: (() => void) | undefined;
     // Bodies that stream may take as long as they move.
     if (route.streams) letIdle(request, this.parts.bounds.streamIdleMs);
     try {
@@ -217,9 +204,13 @@ export class Edge<C extends Caller> {
       this.limitRate(request, caller);
       if (caller === undefined && route.policy !== 'public')
         throw failureOf(this.service.dialect.failures, 'unauthorized');
+      const tenant = caller === undefined ? `address ${request.ip}` : tenantOf(caller);
+      leave = await this.admit(route, tenant);
       const api = this.requestOf(request, caller, version, this.bodyOf(route, request));
-      await this.enforce(route, api);
-      const answer = await this.answerOf(route, api, request);
+      const answer = await asTenant(tenant, async () => {
+        await this.enforce(route, api);
+        return await this.answerOf(route, api, request);
+      });
       actor = answer.actor ?? actor;
       this.head(reply, request, version);
       reply.code(answer.status ?? 200);
@@ -232,7 +223,7 @@ export class Edge<C extends Caller> {
     } catch (error) {
       await this.fail(error, request, reply);
     } finally {
-      gate?.leave();
+      leave?.();
       if (route.streams) drain(request, this.parts.clock, this.parts.bounds.drainMs);
       const seconds = (this.parts.clock.monotonicMs() - startedMs) / 1000;
       this.account(route, request, reply.statusCode, seconds, actor);
@@ -240,10 +231,9 @@ export class Edge<C extends Caller> {
   }
 
   /** Whoever asks from within has a place already, or is an operation, whose number has its own limit. */
-  private gateFor(route: Route<C>): Gate | undefined {
-    if (route.streams) return this.parts.streamGate;
-    if (isFromNeighbour()) return undefined;
-    return route.method === 'GET' ? this.reads : this.changes;
+  private async admit(route: Route<C>, tenant: string): Promise<(() => void) | undefined> {
+    if (isFromNeighbour() && !route.streams) return undefined;
+    return await this.parts.admission.enter(tenant, this.service.name, route.queue);
   }
 
   private limitRate(request: FastifyRequest, caller: C | undefined): void {

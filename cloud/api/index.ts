@@ -1,4 +1,5 @@
 /** What every cloud service's HTTP API is made of. */
+export { tenantOf } from './admission.ts';
 export { Creations, type CreationsOptions } from './creations/creations.ts';
 export { apiMigrations } from './creations/migrations.ts';
 export type { ApiService, AuditRecord, RequestLine } from './edge.ts';

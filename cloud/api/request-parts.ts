@@ -3,9 +3,17 @@ import type { FastifyRequest } from 'fastify';
 
 const pathLengthMax = 1024;
 
-/** Without the query, which is nobody's business in a log, and no longer than paths are. */
-export const pathOf = ({ url }: FastifyRequest): string =>
-  (url.split('?', 1)[0] ?? '').slice(0, pathLengthMax);
+const secretParameter = /\/:token(\/|$)/;
+
+/**
+ * The path for logs, the audit trail and the dashboard: without the query, and of bounded length.
+ * Where the route has a secret parameter, the route's own pattern stands for the path.
+ */
+export function pathOf({ url, routeOptions }: FastifyRequest): string {
+  const pattern = routeOptions.url ?? '';
+  if (secretParameter.test(pattern)) return pattern;
+  return (url.split('?', 1)[0] ?? '').slice(0, pathLengthMax);
+}
 
 /** Who asks, from where, in which version: what a question about a request's own resource needs of it. */
 export const headersToAskWith = ({ headers }: FastifyRequest): Record<string, string> =>

@@ -1,6 +1,7 @@
 /** Routes as declarations: path, method, policy rule, schema and handler side by side. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Static, TSchema } from 'typebox';
+import type { Queue } from './admission.ts';
 import type { VersionRange } from './microversions.ts';
 import type { PolicyCredentials, PolicyTarget } from './policy.ts';
 import type { StreamSource } from './streams.ts';
@@ -60,7 +61,7 @@ export type BodyDeclaration = TSchema | 'stream' | undefined;
 
 export interface RouteDeclaration<C extends Caller, S extends BodyDeclaration> {
   readonly method: Method;
-  /** `/v3/users/:user_id`; a GET answers HEAD too. */
+  /** `/v3/users/:user_id`; a GET answers HEAD too. A parameter that holds a secret must be named `:token`: its value is never recorded. */
   readonly path: string;
   /** The policy rule; `public` needs no token, `any-token` a valid one. */
   readonly policy: string;
@@ -69,6 +70,8 @@ export interface RouteDeclaration<C extends Caller, S extends BodyDeclaration> {
   readonly versions?: VersionRange;
   /** Changes nothing though it is no GET, which could not carry the question: so it is no matter for the audit trail. */
   readonly isQuestion?: boolean;
+  /** Its work waits in a fair queue of its own, as log-ins do, and so takes no place at the service's gate. */
+  readonly hasOwnQueue?: boolean;
   /** Content types that are taken; `application/json` unless said, and anything on a `stream` route. */
   readonly mediaTypes?: readonly string[];
   /** The most bytes of a body; without it the server's limit, and none on a `stream` route. */
@@ -91,6 +94,7 @@ export interface Route<C extends Caller> {
   readonly policy: string;
   readonly schema: TSchema | undefined;
   readonly streams: boolean;
+  readonly queue: Queue;
   readonly versions: VersionRange | undefined;
   readonly isQuestion: boolean;
   readonly mediaTypes: readonly string[] | undefined;
@@ -98,6 +102,16 @@ export interface Route<C extends Caller> {
   /** `body` was checked against `schema`. */
   readonly target: (request: ApiRequest<C, unknown>) => PolicyTarget | Promise<PolicyTarget>;
   readonly handle: (request: ApiRequest<C, unknown>) => ApiReply | Promise<ApiReply>;
+}
+
+function queueOf({
+  method,
+  body,
+  hasOwnQueue,
+}: Pick<RouteDeclaration<Caller, BodyDeclaration>, 'method' | 'body' | 'hasOwnQueue'>): Queue {
+  if (body === 'stream') return 'streams';
+  if (hasOwnQueue === true) return 'own';
+  return method === 'GET' ? 'reads' : 'changes';
 }
 
 /** Returns the declarer of routes for one kind of caller. */
@@ -114,6 +128,7 @@ export function routesFor<C extends Caller>() {
       policy: declaration.policy,
       schema: body === undefined || typeof body === 'string' ? undefined : body,
       streams: body === 'stream',
+      queue: queueOf(declaration),
       versions: declaration.versions,
       isQuestion: declaration.method === 'GET' || declaration.isQuestion === true,
       mediaTypes: declaration.mediaTypes,

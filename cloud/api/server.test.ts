@@ -67,7 +67,7 @@ function service(more: readonly Route<Caller>[] = []) {
     headers: { 'X-Service': 'test' },
     authenticate: async (token) =>
       token.startsWith('t-')
-        ? { credentials: { roles: [token.slice(2)] }, userId: 'u', projectId: undefined }
+        ? { credentials: { roles: [token.slice(2)] }, userId: 'u', projectId: token }
         : undefined,
   });
 }
@@ -224,6 +224,38 @@ describe('an API server', () => {
     const statuses = new Set(answers.map((answer) => answer.status));
     expect([...statuses].every((status) => status === 201 || status === 503)).toBe(true);
     expect((await get(`${url}/open`)).status).toBe(200);
+  });
+
+  it('serves a project while another fills its places and its queue', async () => {
+    const released = Promise.withResolvers<undefined>();
+    const holds = route({
+      ...{ method: 'POST', path: '/holds', policy: 'any-token' },
+      handle: () => released.promise.then(() => ({ status: 204 })),
+    });
+    const services = { '': service([holds]) };
+    const { url } = await start({ services, bounds: { inFlightMax: 4, waitingMax: 2 } });
+    const flood = Array.from({ length: 6 }, () => post(`${url}/holds`, {}, 't-greedy'));
+    expect((await Promise.race(flood)).status).toBe(503);
+    expect((await post(`${url}/things`, { name: 'x' }, 't-maker')).status).toBe(201);
+    released.resolve(undefined);
+    const statuses = (await Promise.all(flood)).map(({ status }) => status);
+    expect(statuses.toSorted()).toEqual([204, 204, 204, 204, 204, 503]);
+  });
+
+  it('keeps a secret path parameter out of the audit trail and the log', async () => {
+    const recorded: unknown[] = [];
+    const signal = route({
+      ...{ method: 'POST', path: '/signals/:token', policy: 'public' },
+      handle: () => Promise.reject(new Error('broken')),
+    });
+    const log = Object.assign(Object.create(silentLogger), {
+      error: ({ path }: { path: string }) => recorded.push(path),
+    });
+    const services = { '/under': service([signal]) };
+    const { url } = await start({ services, log, audit: ({ path }) => recorded.push(path) });
+    await post(`${url}/under/signals/hush`, {});
+    await post(`${url}/under/%73ignals/hush/`, {});
+    await expect.poll(() => recorded).toEqual(Array(4).fill('/under/signals/:token'));
   });
 
   it('serves requests that ask another service, though they fill all places', async () => {

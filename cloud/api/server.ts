@@ -19,7 +19,6 @@ import {
   defaultsOf,
   durationBuckets,
   Failure,
-  Gate,
   Histogram,
   inConnectionOrder,
   type Logger,
@@ -30,6 +29,7 @@ import {
   type ServerTls,
   type Timer,
 } from '#common';
+import { Admission, type AdmissionBounds } from './admission.ts';
 import { allowOrigins } from './cors.ts';
 import type { Creations } from './creations/creations.ts';
 import {
@@ -103,12 +103,8 @@ export interface ApiServerOptions {
   readonly creations?: Creations;
 }
 
-export interface ApiBounds extends EdgeBounds {
+export interface ApiBounds extends EdgeBounds, AdmissionBounds {
   readonly bodyBytesMax: number;
-  readonly inFlightMax: number;
-  readonly waitingMax: number;
-  readonly streamsMax: number;
-  readonly connectionsMax: number;
   readonly headerBytesMax: number;
   readonly requestTimeoutMs: number;
 }
@@ -118,7 +114,7 @@ export const apiBounds: ApiBounds = {
   bodyBytesMax: 114_688,
   inFlightMax: 256,
   waitingMax: 2_048,
-  streamsMax: 128,
+  streamsMax: 172,
   streamIdleMs: 60_000,
   drainMs: 10_000,
   connectionsMax: 2_304,
@@ -202,8 +198,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const parts: ApiServerParts = {
     clock: options.clock,
     log: options.log,
-    gateOf: gatesOf(bounds),
-    streamGate: new Gate({ name: 'api-streams', inFlightMax: bounds.streamsMax, waitingMax: 0 }),
+    admission: new Admission(bounds),
     rates: new RateLimiter(
       { perSecond: settings.requestsPerSecondMax, burst: settings.requestsBurstMax },
       options.clock,
@@ -229,6 +224,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   acceptEmptyJson(app);
   // A body is read before its request can wait at the gate, so connections are what bounds memory.
   app.server.maxConnections = bounds.connectionsMax;
+  app.server.on('drop', () => app.server.closeIdleConnections());
   try {
     await app.listen({ host: options.host, port: options.port });
   } catch (error) {
@@ -250,17 +246,6 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       app.server.emit('upgrade', request, socket, head);
     },
     close: () => closeServer(app, options.clock),
-  };
-}
-
-/** Two gates a service: who creates many servers holds up nobody who logs in or lists them. */
-function gatesOf({ inFlightMax, waitingMax }: ApiBounds): ApiServerParts['gateOf'] {
-  const gates = new Map<string, Gate>();
-  return (service, use) => {
-    const name = `api-${service}-${use}`;
-    const gate = gates.get(name) ?? new Gate({ name, inFlightMax, waitingMax });
-    gates.set(name, gate);
-    return gate;
   };
 }
 

@@ -22,6 +22,36 @@ describe.each(engines)('the journal on %s', (engine) => {
   });
   afterEach(() => database.remove());
 
+  it('loses the signal secrets that an earlier version recorded, and nothing else', async () => {
+    const earlier = new TestDatabase(engine);
+    const steps = journalMigrations.steps.slice(0, 2);
+    const before = await earlier.open([{ ...journalMigrations, steps }]);
+    const row = {
+      at_us: 1,
+      status: 200,
+      service: 's',
+      method: 'POST',
+      address: '',
+      request_id: '',
+    };
+    const auditOf = ({ db }: State) => db.$extendTables<{ audit: Record<string, unknown> }>();
+    await auditOf(before)
+      .insertInto('audit')
+      .values([
+        { ...row, id: 'a', action: 'POST /v1/:project_id/signals/:token', path: '/signals/hush' },
+        { ...row, id: 'b', action: 'stacks:create', path: '/stacks' },
+      ])
+      .execute();
+    await before.close();
+    const after = auditOf(await earlier.open([journalMigrations]));
+    const rows = await after.selectFrom('audit').select('path').orderBy('id').execute();
+    await earlier.remove();
+    expect(rows).toEqual([
+      { path: '/orchestration/v1/:project_id/signals/:token' },
+      { path: '/stacks' },
+    ]);
+  });
+
   const emit = (events: Events, type: string, projectId = 'p') =>
     state.transaction((tx) => events.emit(tx, { type, projectId, payload: { type } }));
 

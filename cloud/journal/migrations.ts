@@ -93,5 +93,17 @@ export const journalMigrations: RoomMigrations = {
         await schema.createIndex('audit_by_request_id').on('audit').column('request_id').execute();
       },
     },
+    {
+      number: 3,
+      name: 'signal secrets removed from the audit trail',
+      apply: async (transaction) => {
+        await transaction
+          .$extendTables<{ audit: { action: string; path: string } }>()
+          .updateTable('audit')
+          .set({ path: '/orchestration/v1/:project_id/signals/:token' })
+          .where('action', '=', 'POST /v1/:project_id/signals/:token')
+          .execute();
+      },
+    },
   ],
 };
