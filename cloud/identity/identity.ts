@@ -22,8 +22,8 @@ import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
 import { OpenIdProviders } from './federation/openid.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
-import { mayRequest, type ServiceRequest } from './resources/credentials/access-rules.ts';
 import type { KeyPair } from './resources/credentials/credentials.ts';
+import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { identityService } from './service.ts';
 import { standingOf, stands } from './standing.ts';
 import { type TokenInfo, Tokens } from './tokens/tokens.ts';
@@ -72,6 +72,8 @@ export interface Identity {
   removeUser(userName: string): Promise<void>;
   /** Whether what `standingOf` a token's owner said is still so. */
   stands(standing: string): Promise<boolean>;
+  /** Revokes every token of the log-in that `token` came from, even if `token` itself is no longer valid. */
+  endLogIn(token: string): Promise<void>;
   /** Signs with a new key from now on; nobody is logged out. */
   rotateTokenKey(): Promise<void>;
   /** Called after every change of users, roles, keys or revocations: what was validated before may not hold. */
@@ -131,6 +133,11 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
     stands: (standing) => stands(core, contexts, standing),
+    endLogIn: async (token) => {
+      const auditChainId = (await core.keyring.verify(token))?.auditIds[1];
+      if (auditChainId !== undefined)
+        await core.change((transaction) => core.revoke(transaction, { auditChainId }));
+    },
     rotateTokenKey: () => core.rotateTokenKey(),
     onRevoked: (listener) => core.onChanged(listener),
     close: () => core.close(),

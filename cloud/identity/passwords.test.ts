@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isFailure, seededRandom } from '#common';
+import { asTenant, isFailure, seededRandom } from '#common';
 import { Passwords } from './passwords.ts';
 
 const settings = { passwordCostLog2: 10, passwordsInFlightMax: 1, passwordsWaitingMax: 4 };
@@ -48,6 +48,16 @@ describe('password hashes', () => {
     const refused = outcomes.filter((outcome) => outcome.status === 'rejected');
     expect(refused).toHaveLength(3);
     expect(refused.every((outcome) => isFailure(outcome.reason, 'busy'))).toBe(true);
+  });
+
+  it('take turns by tenant, and within a tenant by account', async () => {
+    const wide = new Passwords({ ...settings, passwordsWaitingMax: 100 }, seededRandom(5));
+    const done: string[] = [];
+    const logIn = (tenant: string, account: string) =>
+      asTenant(tenant, () => wide.verify('p', undefined, account)).then(() => done.push(account));
+    const crowd = Array.from({ length: 10 }, (_, at) => [logIn('a', 'same'), logIn('b', `b${at}`)]);
+    await Promise.all([...crowd.flat(), logIn('a', 'neighbour'), logIn('c', 'stranger')]);
+    expect(Math.max(done.indexOf('neighbour'), done.indexOf('stranger'))).toBeLessThan(6);
   });
 
   it('report a damaged one as corrupt', async () => {

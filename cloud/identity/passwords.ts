@@ -2,9 +2,12 @@
  * Password hashes: scrypt in the PHC string format, `$scrypt$ln=15,r=8,p=1$SALT$HASH` (base64 without padding).
  * Parameters travel with each hash, so raising the cost keeps old ones valid. Hashing runs on libuv's threads,
  * a bounded number at once: each takes 128·N·r bytes.
+ *
+ * Tenants take turns, and within a tenant the accounts do. A log-in has no token yet, so its tenant is the client's address: neither many
+ * log-ins to one account nor many accounts tried from one address hold up other clients.
  */
 import { scrypt, timingSafeEqual } from 'node:crypto';
-import { Failure, Gate, type Random } from '#common';
+import { currentTenant, Failure, FairGate, type GateOptions, type Random } from '#common';
 
 export interface PasswordSettings {
   readonly passwordCostLog2: number;
@@ -24,7 +27,10 @@ const hashBytes = 32;
 export const passwordBytesMax = 1024;
 
 export class Passwords {
-  private readonly gate: Gate;
+  private readonly bounds: GateOptions;
+  private readonly tenants: FairGate;
+  /** For each tenant that is hashing or waiting, the gate of its accounts. */
+  private readonly accounts = new Map<string, FairGate>();
   private readonly random: Random;
   private readonly parameters: Parameters;
   /** Random bytes in the form of a hash: verified against when there is no user, so that it takes as long. */
@@ -34,11 +40,12 @@ export class Passwords {
     this.random = random;
     this.parameters = { costLog2: settings.passwordCostLog2, blockSize: 8, parallel: 1 };
     this.decoy = render(this.parameters, random.bytes(saltBytes), random.bytes(hashBytes));
-    this.gate = new Gate({
+    this.bounds = {
       name: 'passwords',
       inFlightMax: settings.passwordsInFlightMax,
       waitingMax: settings.passwordsWaitingMax,
-    });
+    };
+    this.tenants = new FairGate(this.bounds);
   }
 
   async hash(password: string): Promise<string> {
@@ -48,15 +55,17 @@ export class Passwords {
       });
     }
     const salt = this.random.bytes(saltBytes);
-    const hash = await this.derive(password, salt, this.parameters);
+    const hash = await this.inTurn('', () => derive(password, salt, this.parameters));
     return render(this.parameters, salt, hash);
   }
 
-  /** Takes as long without a hash as with a wrong one. */
-  async verify(password: string, stored: string | undefined): Promise<boolean> {
+  /** Takes as long without a hash as with a wrong one. `account` is the name or id as the client gave it, whether it exists or not. */
+  async verify(password: string, stored: string | undefined, account = ''): Promise<boolean> {
     const { parameters, salt, hash } = parse(stored ?? this.decoy);
     const usable = Buffer.byteLength(password) <= passwordBytesMax;
-    const derived = await this.derive(usable ? password : '', salt, parameters);
+    const derived = await this.inTurn(account, () =>
+      derive(usable ? password : '', salt, parameters),
+    );
     return timingSafeEqual(derived, hash) && usable && stored !== undefined;
   }
 
@@ -65,24 +74,32 @@ export class Passwords {
     return parse(stored).parameters.costLog2 !== this.parameters.costLog2;
   }
 
-  private derive(password: string, salt: Uint8Array, parameters: Parameters): Promise<Buffer> {
-    const cost = 2 ** parameters.costLog2;
-    const options = {
-      N: cost,
-      r: parameters.blockSize,
-      p: parameters.parallel,
-      maxmem: 2 * 128 * cost * parameters.blockSize,
-    };
-    return this.gate.within(
-      () =>
-        new Promise((resolve, reject) => {
-          scrypt(password, salt, hashBytes, options, (error, key) => {
-            if (error === null) resolve(key);
-            else reject(new Failure('bug', 'scrypt-failed', 'Hashing failed', { cause: error }));
-          });
-        }),
-    );
+  private async inTurn(account: string, work: () => Promise<Buffer>): Promise<Buffer> {
+    const tenant = currentTenant();
+    const gate = this.accounts.get(tenant) ?? new FairGate(this.bounds);
+    this.accounts.set(tenant, gate);
+    try {
+      return await gate.within(account, () => this.tenants.within(tenant, work));
+    } finally {
+      if (gate.inUse === 0 && this.accounts.get(tenant) === gate) this.accounts.delete(tenant);
+    }
   }
+}
+
+function derive(password: string, salt: Uint8Array, parameters: Parameters): Promise<Buffer> {
+  const cost = 2 ** parameters.costLog2;
+  const options = {
+    N: cost,
+    r: parameters.blockSize,
+    p: parameters.parallel,
+    maxmem: 2 * 128 * cost * parameters.blockSize,
+  };
+  return new Promise((resolve, reject) => {
+    scrypt(password, salt, hashBytes, options, (error, key) => {
+      if (error === null) resolve(key);
+      else reject(new Failure('bug', 'scrypt-failed', 'Hashing failed', { cause: error }));
+    });
+  });
 }
 
 function render(parameters: Parameters, salt: Buffer, hash: Buffer): string {

@@ -22,7 +22,7 @@ import { endpointRoutes } from './resources/catalog/endpoints.ts';
 import { policyRoutes } from './resources/catalog/policy-documents.ts';
 import { regionRoutes } from './resources/catalog/regions.ts';
 import { serviceRoutes } from './resources/catalog/services.ts';
-import { accessRuleRoutes, mayRequest } from './resources/credentials/access-rules.ts';
+import { accessRuleRoutes } from './resources/credentials/access-rules.ts';
 import { applicationCredentialRoutes } from './resources/credentials/application-credentials.ts';
 import { credentialRoutes } from './resources/credentials/credentials.ts';
 import { ec2Routes } from './resources/credentials/ec2-credentials.ts';
@@ -45,6 +45,7 @@ import { roleRoutes } from './resources/roles/roles.ts';
 import { trustRoutes } from './resources/roles/trusts.ts';
 import { oauth2Routes } from './resources/tokens/oauth2.ts';
 import { tokenRoutes } from './resources/tokens/tokens.ts';
+import { mayRequest } from './rules/access-rules.ts';
 import type { Tokens } from './tokens/tokens.ts';
 
 export interface IdentityParts {

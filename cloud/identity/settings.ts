@@ -55,10 +55,11 @@ export const identitySettings = declareSettings({
   },
   passwordsWaitingMax: {
     type: 'integer',
-    default: 256,
+    default: 1_024,
     min: 0,
     max: 100_000,
-    about: 'Log-ins that may wait for those; one more is answered busy.',
+    about:
+      'Log-ins from one address that may wait for those; past it, the account with the most is answered 503.',
   },
   lockoutFailuresMax: {
     type: 'integer',

@@ -282,7 +282,7 @@ export class Authenticator {
     if (id !== undefined) query = query.where('id', '=', id);
     else query = query.where('name', '=', name ?? '').where('user_id', '=', user?.id ?? '');
     const row = await query.executeTakeFirst();
-    const right = await this.core.passwords.verify(proof.secret, row?.secret_hash);
+    const right = await this.core.passwords.verify(proof.secret, row?.secret_hash, id ?? name);
     if (row === undefined || !right) throw refused();
     return {
       userId: row.user_id,

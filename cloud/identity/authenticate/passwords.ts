@@ -33,7 +33,8 @@ export class PasswordProofs {
       return this.proveElsewhere({ ...kept, user }, reference, password, purpose);
     const [stored] = user === undefined ? [] : await passwordsOf(core.db, user.id);
     const locked = user !== undefined && this.isLocked(user);
-    const right = await core.passwords.verify(password, locked ? undefined : stored?.hash);
+    const account = JSON.stringify(reference);
+    const right = await core.passwords.verify(password, locked ? undefined : stored?.hash, account);
     if (user === undefined || stored === undefined) throw identityFailure('unauthorized');
     if (!right) {
       if (!locked) await this.countFailure(user);

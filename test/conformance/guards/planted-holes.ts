@@ -33,7 +33,7 @@ const holes: readonly Hole[] = [
   },
   {
     name: 'credentials that are good for more than they say',
-    file: 'cloud/identity/resources/credentials/access-rules.ts',
+    file: 'cloud/identity/rules/access-rules.ts',
     in: ['identity'],
     from: 'return request !== undefined && rules.some((rule) => covers(rule, request));',
     to: 'return true;',

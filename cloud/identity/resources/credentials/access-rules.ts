@@ -1,7 +1,7 @@
 /** Access rules: which requests, to which service, an application credential is good for. */
 import type { ApiRequest, Caller, Route } from '../../../api/index.ts';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
-import type { AccessRule, Context } from '../../contexts.ts';
+import type { AccessRule } from '../../contexts.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
 import type { AccessRuleRow, ApplicationCredentialRow } from '../../tables.ts';
@@ -88,63 +88,6 @@ export async function rulesOf(
     .execute();
   // In the order in which they were given.
   return rows.map(ruleView).sort((a, b) => known.indexOf(a.id) - known.indexOf(b.id));
-}
-
-/** A request as rules speak of it: the type of the service, and the path without its prefix. */
-export interface ServiceRequest {
-  readonly service: string;
-  readonly method: string;
-  readonly path: string;
-}
-
-/** Whether a token may be used for a request: always, unless its application credential has rules. */
-export function mayRequest(
-  context: Pick<Context, 'applicationCredential'>,
-  request: ServiceRequest | undefined,
-): boolean {
-  const rules = context.applicationCredential?.accessRules;
-  if (rules === undefined) return true;
-  return request !== undefined && rules.some((rule) => covers(rule, request));
-}
-
-/** Volumes are in the catalog by two types: a rule may name either. */
-const typeOf = (service: string) => (service === 'block-storage' ? 'volumev3' : service);
-
-/** Whether one rule covers a request, as keystonemiddleware reads them. */
-export const covers = (rule: AccessRule, request: ServiceRequest): boolean =>
-  typeOf(rule.service) === typeOf(request.service) &&
-  rule.method === request.method &&
-  matchesPath(rule.path, request.path);
-
-const tokenPattern = /\{[^}]*\}|\*\*|\*|[^{}*]/g;
-
-/**
- * `{name}` and `*` stand for what is between slashes, `**` for anything. Followed step by step rather than as a regular
- * expression, which `**` upon `**` would keep busy for years.
- */
-export function matchesPath(pattern: string, path: string): boolean {
-  const tokens = pattern.match(tokenPattern) ?? [];
-  const isLong = (at: number) => tokens[at] === '**';
-  // Where in the pattern one can be. `**` may stand for nothing, so who comes before it is past it, too.
-  const settle = (places: Set<number>) => {
-    for (const at of places) if (isLong(at)) places.add(at + 1);
-    return places;
-  };
-  let places = settle(new Set([0]));
-  for (const letter of path) {
-    const next = new Set<number>();
-    for (const at of places) {
-      const token = tokens[at];
-      if (token === undefined) continue;
-      if (token === '**') next.add(at);
-      else if (token !== '*' && token.length === 1) {
-        if (token === letter) next.add(at + 1);
-      } else if (letter !== '/') next.add(at).add(at + 1);
-    }
-    places = settle(next);
-    if (places.size === 0) return false;
-  }
-  return places.has(tokens.length);
 }
 
 export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {

@@ -40,6 +40,7 @@ export function tokenRoutes(
       method: 'POST',
       path: '/v3/auth/tokens',
       policy: 'public',
+      hasOwnQueue: true,
       body: authBody,
       handle: async (request) => {
         const { auth } = request.body;

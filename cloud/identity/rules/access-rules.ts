@@ -1,0 +1,33 @@
+/** Whether the access rules of an application credential allow a request. Pure. */
+import type { AccessRule, Context } from '../contexts.ts';
+import { matchesPath } from './path-pattern.ts';
+
+/** A request as rules speak of it: the type of the service, and the path without its prefix. */
+export interface ServiceRequest {
+  readonly service: string;
+  readonly method: string;
+  readonly path: string;
+}
+
+/** No rule matches a longer path. The longest object name in the longest container name, percent-encoded, is shorter. */
+const pathLengthMax = 4_096;
+
+/** Whether a token may be used for a request: always, unless its application credential has rules. */
+export function mayRequest(
+  context: Pick<Context, 'applicationCredential'>,
+  request: ServiceRequest | undefined,
+): boolean {
+  const rules = context.applicationCredential?.accessRules;
+  if (rules === undefined) return true;
+  return request !== undefined && rules.some((rule) => covers(rule, request));
+}
+
+/** Volumes are in the catalog by two types: a rule may name either. */
+const typeOf = (service: string) => (service === 'block-storage' ? 'volumev3' : service);
+
+/** Whether one rule covers a request, as keystonemiddleware reads them. */
+const covers = (rule: AccessRule, request: ServiceRequest): boolean =>
+  typeOf(rule.service) === typeOf(request.service) &&
+  rule.method === request.method &&
+  request.path.length <= pathLengthMax &&
+  matchesPath(rule.path, request.path);
