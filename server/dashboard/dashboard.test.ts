@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -47,6 +48,7 @@ beforeAll(async () => {
         socket.end(`HTTP/1.1 418 ${address} ${headers.cookie}\r\n\r\n`);
       },
     },
+    ...{ authenticate, identity: cloud.identity },
     cookies: cookiesAt(() => systemClock.nowUs()),
     downloads: new Downloads(systemClock, systemRandom),
     singleSignOn: signOnBy({}),
@@ -101,6 +103,26 @@ async function logIn(): Promise<{ cookie: string; project: string }> {
   return { cookie, project: JSON.parse(answer.text).project.id };
 }
 
+const open = (cookie: string, origin = url, path = '/live') =>
+  new WebSocket(`${url.replace('http', 'ws')}${path}`, { headers: { cookie, origin } });
+
+async function opened(cookie: string): Promise<WebSocket> {
+  const socket = open(cookie);
+  await once(socket, 'open');
+  return socket;
+}
+
+/** The cookie of a new user who has no role in any project. */
+async function logInWithoutProject(username: string): Promise<string> {
+  const password = 'a long enough password';
+  const headers = { ...own, ...json, cookie: (await logIn()).cookie };
+  const user = { name: username, password };
+  await ask('/api/identity/v3/users', { method: 'POST', headers, body: { user } });
+  const answer = await ask('/session', { method: 'POST', headers, body: { username, password } });
+  expect(JSON.parse(answer.text).project).toBeNull();
+  return String(answer.headers['set-cookie']).split(';')[0] ?? '';
+}
+
 describe('a session', () => {
   test('is a cookie that no script reads, and puts the token into requests', async () => {
     const { username, password } = cloud.admin;
@@ -144,7 +166,7 @@ describe('a session', () => {
     expect((await ask('/session', { headers: { ...own, cookie } })).text).not.toBe('null');
   });
 
-  test('enters another project, and ends with its token', async () => {
+  test('enters another project, and logging out there ends the earlier cookie too', async () => {
     const { cookie } = await logIn();
     const headers = { ...own, ...json, cookie };
     const { projects } = JSON.parse((await ask('/session', { headers })).text);
@@ -152,9 +174,14 @@ describe('a session', () => {
     const body = { project_id: other.id };
     const entered = await ask('/session', { method: 'PUT', headers, body });
     expect(JSON.parse(entered.text).project.id).toBe(other.id);
-    expect((await ask('/session', { method: 'DELETE', headers: { ...own, cookie } })).status).toBe(
-      200,
-    );
+    const [later = ''] = String(entered.headers['set-cookie']).split(';');
+    const separate = await logIn();
+    const closed = once(await opened(cookie), 'close');
+    const out = await ask('/session', { method: 'DELETE', headers: { ...own, cookie: later } });
+    expect(out.status).toBe(200);
+    await closed;
+    const kept = await ask('/session', { headers: { ...own, cookie: separate.cookie } });
+    expect(kept.text).not.toBe('null');
     expect((await ask('/session', { headers: { ...own, cookie } })).text).toBe('null');
     expect((await ask('/api/identity/v3/users', { headers: { ...own, cookie } })).status).toBe(401);
   });
@@ -175,10 +202,25 @@ describe('a session', () => {
 });
 
 describe('a download', () => {
+  const link = (path: string, userId = 'u', projectId = 'p') => ({
+    ...{ path, token: 't', owner: { userId, projectId } },
+  });
+
+  test('is never pushed out by those of other users, and each project gets a share', () => {
+    const downloads = new Downloads(systemClock, systemRandom);
+    const hers = downloads.offer(link('/hers', 'her'));
+    const his = Array.from({ length: 1_001 }, () => downloads.offer(link('/his', 'him')));
+    const found = [hers, his[0], his[1]].map((id) => downloads.take(id ?? '')?.path);
+    expect(found).toEqual(['/hers', undefined, '/his']);
+    for (let count = 0; count < 3_000; count++) downloads.offer(link('/more', `u${count % 3}`));
+    expect(() => downloads.offer(link('/late', 'late'))).toThrow(/too many unused download links/);
+    expect(downloads.take(downloads.offer(link('/other', 'other', 'q')))?.path).toBe('/other');
+  });
+
   test('has an address that is good once, soon, and for objects only', async () => {
     let nowMs = 0;
     const downloads = new Downloads({ ...systemClock, monotonicMs: () => nowMs }, systemRandom);
-    const [first, second] = [downloads.offer('/a', 't'), downloads.offer('/b', 't')];
+    const [first, second] = [downloads.offer(link('/a')), downloads.offer(link('/b'))];
     expect(downloads.take(first)).toMatchObject({ path: '/a', token: 't' });
     expect(downloads.take(first)).toBeUndefined();
     nowMs += 61_000;
@@ -213,8 +255,26 @@ describe('the page', () => {
 });
 
 describe('the live line', () => {
-  const open = (cookie: string, origin = url, path = '/live') =>
-    new WebSocket(`${url.replace('http', 'ws')}${path}`, { headers: { cookie, origin } });
+  test('tells a user without a project no path, also of requests without a project', async () => {
+    const socket = await opened(await logInWithoutProject('roleless'));
+    const heard = once(socket, 'message');
+    live.answered({
+      ...{ atUs: 0, service: 'orchestration', action: '', method: 'POST', path: '/private' },
+      ...{ status: 200, userId: undefined, projectId: undefined, from: '', requestId: '' },
+      globalRequestId: undefined,
+    });
+    expect(JSON.parse(String((await heard)[0]))).toEqual({ changed: 'orchestration' });
+    socket.close();
+  });
+
+  test('is refused to a user who has too many, and not to the next user', async () => {
+    const greedy = await logInWithoutProject('greedy');
+    const sockets = await Promise.all(Array.from({ length: 256 }, () => opened(greedy)));
+    await expect(opened(greedy)).rejects.toThrow(/503/);
+    sockets.push(await opened((await logIn()).cookie));
+    for (const socket of sockets) socket.terminate();
+    await expect.poll(async () => (await opened(greedy)).terminate()).toBeUndefined();
+  });
 
   test('tells a project what changes in it, and others nothing of that', async () => {
     const { cookie, project } = await logIn();

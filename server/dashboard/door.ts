@@ -13,7 +13,8 @@ import * as http from 'node:http';
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import type { ApiServer } from '#cloud/api';
+import type { ApiServer, Caller } from '#cloud/api';
+import type { Identity } from '#cloud/identity';
 import {
   type Address,
   decodeText,
@@ -36,6 +37,8 @@ export interface DoorParts {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
+  readonly authenticate: (token: string) => Promise<Caller | undefined>;
+  readonly identity: Pick<Identity, 'endLogIn'>;
   readonly cookies: SessionCookies;
   readonly bundler: Bundler;
   readonly live: Live;
@@ -91,6 +94,7 @@ export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
       ? http.createServer(options, listener)
       : parts.tls.createServer(options, listener);
   server.maxConnections = connectionsMax;
+  server.on('drop', () => server.closeIdleConnections());
   server.on('upgrade', (request: Request, socket: Duplex, head: Buffer) =>
     door.upgrade(request, socket, head),
   );
@@ -148,8 +152,6 @@ class Door {
       api.upgrade(request, socket, head);
       return;
     }
-    if (live.isFull)
-      return void socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n');
     live.open(request, socket, head, session.token).catch((error: unknown) => {
       log.warn({ err: error }, `dashboard: ${messageOf(error)}`);
       socket.destroy();
@@ -212,7 +214,10 @@ class Door {
     const asked = await readJson(request);
     if (request.method !== 'POST' || !Value.Check(Offer, asked))
       throw new Failure('invalid', 'bad-download', 'The path of an object is wanted');
-    send(response, 200, { url: `/downloads/${this.parts.downloads.offer(asked.path, token)}` });
+    const owner = await this.parts.authenticate(token);
+    if (owner === undefined) throw new Failure('denied', 'not-logged-in', 'Log in first');
+    const id = this.parts.downloads.offer({ path: asked.path, token, owner });
+    send(response, 200, { url: `/downloads/${id}` });
   }
 
   private download(request: Request, response: Response, address: string): void {
@@ -273,6 +278,9 @@ class Door {
     if (request.method !== 'DELETE')
       throw new Failure('invalid', 'method-not-allowed', 'GET, POST, PUT or DELETE');
     await this.accounts.logOut(token, from);
+    // Each change of project made another token, and an earlier cookie may still hold one.
+    await this.parts.identity.endLogIn(token);
+    await this.parts.live.dropRevoked();
     cookies.clear(response);
     send(response, 200, null);
   }

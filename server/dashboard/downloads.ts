@@ -1,39 +1,64 @@
-/** Addresses at which a browser fetches one file, once, within a minute. */
-import { type Clock, type Random, randomHex } from '#common';
+/** Download links: a browser can fetch one object by each, once, within a minute. */
+import { type Clock, Failure, type Random, randomHex } from '#common';
+import { type Owner, UserShares } from './user-shares.ts';
 
-interface Offered {
+export interface Download {
   readonly path: string;
   readonly token: string;
-  readonly untilMs: number;
+  readonly owner: Owner;
 }
 
-const goodMs = 60_000;
-/** Whoever asks for more pushes out the oldest. */
-const offersMax = 1_000;
+const lifetimeMs = 60_000;
+const limits = { placesMax: 4_096, userMax: 1_000 };
 
 export class Downloads {
   private readonly clock: Clock;
   private readonly random: Random;
-  private readonly offers = new Map<string, Offered>();
+  /** Oldest first. */
+  private readonly links = new Map<string, Download & { readonly untilMs: number }>();
+  private readonly shares = new UserShares(limits);
 
   constructor(clock: Clock, random: Random) {
     this.clock = clock;
     this.random = random;
   }
 
-  offer(path: string, token: string): string {
-    const [oldest] = this.offers.keys();
-    if (this.offers.size >= offersMax && oldest !== undefined) this.offers.delete(oldest);
+  /** Returns the id of a new link. A user past the limit loses their own oldest link, never another user's. */
+  offer(download: Download): string {
+    const { owner } = download;
+    this.dropExpired();
+    if (!this.shares.tryTake(owner)) {
+      const oldest = [...this.links].find(([, link]) => link.owner.userId === owner.userId);
+      if (oldest !== undefined) this.drop(oldest[0]);
+      if (!this.shares.tryTake(owner))
+        throw new Failure(
+          'busy',
+          'too-many-downloads',
+          'The project has too many unused download links; retry in a minute',
+        );
+    }
     const id = randomHex(this.random, 24);
-    this.offers.set(id, { path, token, untilMs: this.clock.monotonicMs() + goodMs });
+    this.links.set(id, { ...download, untilMs: this.clock.monotonicMs() + lifetimeMs });
     return id;
   }
 
-  take(id: string): Offered | undefined {
-    const offered = this.offers.get(id);
-    this.offers.delete(id);
-    return offered === undefined || offered.untilMs < this.clock.monotonicMs()
-      ? undefined
-      : offered;
+  take(id: string): Download | undefined {
+    this.dropExpired();
+    return this.drop(id);
+  }
+
+  private dropExpired(): void {
+    const nowMs = this.clock.monotonicMs();
+    for (const [id, { untilMs }] of this.links) {
+      if (untilMs >= nowMs) return;
+      this.drop(id);
+    }
+  }
+
+  private drop(id: string): Download | undefined {
+    const link = this.links.get(id);
+    this.links.delete(id);
+    if (link !== undefined) this.shares.release(link.owner);
+    return link;
   }
 }

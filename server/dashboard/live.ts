@@ -8,6 +8,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import type { AuditRecord, Caller } from '#cloud/api';
 import type { Events } from '#cloud/journal';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
+import { UserShares } from './user-shares.ts';
 
 export interface LiveParts {
   readonly events: Pick<Events, 'list' | 'end'>;
@@ -28,8 +29,8 @@ interface Page {
   isAlive: boolean;
 }
 
-/** Open pages in all; the one after that is refused and asks again later. */
-export const pagesMax = 1_024;
+/** A page past these limits is refused, and asks again later. */
+const limits = { placesMax: 1_024, userMax: 256 };
 /** A page that reads nothing is cut off; it asks for everything anew when it comes back. */
 const unreadBytesMax = 1024 * 1024;
 const lookMs = 300;
@@ -42,6 +43,7 @@ export class Live {
   private readonly parts: LiveParts;
   private readonly websockets = new WebSocketServer({ noServer: true, maxPayload: 1_024 });
   private readonly pages = new Set<Page>();
+  private readonly shares = new UserShares(limits);
   private cursor: string | undefined;
   private timers: Timer[] = [];
   /** Accounts of which pages are about to hear. */
@@ -54,13 +56,14 @@ export class Live {
     this.parts = parts;
   }
 
-  get isFull(): boolean {
-    return this.pages.size >= pagesMax;
-  }
-
   async open(request: IncomingMessage, socket: Duplex, head: Buffer, token: string): Promise<void> {
     const caller = await this.parts.authenticate(token);
-    if (caller === undefined || this.closed) return void socket.destroy();
+    if (caller === undefined || this.closed || socket.destroyed) return void socket.destroy();
+    if (!this.shares.tryTake(caller))
+      return void socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n', () =>
+        socket.destroy(),
+      );
+    socket.once('close', () => this.shares.release(caller));
     this.websockets.handleUpgrade(request, socket, head, (websocket) => {
       const page: Page = { socket: websocket, token, projectId: caller.projectId, isAlive: true };
       this.pages.add(page);
@@ -89,6 +92,12 @@ export class Live {
     });
   }
 
+  /** Closes the pages whose token is no longer valid. */
+  async dropRevoked(): Promise<void> {
+    for (const { token, socket } of [...this.pages])
+      if ((await this.parts.authenticate(token)) === undefined) socket.terminate();
+  }
+
   close(): void {
     this.closed = true;
     for (const timer of this.timers) timer.cancel();
@@ -96,14 +105,14 @@ export class Live {
     this.websockets.close();
   }
 
-  /** Pages of other projects hear of what belongs to none that something has changed, and not what. */
+  /** A page hears the details of its own project only. Of a change outside any project, every page hears just the service. */
   private tell(told: Told, projectId: string | undefined): void {
     const whole = JSON.stringify(told);
     const hint = JSON.stringify({ changed: 'changed' in told ? told.changed : 'cloud' });
     for (const { socket, projectId: own } of this.pages)
       if (socket.bufferedAmount > unreadBytesMax) socket.terminate();
-      else if (own === projectId) socket.send(whole);
       else if (projectId === undefined) socket.send(hint);
+      else if (own === projectId) socket.send(whole);
   }
 
   /** As long as somebody looks. */
@@ -141,9 +150,9 @@ export class Live {
   }
 
   private async check(): Promise<void> {
-    for (const page of [...this.pages]) {
-      const isStill = page.isAlive && (await this.parts.authenticate(page.token)) !== undefined;
-      if (!isStill) page.socket.terminate();
+    await this.dropRevoked();
+    for (const page of this.pages) {
+      if (!page.isAlive) page.socket.terminate();
       page.isAlive = false;
       page.socket.ping();
     }

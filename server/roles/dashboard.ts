@@ -24,13 +24,13 @@ export interface DashboardOptions {
 }
 
 export function dashboardOf(
-  controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'onAnswered'>,
+  controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
   { settings, random, log: parent }: RoleContext,
   { address, tls, salt, signOnsPath, followStores }: DashboardOptions,
 ): Promise<DashboardDoor> {
   const log = parent.child({ room: 'dashboard' });
   const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
-  const { api, events, authenticate } = controller;
+  const { api, events, authenticate, identity } = controller;
   const live = new Live({ events, authenticate, clock: systemClock, log });
   controller.onAnswered((record) => live.answered(record));
   followStores((account) => live.stored(account));
@@ -45,7 +45,7 @@ export function dashboardOf(
   const secure = tls === undefined ? {} : { tls };
   const downloads = new Downloads(systemClock, random);
   return openDoor({
-    ...{ address, ...secure, api, cookies, live, downloads, log },
+    ...{ address, ...secure, api, authenticate, identity, cookies, live, downloads, log },
     singleSignOn: new SingleSignOn({
       ...{ ...sealing, random, signOns: followSignOns(signOnsPath, log) },
     }),
