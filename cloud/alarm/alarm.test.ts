@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
 import {
@@ -265,6 +265,27 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     await emit('server.create.end', one);
     await look(eventWatch);
     expect(await core.db.selectFrom('alarm_feed').selectAll().execute()).toEqual([]);
+  });
+
+  it('drops the calls of a project that has too many waiting, and goes on for the others', async () => {
+    const alarm = { name: 'any', type: 'event', event_rule: { event_type: 'volume.*' } };
+    const more = { repeat_actions: true, alarm_actions: ['http://x/'] };
+    await call('member', 'POST', '/alarms', { ...alarm, ...more });
+    await call('other', 'POST', '/alarms', { ...alarm, ...more });
+    const start = core.operations.start.bind(core.operations);
+    const asked: unknown[] = [];
+    vi.spyOn(core.operations, 'start').mockImplementation(async (operation, tx) => {
+      asked.push(operation.projectId);
+      if (operation.projectId === one) throw new Failure('busy', 'too-many-operations', 'Full');
+      return await start(operation, tx);
+    });
+    await cloud.state.transaction(async (tx) => {
+      for (const projectId of [one, one, two])
+        await cloud.made.events.emit(tx, { type: 'volume.create.end', projectId });
+    });
+    await look(eventWatch);
+    expect(asked).toEqual([one, two]);
+    await expect.poll(() => calls.map(({ projectId }) => projectId)).toEqual([two]);
   });
 
   it('puts several rules together', async () => {

@@ -34,7 +34,7 @@ export const operationSettings = declareSettings({
   },
   callsActiveMax: {
     type: 'integer',
-    default: 8_000,
+    default: 4_000,
     min: 1,
     max: 10_000_000,
     about:

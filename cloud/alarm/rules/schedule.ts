@@ -1,5 +1,6 @@
 /** When an alarm is looked at: always, or within the times that it names. */
 import { Cron } from 'croner';
+import { LRUCache } from 'lru-cache';
 import Type, { type Static } from 'typebox';
 import { invalid } from '../failures.ts';
 
@@ -38,14 +39,33 @@ export function checkConstraint(constraint: TimeConstraint): TimeConstraint {
   return { ...constraint, description: constraint.description ?? description };
 }
 
+/** The last start of a schedule, and the times for which that holds. */
+interface LastStart {
+  readonly atMs: number;
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** Searching a schedule takes milliseconds when its starts are rare, and alarms ask at every period and event. */
+const lastStarts = new LRUCache<string, LastStart>({ max: 50_000 });
+
+function lastStartMs(constraint: TimeConstraint, nowMs: number): number {
+  const key = `${constraint.timezone} ${constraint.start}`;
+  const known = lastStarts.get(key);
+  if (known !== undefined && known.fromMs <= nowMs && nowMs < known.untilMs) return known.atMs;
+  const cron = cronOf(constraint);
+  // A time that begins right now counts as well.
+  const [last] = cron.previousRuns(1, new Date(nowMs + 1_000));
+  const atMs = last?.getTime() ?? Number.NEGATIVE_INFINITY;
+  const nextMs = cron.nextRun(new Date(nowMs))?.getTime() ?? Number.POSITIVE_INFINITY;
+  lastStarts.set(key, { atMs, fromMs: nowMs, untilMs: nextMs - 1_000 });
+  return atMs;
+}
+
 export function isWithin(constraints: readonly TimeConstraint[], nowUs: number): boolean {
-  const now = new Date(nowUs / 1_000);
+  const nowMs = Math.trunc(nowUs / 1_000);
   return (
     constraints.length === 0 ||
-    constraints.some((constraint) => {
-      // A time that begins right now counts as well.
-      const [last] = cronOf(constraint).previousRuns(1, new Date(now.getTime() + 1_000));
-      return last !== undefined && now.getTime() <= last.getTime() + constraint.duration * 1_000;
-    })
+    constraints.some((one) => nowMs <= lastStartMs(one, nowMs) + one.duration * 1_000)
   );
 }

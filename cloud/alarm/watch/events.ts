@@ -1,6 +1,6 @@
 /** Alarms on events follow the feed: each event is looked at once, in the transaction that moves the cursor on. */
 import type { CloudEvent } from '#cloud/journal';
-import type { BackgroundWork } from '#common';
+import { type BackgroundWork, isFailure, Pacer } from '#common';
 import type { AlarmCore, Tx } from '../core.ts';
 import { eventView, isHit } from '../rules/events.ts';
 import type { EventRule } from '../rules/rule.ts';
@@ -9,6 +9,8 @@ import type { AlarmRow } from '../tables.ts';
 import { changeState } from './change-state.ts';
 
 const eventsAtOnce = 200;
+/** A transaction ends at the first event past this many state changes and calls: it holds up other writers. */
+const writesAtOnce = 500;
 const feed = 1;
 /** Held by whoever ends following the feed, or begins. */
 export const feedLock = 'alarm-feed';
@@ -20,18 +22,8 @@ export function eventWatch(core: AlarmCore): BackgroundWork {
       const row = await core.db.selectFrom('alarm_feed').select('cursor').executeTakeFirst();
       if (row === undefined) return 'idle';
       const events = await core.events.list({ after: row.cursor, limit: eventsAtOnce });
-      const cursor = events.at(-1)?.cursor;
-      if (cursor === undefined) return 'idle';
-      await core.change(async (tx) => {
-        const { numUpdatedRows } = await tx
-          .updateTable('alarm_feed')
-          .set({ cursor })
-          .where('cursor', '=', row.cursor)
-          .executeTakeFirstOrThrow();
-        if (numUpdatedRows === 0n) return;
-        const isAnyLeft = await tellAll(core, tx, events);
-        if (!isAnyLeft) await tx.deleteFrom('alarm_feed').execute();
-      }, feedLock);
+      if (events.length === 0) return 'idle';
+      await new EventPass(core, row.cursor).run(events);
       return events.length === eventsAtOnce ? 'busy' : 'idle';
     },
   };
@@ -46,39 +38,103 @@ export async function followFeed(tx: Tx, cursor: string): Promise<void> {
     .execute();
 }
 
-/** Returns whether any alarm waits for events still. */
-async function tellAll(core: AlarmCore, tx: Tx, events: readonly CloudEvent[]): Promise<boolean> {
-  const waiting = tx.selectFrom('alarm').where('type', '=', 'event').where('enabled', '=', 1);
-  const projects = new Set(events.flatMap(({ projectId }) => projectId ?? []));
-  const alarms =
-    projects.size === 0
-      ? []
-      : await waiting
-          .selectAll()
-          .where('project_id', 'in', [...projects])
-          .execute();
-  const byProject = Map.groupBy(alarms, ({ project_id: projectId }) => projectId);
-  const stateNow = new Map<string, string>();
-  for (const event of events)
-    for (const alarm of byProject.get(event.projectId ?? '') ?? []) {
-      const seen = { ...alarm, state: stateNow.get(alarm.id) ?? alarm.state };
-      if (!isHitNow(core, seen, event)) continue;
-      const { query } = JSON.parse(alarm.rule) as EventRule;
-      await changeState(core, tx, seen, {
+interface Hit {
+  /** In its state before the event. */
+  readonly alarm: AlarmRow;
+  readonly event: CloudEvent;
+}
+
+/** Matches a run of events outside any transaction, since that takes as long as projects have alarms, and then records the hits. */
+class EventPass {
+  private readonly core: AlarmCore;
+  private cursor: string;
+  /** Projects that have used their share of waiting calls. */
+  private readonly flooded = new Set<string>();
+
+  constructor(core: AlarmCore, cursor: string) {
+    this.core = core;
+    this.cursor = cursor;
+  }
+
+  async run(events: readonly CloudEvent[]): Promise<void> {
+    const byProject = await this.alarmsFor(events);
+    const pacer = new Pacer(this.core.clock);
+    let hits: Hit[] = [];
+    let writes = 0;
+    for (const event of events) {
+      const alarms = byProject.get(event.projectId ?? '') ?? [];
+      for (const [at, alarm] of alarms.entries()) {
+        await pacer.pause();
+        if (!this.mayAct(alarm) || !isHitNow(this.core, alarm, event)) continue;
+        hits.push({ alarm, event });
+        writes += 1 + (JSON.parse(alarm.alarm_actions) as readonly string[]).length;
+        alarms[at] = { ...alarm, state: 'alarm' };
+      }
+      if (writes < writesAtOnce && event !== events.at(-1)) continue;
+      if (!(await this.record(hits, event.cursor))) return;
+      [hits, writes] = [[], 0];
+    }
+  }
+
+  private async alarmsFor(events: readonly CloudEvent[]): Promise<Map<string, AlarmRow[]>> {
+    const projects = [...new Set(events.flatMap(({ projectId }) => projectId ?? []))];
+    if (projects.length === 0) return new Map();
+    const alarms = await waitingIn(this.core.db)
+      .selectAll()
+      .where('project_id', 'in', projects)
+      .execute();
+    return Map.groupBy(alarms, ({ project_id: projectId }) => projectId);
+  }
+
+  /** Whether a hit would change the state or start a call. */
+  private mayAct({ state, repeat_actions, alarm_actions, project_id }: AlarmRow): boolean {
+    if (state !== 'alarm') return true;
+    return repeat_actions === 1 && alarm_actions !== '[]' && !this.flooded.has(project_id);
+  }
+
+  /** False when another process has moved the cursor, or no alarm waits for events any more. */
+  private async record(hits: readonly Hit[], cursor: string): Promise<boolean> {
+    const goesOn = await this.core.change(async (tx) => {
+      const { numUpdatedRows } = await tx
+        .updateTable('alarm_feed')
+        .set({ cursor })
+        .where('cursor', '=', this.cursor)
+        .executeTakeFirstOrThrow();
+      if (numUpdatedRows === 0n) return false;
+      for (const hit of hits) if (this.mayAct(hit.alarm)) await this.raise(tx, hit);
+      if ((await waitingIn(tx).select('id').limit(1).executeTakeFirst()) !== undefined) return true;
+      await tx.deleteFrom('alarm_feed').execute();
+      return false;
+    }, feedLock);
+    this.cursor = cursor;
+    return goesOn;
+  }
+
+  /** Calls past a project's share are dropped: waiting for room would stop the feed for every project. */
+  private async raise(tx: Tx, { alarm, event }: Hit): Promise<void> {
+    const { query } = JSON.parse(alarm.rule) as EventRule;
+    try {
+      await changeState(this.core, tx, alarm, {
         state: 'alarm',
         reason: `Event <id=${event.id},event_type=${event.type}> hits the query <query=${JSON.stringify(query)}>.`,
         data: { type: 'event', event: eventView(event) },
       });
-      stateNow.set(alarm.id, 'alarm');
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'too-many-operations') throw error;
+      const { id, project_id: project } = alarm;
+      if (!this.flooded.has(project))
+        this.core.log.warn({ alarm: id, project }, 'alarm actions dropped: too many are waiting');
+      this.flooded.add(project);
     }
-  if (alarms.length > 0) return true;
-  return (await waiting.select('id').limit(1).executeTakeFirst()) !== undefined;
+  }
 }
 
+const waitingIn = (db: AlarmCore['db']) =>
+  db.selectFrom('alarm').where('type', '=', 'event').where('enabled', '=', 1);
+
 function isHitNow(core: AlarmCore, alarm: AlarmRow, event: CloudEvent): boolean {
-  if (alarm.state === 'alarm' && alarm.repeat_actions === 0) return false;
   // Alarms tell of themselves by events, too.
   if (event.type.startsWith('alarm.')) return false;
-  const constraints = JSON.parse(alarm.time_constraints) as readonly TimeConstraint[];
-  return isHit(JSON.parse(alarm.rule) as EventRule, event) && isWithin(constraints, core.nowUs());
+  if (!isHit(JSON.parse(alarm.rule) as EventRule, event)) return false;
+  return isWithin(JSON.parse(alarm.time_constraints) as readonly TimeConstraint[], core.nowUs());
 }

@@ -1,5 +1,5 @@
 /** Looks at alarms on measures each time that a period of theirs has ended. */
-import type { ExpressionBuilder } from 'kysely';
+import { type ExpressionBuilder, sql } from 'kysely';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { AlarmCore } from '../core.ts';
 import { judged, judgedTogether, lacking, type Sight, see } from '../rules/judge.ts';
@@ -42,10 +42,18 @@ async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
       // Evaluated in the future: the clock was set back since.
       where('next_at_us', '>', nowUs + skewUsMax).and('evaluated_at_us', '>', nowUs + skewUsMax),
     ]);
+  // Each project's oldest first, so that a project with many due alarms does not fill the batch.
+  const ranked = core.db
+    .selectFrom('alarm')
+    .select('id')
+    .select(sql<number>`row_number() over (partition by project_id order by next_at_us)`.as('turn'))
+    .where(isDue)
+    .as('ranked');
   const due = await core.db
     .selectFrom('alarm')
-    .selectAll()
-    .where(isDue)
+    .innerJoin(ranked, 'ranked.id', 'alarm.id')
+    .selectAll('alarm')
+    .orderBy('ranked.turn')
     .orderBy('next_at_us')
     .limit(alarmsAtOnce)
     .execute();
