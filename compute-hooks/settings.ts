@@ -90,10 +90,10 @@ export const computeSettings = declareSettings({
   },
   consolesMax: {
     type: 'integer',
-    default: 100,
+    default: 200,
     min: 1,
     max: 10_000,
-    about: 'Consoles that may be open at a time.',
+    about: 'Consoles that may be open at a time. One project can use three quarters.',
   },
   reclaimAfterMs: {
     type: 'integer',

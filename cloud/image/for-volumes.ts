@@ -147,7 +147,8 @@ async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRo
       'image-without-disk',
       `No disk could be made of image ${image.id}: ${content.volume_reason}`,
     );
-  if (content.volume_state === 'none') await core.change((tx) => wantVolume(core, tx, content));
+  if (content.volume_state === 'none')
+    await core.change((tx) => wantVolume(core, tx, content, image.owner));
   return content;
 }
 

@@ -10,7 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream';
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
-import { type Failure, isFailure, messageOf } from '#common';
+import { type Failure, isFailure, messageOf, Shares } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { findServer } from '../rows.ts';
 import { shownBy } from './kinds.ts';
@@ -42,12 +42,13 @@ export class ConsoleProxy {
   private readonly open = new Map<WebSocket, string | null>();
   /** A serial line has one end: who comes later takes it over. */
   private readonly lines = new Map<string, WebSocket>();
-  private opening = 0;
+  private readonly shares: Shares;
 
   private readonly unfollow: () => void;
 
   constructor(core: ComputeCore) {
     this.core = core;
+    this.shares = new Shares(core.settings.consolesMax);
     this.unfollow = core.standings.onRevoked(() => void this.endRevoked());
   }
 
@@ -83,30 +84,32 @@ export class ConsoleProxy {
 
   private async begin(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     if (isForeign(request)) return refuse(socket, refusals.foreign);
-    if (this.open.size + this.opening >= this.core.settings.consolesMax)
-      return refuse(socket, refusals.full);
-    this.opening++;
-    try {
-      const guest = await this.reach(tokenOf(request));
-      if ('refusal' in guest) return refuse(socket, guest.refusal);
-      let joined = false;
-      this.websockets.handleUpgrade(request, socket, head, (websocket) => {
-        joined = true;
-        this.join(websocket, guest);
-      });
-      // A handshake that is none has been answered by the library, which does not say so.
-      if (!joined) guest.stream.destroy();
-    } finally {
-      this.opening--;
-    }
+    // Before the token is used up.
+    if (this.shares.inUse >= this.shares.placesMax) return refuse(socket, refusals.full);
+    const guest = await this.reach(tokenOf(request), socket);
+    if ('refusal' in guest) return refuse(socket, guest.refusal);
+    let joined = false;
+    this.websockets.handleUpgrade(request, socket, head, (websocket) => {
+      joined = true;
+      this.join(websocket, guest);
+    });
+    // A handshake that is none has been answered by the library, which does not say so.
+    if (!joined) guest.stream.destroy();
   }
 
-  private async reach(token: string): Promise<Reached | { readonly refusal: Refusal }> {
+  /** Takes a place of the server's project for as long as `socket` is open. */
+  private async reach(
+    token: string,
+    socket: Duplex,
+  ): Promise<Reached | { readonly refusal: Refusal }> {
     const row = token === '' ? undefined : await takeConsole(this.core, token);
     const server = row === undefined ? undefined : await findServer(this.core.db, row.server_id);
     if (row === undefined || server === undefined || server.host === null)
       return { refusal: refusals.token };
     if (!(await this.mayLook(row.standing))) return { refusal: refusals.token };
+    if (socket.destroyed || !this.shares.tryTake(server.project_id))
+      return { refusal: refusals.full };
+    socket.once('close', () => this.shares.release(server.project_id));
     const what = shownBy(row.kind);
     if (what === 'serial') this.lines.get(server.id)?.close(4001, 'taken over');
     try {

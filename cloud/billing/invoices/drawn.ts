@@ -1,9 +1,10 @@
 /** Invoices as PDF, drawn by a thread that ends when there is nothing to draw: fonts take time and memory. */
 import { fileURLToPath } from 'node:url';
 import { Piscina } from 'piscina';
+import { currentTenant, FairGate } from '#common';
 import type { Sheet } from './sheet.ts';
 
-const waitingMax = 64;
+const gate = new FairGate({ name: 'invoice-pdfs', inFlightMax: 1, waitingMax: 64 });
 let threads: Piscina<Sheet, Uint8Array> | undefined;
 
 export async function drawn(sheet: Sheet): Promise<Uint8Array> {
@@ -12,8 +13,8 @@ export async function drawn(sheet: Sheet): Promise<Uint8Array> {
     name: 'draw',
     minThreads: 0,
     maxThreads: 1,
-    maxQueue: waitingMax,
     execArgv: [],
   });
-  return await threads.run(sheet);
+  const pool = threads;
+  return await gate.within(currentTenant(), () => pool.run(sheet));
 }

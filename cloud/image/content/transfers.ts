@@ -273,7 +273,7 @@ export async function refer(
   };
   await tx.updateTable('image_image').set(columns).where('id', '=', imageId).execute();
   await follow(core, tx, imageId);
-  if (volume === 'now') await wantVolume(core, tx, content);
+  if (volume === 'now') await wantVolume(core, tx, content, image.owner);
   await core.tell(tx, 'upload', { id: imageId, owner: image.owner });
   if (image.staged_id !== null && image.staged_id !== contentId)
     await releaseContent(tx, image.staged_id);

@@ -12,7 +12,12 @@ import { type MadeVolume, makeVolume } from './volume.ts';
 const Input = Type.Object({ contentId: Type.String() });
 
 /** Called when an image begins to refer to a content: it will have a volume, unless it has or cannot have one. */
-export async function wantVolume(core: ImageCore, tx: Tx, content: ContentRow): Promise<void> {
+export async function wantVolume(
+  core: ImageCore,
+  tx: Tx,
+  content: ContentRow,
+  owner: string | null,
+): Promise<void> {
   const able = core.volumes !== undefined && core.settings.volumes;
   const hasDisk = content.format !== 'ovf' && (content.size ?? 0) > 0;
   if (!able || !hasDisk || content.volume_state === 'wanted' || content.volume_state === 'made')
@@ -26,6 +31,7 @@ export async function wantVolume(core: ImageCore, tx: Tx, content: ContentRow): 
     {
       workflow: 'image.volume',
       input: { contentId: content.id },
+      projectId: owner ?? undefined,
       resource: { type: 'image-content', id: content.id },
     },
     tx,
