@@ -1,6 +1,6 @@
 /** What the parts of the object service share. */
 import type { Blobs, Tables } from '#cluster';
-import type { Clock, Gate, Logger, Random } from '#common';
+import type { Clock, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
@@ -26,7 +26,7 @@ export interface ObjectContext {
   readonly withoutVersionHeads: () => readonly string[];
   readonly locks: KeyedLocks;
   /** Counts the bytes of `spareBodyBytes`. */
-  readonly spareBodyMemory: Gate;
+  readonly spareBodyMemory: Shares;
   readonly encryption: ObjectEncryption;
   /** Random: tells what this process began from what another did. */
   readonly processId: string;

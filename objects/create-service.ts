@@ -1,6 +1,6 @@
 /** Puts the object service together. */
 import type { Blobs, Tables } from '#cluster';
-import { type Clock, Gate, type Logger, type Random, randomHex } from '#common';
+import { type Clock, type Logger, type Random, randomHex, Shares } from '#common';
 import { createAccounts } from './accounts/accounts.ts';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
@@ -81,11 +81,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     unfinished,
     withoutVersionHeads: given.withoutVersionHeads ?? (() => []),
     locks: new KeyedLocks(),
-    spareBodyMemory: new Gate({
-      name: 'bodies',
-      inFlightMax: settings.spareBodyBytes,
-      waitingMax: 0,
-    }),
+    spareBodyMemory: new Shares(settings.spareBodyBytes),
     encryption,
     processId: randomHex(options.random, 8),
     changeSettleMs: given.changeSettleMs ?? changeSettleMs,

@@ -26,11 +26,11 @@ export const objectSettings = declareSettings({
   },
   spareBodyBytes: {
     type: 'integer',
-    default: 50_331_648,
+    default: 67_108_864,
     min: 0,
     max: 4_294_967_296,
     about:
-      'Memory that all arriving bodies may take together beyond `bodyBufferBytes` each, to be sent on in fewer and larger pieces.',
+      'Memory that all arriving bodies may take together beyond `bodyBufferBytes` each, to be sent on in fewer and larger pieces. One project can use three quarters.',
   },
   objectBytesMax: {
     type: 'integer',

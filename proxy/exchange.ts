@@ -35,6 +35,8 @@ export interface Exchange {
   readonly peer?: { readonly remoteAddress?: string | undefined };
   /** Came over TLS. */
   readonly secure: boolean;
+  /** Counts the request against the share of the caller's account, or of the client's address without one. Fails `busy` past that share. */
+  admit?(account: string | undefined): void;
   /** For the log: who it was, once that is known. */
   account?: string;
   /** What it is about, once that is known. */

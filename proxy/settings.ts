@@ -20,10 +20,11 @@ export const proxySettings = declareSettings({
   },
   requestsInFlightMax: {
     type: 'integer',
-    default: 1_024,
+    default: 1_400,
     min: 1,
     max: 100_000,
-    about: 'Requests served at once; further ones are answered 503.',
+    about:
+      'Requests served at once; further ones are answered 503. One project can use three quarters.',
   },
   frontThreads: {
     type: 'integer',

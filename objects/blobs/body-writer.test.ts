@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defaultsOf, Gate, seededRandom, systemClock } from '#common';
+import { defaultsOf, Shares, seededRandom, systemClock } from '#common';
 import { patterned } from '../object-service.contract.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
@@ -17,15 +17,15 @@ async function* pieces(bytes: Buffer, breaksAt = bytes.length): AsyncIterable<Bu
 
 function world(spareBytes: number) {
   const cluster = createMemoryCluster(seededRandom(1));
-  const spareBodyMemory = new Gate({ name: 'bodies', inFlightMax: spareBytes, waitingMax: 0 });
+  const spareBodyMemory = new Shares(spareBytes);
   const appends = { count: 0 };
   cluster.fault = (operation) => {
     if (operation === 'append') appends.count += 1;
   };
-  const store = async (length: number, breaksAt?: number) => {
+  const store = async (length: number, breaksAt?: number, account = 'a') => {
     const bytes = patterned(length);
     const parts = { blobs: cluster.blobs, clock: systemClock, spareBodyMemory };
-    const request = { body: pieces(bytes, breaksAt), length };
+    const request = { container: { account }, body: pieces(bytes, breaksAt), length };
     const { blobs } = await storeBody(parts, defaultsOf(objectSettings), request, () => {});
     const found: Buffer[] = [];
     for (const { id } of blobs)
@@ -46,8 +46,17 @@ test.each([
   expect([appends.count, spareBodyMemory.inUse]).toEqual([row.appends, 0]);
 });
 
+test('an account that holds its share of the spare memory leaves some to another', async () => {
+  const { store, appends, spareBodyMemory } = world(8 * mebibyte);
+  spareBodyMemory.tryTake('a', 6 * mebibyte);
+  await store(2 * mebibyte, undefined, 'b');
+  expect(appends.count).toBe(0);
+  await store(2 * mebibyte);
+  expect(appends.count).toBe(8);
+});
+
 test('bodies share the spare memory, and one that breaks off gives its part back', async () => {
-  const { store, appends, spareBodyMemory } = world(2 * mebibyte);
+  const { store, appends, spareBodyMemory } = world(3 * mebibyte);
   await Promise.all([store(2 * mebibyte), store(2 * mebibyte)]);
   // The second goes in small batches, until the first is done.
   expect(appends.count).toBeGreaterThan(2);

@@ -12,7 +12,7 @@
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import type { BlobRef, Blobs, ClusterBlobWriter, Code, Release } from '#cluster';
-import { type Clock, type Gate, giveBack, Md5 } from '#common';
+import { type Clock, giveBack, Md5, type Shares } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
@@ -29,6 +29,8 @@ export interface StoredBody {
 }
 
 export interface BodyRequest {
+  /** Its account's share of the spare memory is used. */
+  readonly container: { readonly account: string };
   readonly body: Buffer | BodySource;
   readonly length?: number;
   readonly expectedMd5?: string;
@@ -45,7 +47,7 @@ export interface BodyParts {
   readonly blobs: Blobs;
   readonly clock: Clock;
   /** Counts bytes. */
-  readonly spareBodyMemory: Gate;
+  readonly spareBodyMemory: Shares;
 }
 
 export const noBody = Buffer.alloc(0);
@@ -115,7 +117,8 @@ class BodyWriter {
   private readonly settings: BodySettings;
   private readonly length: number | undefined;
   private readonly code: Code | undefined;
-  private readonly spareMemory: Gate;
+  private readonly spareMemory: Shares;
+  private readonly account: string;
   /** Taken from it. */
   private spareBytes = 0;
   private batchBytes: number;
@@ -135,11 +138,12 @@ class BodyWriter {
   constructor(
     { blobs, spareBodyMemory }: Omit<BodyParts, 'clock'>,
     settings: BodySettings,
-    { length, code, body }: Pick<BodyRequest, 'length' | 'code' | 'body'>,
+    { container, length, code, body }: BodyRequest,
   ) {
     this.blobs = blobs;
     this.settings = settings;
     this.spareMemory = spareBodyMemory;
+    this.account = container.account;
     this.batchBytes = settings.bodyBufferBytes;
     this.length = length;
     this.code = code;
@@ -162,7 +166,7 @@ class BodyWriter {
   }
 
   close(): void {
-    if (this.spareBytes > 0) this.spareMemory.leave(this.spareBytes);
+    if (this.spareBytes > 0) this.spareMemory.release(this.account, this.spareBytes);
   }
 
   /** One batch is gathered here, one by the devices, and one is being written. */
@@ -171,7 +175,7 @@ class BodyWriter {
     const wideBytes = wideFactor * settings.bodyBufferBytes;
     const isWhole = !this.isSentOn && length <= Math.min(2 * wideBytes, settings.blobBytesMax);
     const bytes = Math.min(length, 3 * wideBytes);
-    if (!this.spareMemory.tryEnter(bytes)) return;
+    if (!this.spareMemory.tryTake(this.account, bytes)) return;
     this.spareBytes = bytes;
     this.batchBytes = isWhole ? length : Math.min(wideBytes, settings.blobBytesMax);
   }

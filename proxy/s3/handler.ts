@@ -191,6 +191,7 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   const signed = form?.head ?? sent;
   const { caller, payload, head, signature } = await authenticate(signed, query, serving.proving);
   if (caller !== undefined) exchange.account = caller.account;
+  exchange.admit?.(caller?.account);
   const operation = operationOf(head, address, query);
   serving.progress.trace.operation = operation.name;
   const { bucket, key } = address;
@@ -211,6 +212,7 @@ function hidesBodyHash({ method, headers }: RequestHead, { bucket }: S3Address):
 }
 
 async function readForm(head: RequestHead, exchange: Exchange) {
+  exchange.admit?.(undefined);
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of exchange.body) {
@@ -258,6 +260,7 @@ async function visitSite(
   { serving, site }: { readonly serving: Serving; readonly site: string },
 ): Promise<S3Reply> {
   serving.progress.trace.operation = 'Website';
+  exchange.admit?.(undefined);
   const key = checkedKey(decodePercent(head.path.slice(1)));
   const nobody = {
     caller: undefined,

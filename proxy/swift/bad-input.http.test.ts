@@ -165,7 +165,7 @@ test('a chunked body may not grow past the largest object', async () => {
   await expectNothing();
 });
 
-test('requests beyond the bound are told to come back', async () => {
+test('a project beyond its share is told to come back, and another is served', async () => {
   const busy = await openFrontDoor({ requestsInFlightMax: 8 });
   const holders = Array.from({ length: 8 }, () => net.connect(busy.port, '127.0.0.1'));
   const status = async () =>
@@ -180,6 +180,8 @@ test('requests beyond the bound are told to come back', async () => {
       holder.write(head('PUT', object, 'Content-Length: 10\r\n'));
     }
     await expect.poll(status).toBe(503);
+    const headers = { 'X-Auth-Token': 'token-bob' };
+    expect((await fetch(`${busy.origin}/v1/AUTH_id-other`, { headers })).status).toBe(204);
     for (const holder of holders) holder.destroy();
     await expect.poll(status).toBe(404);
   } finally {

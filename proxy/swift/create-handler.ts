@@ -135,11 +135,15 @@ function createServe(services: SwiftServices): Handler {
     if (parsed.is === 'malformed') return textReply(412, 'Bad URL');
     const query = parseQuery(question < 0 ? '' : url.slice(question + 1));
     if (query === undefined) throw refusal('bad-request', 'parameters not valid UTF-8');
-    if (parsed.is === 'other') return await serveEndpoint({ name: parsed.name, exchange, query });
+    if (parsed.is === 'other') {
+      exchange.admit?.(undefined);
+      return await serveEndpoint({ name: parsed.name, exchange, query });
+    }
     const { path } = parsed;
     exchange.account = path.account;
     exchange.addressed = path;
     const caller = await identify(exchange, query, services);
+    exchange.admit?.(caller.identity?.projectId);
     if (caller.identity !== undefined && !isOwner(caller, path.account))
       await learnRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });

@@ -5,6 +5,7 @@
  * 2. a caller of the bucket's project may what its role allows, or, with policies of its own, what those or the bucket's allow;
  * 3. anybody else needs the bucket's policy, the container's Swift lists, or an access control list.
  */
+
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
 import { isOwnAccount, isOwner } from '../../access/caller.ts';
@@ -16,6 +17,7 @@ import { aclField, decodeAcl, isGranted } from './acl.ts';
 import { type AclPermission, type Action, ruleOf } from './actions.ts';
 import { aclsCount, policyConfirmedField, rightsOf } from './bucket-rights.ts';
 import { evaluatePolicy, type Verdict } from './evaluate-policy.ts';
+import { Effort } from './glob.ts';
 import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';
 import { type AskedObject, contextOf, principalOf } from './request-context.ts';
@@ -291,7 +293,8 @@ export function mayInProject(request: S3Request, caller: Caller, action: Action)
     evaluatePolicy(parsePolicy(sessionPolicy, {}), question) !== 'allow'
   )
     return false;
-  const verdicts = policies.map((policy) => evaluatePolicy(policy, question));
+  const effort = new Effort();
+  const verdicts = policies.map((policy) => evaluatePolicy(policy, question, effort));
   if (verdicts.includes('deny')) return false;
   if (identity.policies !== undefined) return verdicts.includes('allow');
   const who = { identity, referer: undefined };

@@ -2,9 +2,9 @@
 
 import { BlockList, isIP } from 'node:net';
 import { parseIsoTime } from '../request/iso-time.ts';
-import { matchesGlob } from './glob.ts';
+import { Effort, matchesGlob } from './glob.ts';
 
-type Compare = (actual: string, wanted: string) => boolean;
+type Compare = (actual: string, wanted: string, effort: Effort) => boolean;
 
 function numbers(compare: (a: number, b: number) => boolean): Compare {
   return (actual, wanted) => {
@@ -40,7 +40,7 @@ function inNetwork(actual: string, wanted: string): boolean {
 
 const equals: Compare = (a, b) => a === b;
 const sameLetters: Compare = (a, b) => a.toLowerCase() === b.toLowerCase();
-const like: Compare = (a, b) => matchesGlob(b, a);
+const like: Compare = (a, b, effort) => matchesGlob(b, a, effort);
 const patterns: ReadonlySet<Compare> = new Set([like]);
 
 interface Operator {
@@ -129,11 +129,15 @@ export function expectedValue(operator: string, value: string): string | undefin
   return accepts?.(value) === false ? expected : undefined;
 }
 
+/** What a comparison costs besides matching: the engine reads several characters in the time of one step. */
+const stepsOf = (value: string): number => 4 + (value.length >> 2);
+
 /** `actual`: what the request has under the key; undefined when it has nothing. */
 export function holds(
   operator: string,
   actual: readonly string[] | undefined,
   wanted: readonly string[],
+  effort = new Effort(),
 ): boolean {
   const [, set, name = '', ifExists] = form.exec(operator) ?? [];
   if (name === 'Null')
@@ -145,6 +149,7 @@ export function holds(
     return known.negated && set === undefined;
   }
   const fits = (value: string): boolean =>
-    known.negated !== wanted.some((each) => known.compare(value, each));
+    known.negated !==
+    wanted.some((each) => effort.spend(stepsOf(value)) && known.compare(value, each, effort));
   return set === 'ForAllValues' ? actual.every(fits) : actual.some(fits);
 }

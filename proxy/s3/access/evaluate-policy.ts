@@ -1,7 +1,7 @@
 /** What a policy says of a request: an explicit denial beats everything, and nothing said is nothing allowed. Pure. */
 import { accountOfArn, withProjectId } from './account-number.ts';
 import { holds, takesPatterns } from './condition-operators.ts';
-import { literally, matchesGlob } from './glob.ts';
+import { Effort, literally, matchesGlob } from './glob.ts';
 import type { PrincipalSet, Statement } from './policy-document.ts';
 
 /** Who asks, in the names that policies use. */
@@ -25,36 +25,43 @@ export interface PolicyQuestion {
 
 export type Verdict = 'allow' | 'deny' | 'silent';
 
+/** Policies that are asked the same question share one `effort`. A policy that exhausts it denies. */
 export function evaluatePolicy(
   statements: readonly Statement[],
   question: PolicyQuestion,
+  effort = new Effort(),
 ): Verdict {
   let verdict: Verdict = 'silent';
-  const action = question.action.toLowerCase();
+  const asked = { ...question, action: question.action.toLowerCase(), effort };
   for (const statement of statements) {
-    if (!applies(statement, question, action)) continue;
+    const isApplied = applies(statement, asked);
+    if (effort.isSpent) return 'deny';
+    if (!isApplied) continue;
     if (!statement.allows) return 'deny';
     verdict = 'allow';
   }
   return verdict;
 }
 
-function applies(statement: Statement, question: PolicyQuestion, action: string): boolean {
+type Asked = PolicyQuestion & { readonly effort: Effort };
+
+function applies(statement: Statement, question: Asked): boolean {
+  const { action, effort } = question;
   const { actions, notActions, resources, notResources, principals, conditions } = statement;
-  if (actions.some((pattern) => matchesGlob(pattern, action)) === notActions) return false;
+  if (actions.some((pattern) => matchesGlob(pattern, action, effort)) === notActions) return false;
   if (principals !== undefined && !includes(principals, question.principal)) return false;
   const { resource } = question;
   const ofAccount = accountOfArn(resource);
   const named = (pattern: string): boolean => {
     const own = ofAccount === undefined ? pattern : withProjectId(pattern, [ofAccount]);
-    return matchesGlob(substitute(own, question, literally), resource);
+    return matchesGlob(substitute(own, question, literally), resource, effort);
   };
   if (resources.some(named) === notResources) return false;
   return conditions.every(({ operator, key, values }) => {
     const quote = takesPatterns(operator) ? literally : asItIs;
     const own = accountKeys.test(key) ? inOwnTerms(values, question) : values;
     const wanted = own.map((value) => substitute(value, question, quote));
-    return holds(operator, question.context(key), wanted);
+    return holds(operator, question.context(key), wanted, effort);
   });
 }
 
@@ -96,17 +103,14 @@ function isRootOf(arn: string, accountId: string): boolean {
 const asItIs = (text: string): string => text;
 
 /** `${aws:username}` and the like; `${*}` is a plain `*`. What the request brings in is never a pattern: a user may be called `*`. */
-function substitute(
-  text: string,
-  question: PolicyQuestion,
-  quote: (text: string) => string,
-): string {
+function substitute(text: string, question: Asked, quote: (text: string) => string): string {
   if (!text.includes('${')) return text;
   return text.replace(/\$\{([^}]{1,100})\}/g, (whole, name: string) => {
     if (name === '*' || name === '?' || name === '$') return quote(name);
     const [key = '', otherwise] = name.split(',').map((word) => word.trim());
     const value = question.context(key.toLowerCase())?.[0] ?? otherwise?.replace(/^'|'$/g, '');
-    return quote(value ?? whole);
+    const filled = value ?? whole;
+    return question.effort.spend(filled.length) ? quote(filled) : '';
   });
 }
 

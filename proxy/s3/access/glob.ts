@@ -1,29 +1,52 @@
-/** Patterns of policies: `*` is any run of characters, `?` any one, unless they are made literal. Time is bounded by the product of the lengths. */
+/** Patterns of policies and CORS rules: `*` is any run of characters, `?` any one, unless they are made literal. */
 
 // Halves of surrogate pairs: no name or header holds one, since they are no text.
 const literal: Readonly<Record<string, string>> = { '*': '\ud800', '?': '\ud801' };
+const [star, anyOne, literalStar, literalAnyOne] = [0x2a, 0x3f, 0xd800, 0xd801];
+
+/** About 10 ms. A policy of the largest size takes a fifth of it on the longest key. */
+const stepsMax = 2_000_000;
+
+/**
+ * The character comparisons that one decision may still make. Matching can take the product of two lengths that users choose.
+ * Invariant: once it is spent nothing matches, so a caller must check `isSpent` and refuse: a denial may have been missed.
+ */
+export class Effort {
+  steps = stepsMax;
+
+  get isSpent(): boolean {
+    return this.steps < 0;
+  }
+
+  /** False when the steps were not left. */
+  spend(steps: number): boolean {
+    this.steps -= steps;
+    return this.steps >= 0;
+  }
+}
 
 /** Text to be found as it is, whoever chose it: not as a pattern. */
 export function literally(text: string): string {
   return text.replace(/[*?]/g, (wildcard) => literal[wildcard] ?? wildcard);
 }
 
-export function matchesGlob(pattern: string, text: string): boolean {
-  if (pattern === '*') return true;
+export function matchesGlob(pattern: string, text: string, effort = new Effort()): boolean {
   let at = 0;
   let from = 0;
-  let star = -1;
+  let lastStar = -1;
   let resume = 0;
   while (at < text.length) {
-    const wanted = pattern[from];
-    if (wanted === '*') {
-      star = from++;
+    if (--effort.steps < 0) return false;
+    const wanted = from < pattern.length ? pattern.charCodeAt(from) : -1;
+    if (wanted === star) {
+      lastStar = from++;
       resume = at;
-    } else if (wanted !== undefined && (wanted === '?' || isSame(wanted, text[at]))) {
+      if (from === pattern.length) return true;
+    } else if (wanted === anyOne || isSame(wanted, text.charCodeAt(at))) {
       from++;
       at++;
-    } else if (star >= 0) {
-      from = star + 1;
+    } else if (lastStar >= 0) {
+      from = lastStar + 1;
       at = ++resume;
     } else return false;
   }
@@ -31,6 +54,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return from === pattern.length;
 }
 
-function isSame(wanted: string, given: string | undefined): boolean {
-  return wanted === given || (given !== undefined && wanted === literal[given]);
-}
+const isSame = (wanted: number, given: number): boolean =>
+  wanted === given ||
+  (wanted === literalStar && given === star) ||
+  (wanted === literalAnyOne && given === anyOne);

@@ -6,6 +6,36 @@ import { evaluatePolicy, isPublicPolicy, type PolicyQuestion } from './evaluate-
 import { literally, matchesGlob } from './glob.ts';
 import { parsePolicy } from './policy-document.ts';
 
+describe('patterns that are costly to match', () => {
+  const verdictOn = (values: readonly string[], agent: string) => {
+    const every = { Action: 's3:GetObject', Resource: 'arn:aws:s3:::b/*' };
+    const Condition = { StringLike: { 'aws:UserAgent': values } };
+    const Statement = [
+      { Effect: 'Allow', ...every },
+      { Effect: 'Deny', ...every, Condition },
+    ];
+    return evaluatePolicy(parsePolicy(JSON.stringify({ Version: '2012-10-17', Statement }), {}), {
+      ...{ principal: undefined, action: 's3:GetObject', resource: 'arn:aws:s3:::b/k' },
+      context: () => [agent],
+    });
+  };
+
+  test.each([
+    ['one long pattern', [`*${'a'.repeat(15_000)}b`]],
+    ['many patterns', Array.from({ length: 2_000 }, (_, at) => `*${at}*`)],
+    ['many variables', ['$'.concat('{aws:UserAgent}').repeat(1_000)]],
+  ])('%s on a long header is denied within milliseconds', (_name, values) => {
+    const before = process.cpuUsage();
+    expect(verdictOn(values, 'a'.repeat(30_000))).toBe('deny');
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(250);
+  });
+
+  test('a policy full of ordinary patterns is evaluated to its end', () => {
+    const values = Array.from({ length: 900 }, (_, at) => `*.site${at}.example/*`);
+    expect(verdictOn(values, `https://other.example/${'x'.repeat(1_000)}`)).toBe('allow');
+  });
+});
+
 describe('operators', () => {
   test.each([
     ['StringEquals', 'a', ['b', 'a'], true],

@@ -1,6 +1,6 @@
 /** Cross-origin rules: which pages of other origins browsers may let read a bucket. */
 
-import { matchesGlob } from '../access/glob.ts';
+import { Effort, matchesGlob } from '../access/glob.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
@@ -91,18 +91,19 @@ export interface CorsQuestion {
   readonly headers: readonly string[];
 }
 
-/** The first rule that lets the page do it. */
+/** The first rule that lets the page do it; none if finding it takes more than one `Effort`. */
 export function findCorsRule(
   rules: readonly CorsRule[],
   { origin, method, headers }: CorsQuestion,
 ): CorsRule | undefined {
+  const effort = new Effort();
+  const fits = (pattern: string, name: string) =>
+    effort.spend(pattern.length + 1) && matchesGlob(pattern.toLowerCase(), name, effort);
   return rules.find(
     (rule) =>
       rule.methods.includes(method) &&
-      rule.origins.some((pattern) => matchesGlob(pattern, origin)) &&
-      headers.every((name) =>
-        rule.headers.some((pattern) => matchesGlob(pattern.toLowerCase(), name)),
-      ),
+      rule.origins.some((pattern) => matchesGlob(pattern, origin, effort)) &&
+      headers.every((name) => rule.headers.some((pattern) => fits(pattern, name))),
   );
 }
 

@@ -1,5 +1,14 @@
-/** Sends notifications from a bounded queue, each tried a few times; one that finds no taker is counted as lost, never waited for. */
-import { type Clock, Counter, type Logger, type Metrics, messageOf } from '#common';
+/** Sends notifications from a bounded queue that accounts share, each tried a few times; one that finds no taker is counted as lost, never waited for. */
+import { setMaxListeners } from 'node:events';
+import {
+  type Clock,
+  Counter,
+  FairGate,
+  isFailure,
+  type Logger,
+  type Metrics,
+  messageOf,
+} from '#common';
 import { documentOf } from '../config/bucket-document.ts';
 import { isAbout, notificationDocument } from '../config/notification.ts';
 import type { S3Settings } from '../settings.ts';
@@ -19,7 +28,7 @@ interface Waiting {
   readonly document: string;
 }
 
-const inFlightMax = 8;
+const inFlightMax = 16;
 const attemptsMax = 4;
 const retryMs = 500;
 
@@ -41,7 +50,7 @@ export function createNotifier(options: NotifierOptions): Notifier {
           .toString(16)
           .toUpperCase();
         const facts = { happened, request, configurationId: rule.id, nowUs, sequencer };
-        sender.add({
+        sender.add(happened.container.account, {
           target,
           document: eventDocument({ ...facts, region: options.settings.region }),
         });
@@ -62,12 +71,15 @@ function findTarget(targets: ReadonlyMap<string, Target>, arn: string): Target |
 class Sender {
   private readonly options: NotifierOptions;
   private readonly lost: Counter;
-  private waiting: Waiting[] = [];
+  private readonly gate: FairGate;
   private readonly running = new Set<Promise<void>>();
   private readonly closing = new AbortController();
 
   constructor(options: NotifierOptions) {
     this.options = options;
+    setMaxListeners(inFlightMax, this.closing.signal);
+    const waitingMax = options.settings.notificationsMax;
+    this.gate = new FairGate({ name: 'notifications', inFlightMax, waitingMax });
     this.lost = new Counter({
       name: 'pileus_s3_notifications_lost_total',
       help: 'Notifications that found no place in the queue or nobody who took them.',
@@ -75,34 +87,27 @@ class Sender {
     });
   }
 
-  add(entry: Waiting): void {
-    if (
-      this.closing.signal.aborted ||
-      this.waiting.length >= this.options.settings.notificationsMax
-    ) {
-      this.lost.inc();
-      return;
-    }
-    this.waiting.push(entry);
-    if (this.running.size < inFlightMax) this.start();
+  add(account: string, entry: Waiting): void {
+    const run = this.run(account, entry).finally(() => this.running.delete(run));
+    this.running.add(run);
   }
 
   /** What is being sent is waited for; what waits is lost. */
   async close(): Promise<void> {
-    this.lost.inc(this.waiting.length);
-    this.waiting = [];
     this.closing.abort();
     await Promise.all(this.running);
   }
 
-  private start(): void {
-    const run = this.run().finally(() => this.running.delete(run));
-    this.running.add(run);
-  }
-
-  private async run(): Promise<void> {
-    for (let entry = this.waiting.shift(); entry !== undefined; entry = this.waiting.shift())
-      await this.send(entry);
+  private async run(account: string, entry: Waiting): Promise<void> {
+    try {
+      await this.gate.within(account, async () => {
+        if (this.closing.signal.aborted) this.lost.inc();
+        else await this.send(entry);
+      });
+    } catch (error) {
+      if (!isFailure(error, 'busy')) throw error;
+      this.lost.inc();
+    }
   }
 
   private async send({ target, document }: Waiting): Promise<void> {

@@ -1,5 +1,7 @@
 /** Deleting many objects and containers in one request. */
+
 import { Buffer } from 'node:buffer';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Reply } from '../../exchange.ts';
 import { trimBlanks } from '../../header-text.ts';
 import { isSuccess, refusal, renderFailure, settled, statusLine } from '../refusal.ts';
@@ -148,6 +150,8 @@ export async function deleteAll(
 ): Promise<void> {
   for (let at = 0; at < targets.length; at += inFlightMax) {
     if (tally.failed >= failuresMax) throw refusal('bad-request', 'Max delete failures exceeded');
+    // Deletions that a policy denies never wait for the store, so other requests need a turn here.
+    if (at > 0) await nextTurn();
     const batch = targets.slice(at, at + inFlightMax);
     await Promise.all(batch.map((target) => deleteOne(request, next, target, tally)));
   }

@@ -1,7 +1,9 @@
 /** `PUT …?extract-archive=tar|tar.gz|tar.bz2`: each file of the archive becomes an object, put as a request of its own. */
+
 import { Buffer } from 'node:buffer';
 import { Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import { extract, type Header as TarHeader } from 'tar-stream';
 import unbzip2 from 'unbzip2-stream';
@@ -48,6 +50,8 @@ export async function extractArchive(
     for await (const entry of archive) {
       await job.take(entry.header, chunksOf(entry));
       entry.resume();
+      // A file that a policy denies never waits for the store, so other requests need a turn here.
+      await nextTurn();
       if (job.isOver) break;
     }
     if (!job.isOver) await reading;

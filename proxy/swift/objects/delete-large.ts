@@ -2,7 +2,7 @@
  * Deleting a static large object with its segments. The manifest names each segment with its ETag: an object that has
  * replaced a segment since is no part of this one, and stays.
  */
-import { isFailure } from '#common';
+import { isFailure, Pacer } from '#common';
 import { checkConditions, type ManifestSegment, publicEtag, readSegments } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { authorize } from '../access/access.ts';
@@ -78,8 +78,11 @@ async function deleteLater(
   const [name] = names;
   if (name !== undefined) {
     const holder = await openContainer(request, services, account, name);
-    for (const { object = '' } of paths)
+    const pacer = new Pacer(services.clock);
+    for (const { object = '' } of paths) {
+      await pacer.pause();
       authorize(request.caller, account, holder, 'write', { object, deletes: true });
+    }
     const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
     for (let at = 0; at < paths.length; at += inFlightMax)
       await Promise.all(

@@ -1,7 +1,7 @@
 /** PUT of a static large object's manifest: every segment is looked at, and what was found is stored. */
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { isFailure } from '#common';
+import { isFailure, Pacer } from '#common';
 import {
   type Container,
   type ManifestSegment,
@@ -137,7 +137,9 @@ async function findSegments(
   wanted: readonly WantedSegment[],
 ): Promise<readonly FoundSegment[]> {
   const found: FoundSegment[] = [];
+  const pacer = new Pacer(services.clock);
   for (let at = 0; at < wanted.length; at += headsInFlightMax) {
+    await pacer.pause();
     const batch = wanted.slice(at, at + headsInFlightMax);
     const looked = batch.map((segment, index) =>
       findSegment(request, services, segment, at + index === wanted.length - 1),

@@ -1,5 +1,6 @@
 /** DeleteObjects: up to 1,000 at once, each with its own outcome. */
 
+import { Pacer } from '#common';
 import type { Container, DeleteOutcome, WriteConditions } from '#objects';
 import { findBucket, mayDo } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
@@ -36,10 +37,15 @@ export const deleteObjects: Operation = async (request, services) => {
   const nodes = root.children('Object');
   if (nodes.length > keysMax) throw malformedXml(`a request deletes at most ${keysMax} objects`);
   const victims = nodes.map(parseVictim);
+  const allowed = new Set<Victim>();
+  const pacer = new Pacer(services.proving.clock);
+  for (const victim of victims) {
+    await pacer.pause();
+    if (isKey(victim) && mayDelete(request, container, victim)) allowed.add(victim);
+  }
   // Whom nothing is allowed is told so once, rather than for each key.
-  const mayAny = victims.some((victim) => mayDelete(request, container, victim));
-  if (!mayAny && request.caller === undefined) throw new S3Failure('AccessDenied');
-  const outcomes = await deleteAll(request, services, { container, victims });
+  if (allowed.size === 0 && request.caller === undefined) throw new S3Failure('AccessDenied');
+  const outcomes = await deleteAll(request, services, { container, victims, allowed });
   const shown = victims.map((victim, at) => {
     const outcome = outcomes[at];
     return outcome === undefined ? '' : render(victim, outcome, quiet);
@@ -74,27 +80,31 @@ function parseVictim(node: XmlNode): Victim {
 interface Deletion {
   readonly container: Container;
   readonly victims: readonly Victim[];
+  readonly allowed: ReadonlySet<Victim>;
 }
 
 /** A fixed number of workers take the keys in turn. */
 async function deleteAll(
   request: S3Request,
   services: S3Services,
-  { container, victims }: Deletion,
+  deletion: Deletion,
 ): Promise<readonly Outcome[]> {
+  const { victims } = deletion;
   const outcomes: Outcome[] = new Array(victims.length);
   let next = 0;
   const work = async (): Promise<void> => {
     for (let at = next++; at < victims.length; at = next++) {
       const victim = victims[at];
       if (victim !== undefined)
-        outcomes[at] = await deleteOne(request, services, { container, victim });
+        outcomes[at] = await deleteOne(request, services, { ...deletion, victim });
     }
   };
   const workers = Math.min(services.settings.deletesInFlightMax, victims.length);
   await Promise.all(Array.from({ length: workers }, work));
   return outcomes;
 }
+
+const isKey = ({ key }: Victim): boolean => Buffer.byteLength(key) <= keyBytesMax;
 
 function mayDelete(request: S3Request, container: Container, { key, versionId }: Victim): boolean {
   const action = versionId === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion';
@@ -104,12 +114,12 @@ function mayDelete(request: S3Request, container: Container, { key, versionId }:
 async function deleteOne(
   request: S3Request,
   services: S3Services,
-  { container, victim }: { readonly container: Container; readonly victim: Victim },
+  { container, victim, allowed }: Deletion & { readonly victim: Victim },
 ): Promise<Outcome> {
   const { key, versionId, conditions } = victim;
   try {
-    if (Buffer.byteLength(key) > keyBytesMax) throw new S3Failure('KeyTooLongError');
-    if (!mayDelete(request, container, victim)) throw new S3Failure('AccessDenied');
+    if (!isKey(victim)) throw new S3Failure('KeyTooLongError');
+    if (!allowed.has(victim)) throw new S3Failure('AccessDenied');
     const ref = { container, name: key };
     const done = await services.objects.objects.delete(ref, {
       mode: 'strict',
