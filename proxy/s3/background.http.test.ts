@@ -2,12 +2,13 @@
 import * as http from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type S3World, startS3World } from './testing/s3-world.ts';
+import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
 import { type Answer, type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
 let world: S3World;
 let hook: http.Server;
 const heard: { name: string; key: string; id: string }[] = [];
+const unanswered: http.ServerResponse[] = [];
 
 beforeAll(async () => {
   hook = http.createServer((request, response) => {
@@ -18,6 +19,7 @@ beforeAll(async () => {
     request.on('end', () => {
       const [record] = JSON.parse(text).Records;
       const { configurationId, object } = record.s3;
+      if (configurationId === 'slow') return void unanswered.push(response);
       heard.push({ name: record.eventName, key: object.key, id: configurationId });
       response.end();
     });
@@ -174,6 +176,22 @@ test('notifications reach their webhook, those that were asked for', async () =>
       { name: 'ObjectRemoved:Delete', key: 'a.jpg', id: 'n' },
     ]),
   );
+});
+
+test('notifications of a project do not wait behind those of another', async () => {
+  const about = (id: string) =>
+    `<NotificationConfiguration><TopicConfiguration><Id>${id}</Id><Topic>arn:aws:sns:::hook</Topic><Event>s3:ObjectCreated:*</Event></TopicConfiguration></NotificationConfiguration>`;
+  await put('/flood');
+  await put('/flood?notification', about('slow'));
+  for (let count = 0; count < 20; count++) await put(`/flood/${count}`);
+  await call('PUT', '/calm', { key: redKey });
+  await call('PUT', '/calm?notification', { key: redKey, body: about('calm') });
+  await call('PUT', '/calm/one', { key: redKey });
+  await eventually(() => expect([heard.at(-1)?.id, unanswered.length]).toEqual(['calm', 12]));
+  await eventually(() => {
+    for (const response of unanswered) response.end();
+    expect(unanswered).toHaveLength(20);
+  });
 });
 
 describe('a bucket as a web site', () => {
