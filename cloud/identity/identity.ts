@@ -25,7 +25,13 @@ import { findProject, type ProjectOwner, projectIds } from './project-owners.ts'
 import type { KeyPair } from './resources/credentials/credentials.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { identityService } from './service.ts';
-import { standingOf, stands } from './standing.ts';
+import {
+  limitDelegation,
+  memberDelegation,
+  standingOf,
+  stands,
+  userOfDelegation,
+} from './standing.ts';
 import { type TokenInfo, Tokens } from './tokens/tokens.ts';
 
 export interface IdentityOptions extends CoreOptions {
@@ -50,12 +56,17 @@ export interface Identity {
   validateToken(token: string, request?: ServiceRequest): Promise<TokenInfo | undefined>;
   /**
    * What lets a service of this cloud act for the owner of a valid token once the request is over: a text to be kept, without
-   * secrets in it. It is never stronger than the token, and ends with the credential that the token was got with. Delegate
-   * again at each request that goes on with the same work, so that it hangs on whoever touched it last.
+   * secrets in it. It is never stronger than the token, and ends with the credential that the token was got with. It belongs
+   * to what that user wrote: another user's request that keeps any of it must not replace it with a stronger one.
    */
   delegate(token: string): Promise<string>;
   /** A token of a delegation, for requests within this process; nothing when the user, the rights or the credential are gone. */
   tokenOf(delegation: string): Promise<string | undefined>;
+  /** The delegation without the roles that `bound` lacks; the same text if there are none. */
+  limitDelegation(delegation: string, bound: string): string;
+  /** The delegation with no roles but `member` and `reader`. */
+  memberDelegation(delegation: string): string;
+  userOfDelegation(delegation: string): string;
   s3Secret(accessKey: string): Promise<S3Access | undefined>;
   findOwner(query: { readonly id: string }): Promise<ProjectOwner | undefined>;
   /** A project of the default domain by its name. */
@@ -112,6 +123,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       return standingOf(info);
     },
     tokenOf: (delegation) => tokens.lent.tokenOf(delegation),
+    ...{ limitDelegation, memberDelegation, userOfDelegation },
     s3Secret: (accessKey) => accounts.s3Access(accessKey),
     findOwner: ({ id }) => findProject(core.db, id),
     projectId: (name) => projectIdOf(core.db, name),

@@ -29,6 +29,8 @@ const StandingSchema = Type.Object({
     }),
   ),
   roleIds: Type.Array(Type.String()),
+  /** Of these roles, only `member` and `reader` count. */
+  asMember: Type.Optional(Type.Literal(true)),
 });
 
 export type Standing = Static<typeof StandingSchema>;
@@ -50,6 +52,19 @@ export function standingOf(info: TokenInfo): string {
   };
   return JSON.stringify(standing);
 }
+
+export function limitDelegation(delegation: string, bound: string): string {
+  const [own, other] = [readStanding(delegation), readStanding(bound)];
+  const roleIds = own.roleIds.filter((id) => other.roleIds.includes(id));
+  const asMember = own.asMember ?? other.asMember;
+  const isSame = roleIds.length === own.roleIds.length && asMember === own.asMember;
+  return isSame ? delegation : JSON.stringify({ ...own, roleIds, asMember });
+}
+
+export const memberDelegation = (delegation: string): string =>
+  JSON.stringify({ ...readStanding(delegation), asMember: true });
+
+export const userOfDelegation = (delegation: string): string => readStanding(delegation).userId;
 
 function scopeOf(scope: ScopeInfo): TokenScope {
   if (scope.kind === 'project') return { kind: 'project', projectId: scope.id };

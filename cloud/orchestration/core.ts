@@ -45,6 +45,11 @@ export type CallService = (call: ServiceCall) => Promise<ServiceReply>;
 export interface Delegations {
   delegate(token: string): Promise<string>;
   tokenOf(delegation: string): Promise<string | undefined>;
+  /** Without the roles that `bound` lacks; the same text if there are none. */
+  limitDelegation(delegation: string, bound: string): string;
+  /** With a member's roles at most. */
+  memberDelegation(delegation: string): string;
+  userOfDelegation(delegation: string): string;
 }
 
 /** What things that are there cost an hour; undefined where nothing has a price. */

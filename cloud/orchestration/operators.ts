@@ -11,7 +11,7 @@ import { replay } from './stacks/replay.ts';
 import type { StackRequest } from './stacks/request.ts';
 import { patched } from './stacks/request-content.ts';
 import { numbered, type StackView, viewOf } from './stacks/view.ts';
-import { tokenFor } from './things/live-thing.ts';
+import { authorOf, tokenFor } from './things/rights.ts';
 
 export interface StackOperators {
   /** `stack`: a name, or an id where several projects have one of that name. What `wanted` does not say stays. */
@@ -26,7 +26,7 @@ export interface StackOperators {
 export const stackOperators = (core: StackCore): StackOperators => ({
   plan: async (stack, wanted) => {
     const view = await find(core, stack);
-    return await planned(view, wanted, await tokenFor(core, view.stack.delegation, view.stack));
+    return await planned(view, wanted, await tokenFor(core, authorOf(view), view.stack));
   },
   fileNames: async (stack) => Object.keys((await find(core, stack)).content.files),
   explain: async (stack) => await explainStack(await find(core, stack)),

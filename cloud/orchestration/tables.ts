@@ -23,8 +23,10 @@ export type StackRow = {
   readonly failure: string | null;
   /** Why there was a rollback. */
   readonly cause: string | null;
-  /** For whom the services are asked. */
+  /** Of the user who asked for the newest revision; see `things/rights.ts`. */
   readonly delegation: string;
+  /** The author of revisions and snapshots that were stored without one. */
+  readonly inherited_author: string | null;
   readonly rollback: number;
   readonly timeout_mins: number | null;
   readonly tags_json: string;
@@ -60,8 +62,10 @@ export type ResourceRow = {
   readonly is_current: number;
   readonly requires_json: string;
   readonly deletion_policy: string;
-  /** For whom this change was begun: a request is only the same when the same user makes it. */
+  /** Of the author of the properties that its action uses. */
   readonly delegation: string;
+  /** The delegation of the user who supplied its id and data, if it was adopted. It never runs with more than that user's roles. */
+  readonly adopted_by: string | null;
   /** Sealed: properties and what the type keeps. */
   readonly state: string;
   readonly created_at_us: number;

@@ -21,6 +21,7 @@ interface Lent {
 
 const prefix = 'lent.';
 const method = 'delegation';
+const memberRoles = ['member', 'reader'];
 
 /** Whether a token was got by something that stands in for its user, and so must not turn into anything that lasts longer. */
 export const isStandIn = ({ methods }: Pick<TokenInfo, 'methods'>): boolean =>
@@ -71,7 +72,10 @@ export class LentTokens {
     const context = await this.contexts.resolve(standing);
     if (context === undefined) return undefined;
     // Roles that the user got since were not given.
-    const roles = context.roles.filter(({ id }) => standing.roleIds.includes(id));
+    const roles = context.roles.filter(
+      ({ id, name }) =>
+        standing.roleIds.includes(id) && (!standing.asMember || memberRoles.includes(name)),
+    );
     if (roles.length === 0 && standing.roleIds.length > 0) return undefined;
     return {
       ...{ ...context, roles, auditIds, issuedAtUs },

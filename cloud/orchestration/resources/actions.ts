@@ -1,11 +1,11 @@
 /** Actions on a stack: over all that is there, or against a change that is under way. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { type Request, route, type StackCaller } from '../caller.ts';
+import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';
+import { visitedContent } from '../stacks/authors.ts';
 import { canRollBack, rollbackOf } from '../stacks/change.ts';
-import { contentOf, lasting } from '../stacks/content.ts';
 import { liveStackOf } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
 import type { StackRow } from '../tables.ts';
@@ -37,11 +37,12 @@ export function actionRoutes(core: StackCore): Route<StackCaller>[] {
 }
 
 async function visit(core: StackCore, request: Request, action: string): Promise<void> {
-  const { id } = await liveStackOf(core, request);
-  await reviseFor(core, request, id, async (stack, tx) => {
+  const seen = await liveStackOf(core, request);
+  const contentFor = await visitedContent(core, callerOf(request), seen);
+  await reviseFor(core, request, seen.id, async (stack, tx) => {
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
-    return { action, content: lasting(await contentOf(core, id, stack.wanted, tx)) };
+    return { action, content: await contentFor(stack, tx) };
   });
 }
 

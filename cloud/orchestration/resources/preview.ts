@@ -36,7 +36,7 @@ async function preview(core: StackCore, request: Request<StackRequest>) {
     ...{ id: 'None', name: nameFrom(request.body), project_id: projectOf(request) },
     ...{ user_id: caller.userId, user_name: caller.userName, delegation: '', secret: '' },
     ...{ parent_id: null, parent_resource: null, depth: 0, wanted: 1, settled: 0 },
-    ...{ committed: 0, has_leftovers: 0 },
+    ...{ committed: 0, has_leftovers: 0, inherited_author: null },
     ...{ action: 'CREATE', failure: null, cause: null, operation_id: null },
     ...{ rollback: rollback === true ? 1 : 0, timeout_mins: timeoutMins ?? null },
     tags_json: JSON.stringify(tags ?? []),

@@ -1,11 +1,13 @@
 /** Snapshots of a stack: taken, listed, shown, gone back to, deleted. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
+import { jointAuthor, visitedContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
-import { contentOf, definitionOf, lasting } from '../stacks/content.ts';
+import { definitionOf } from '../stacks/content.ts';
 import { liveStackOf, stackOf } from '../stacks/find.ts';
 import {
   beginSnapshot,
@@ -18,6 +20,7 @@ import {
 import { statusOf } from '../stacks/status.ts';
 import { numbered } from '../stacks/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
+import { authorOf } from '../things/rights.ts';
 import { environmentView, timeOf } from '../views.ts';
 import { reviseFor } from './stack.ts';
 
@@ -91,9 +94,11 @@ async function find(core: StackCore, request: Request) {
 async function take(
   core: StackCore,
   request: Request,
-  { id }: StackRow,
+  seen: StackRow,
   name: string | null,
 ): Promise<SnapshotRow> {
+  const { id } = seen;
+  const contentFor = await visitedContent(core, callerOf(request), seen);
   const delegation = await core.delegations.delegate(callerOf(request).token);
   return await core.change(async (tx) => {
     const found = await tx.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst();
@@ -110,7 +115,7 @@ async function take(
       throw stackFailure('request-limit', {
         why: `Request limit exceeded: A stack has at most ${snapshotsMax} snapshots.`,
       });
-    const content = lasting(await contentOf(core, id, stack.wanted, tx));
+    const content = await contentFor(stack, tx);
     const revised = await revise(core, tx, stack, { action: 'SNAPSHOT', content, delegation });
     return await beginSnapshot(core, tx, revised, name, content);
   });
@@ -130,14 +135,15 @@ async function isBeingWritten(core: StackCore, stackId: string, id: string): Pro
 
 async function restore(core: StackCore, request: Request): Promise<void> {
   const { row } = await find(core, request);
-  const { id } = await liveStackOf(core, request);
+  const stack = await liveStackOf(core, request);
   if (row.status !== 'COMPLETE')
     throw stackFailure('not-supported', {
       feature: `Going back to a snapshot that is ${row.status}`,
     });
   const { content, resources } = openSnapshot(core, row);
-  await reviseFor(core, request, id, () => ({
-    ...{ action: 'RESTORE', content: { ...content, restore: keptTree(resources) } },
+  const author = await jointAuthor(core, callerOf(request), authorOf({ stack, content }));
+  await reviseFor(core, request, stack.id, () => ({
+    ...{ action: 'RESTORE', content: { ...content, author, restore: keptTree(resources) } },
   }));
 }
 

@@ -1,8 +1,10 @@
 /** One stack: shown, changed, deleted, and what it is made of. */
+
 import type { Route } from '#cloud/api';
 import { callerOf, isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
+import { jointAuthor, keepsContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { type Content, contentOf, definitionOf, emptied } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
@@ -15,6 +17,7 @@ import { contentFrom, patched } from '../stacks/request-content.ts';
 import { refuseImmutable, validateStack } from '../stacks/validate.ts';
 import { numbered, viewOf, type WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
+import { authorOf, tokenFor } from '../things/rights.ts';
 import { StackValues } from '../things/values.ts';
 import { environmentView, outputOf, stackDetail } from '../views.ts';
 
@@ -33,8 +36,12 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
     route({
       ...{ method, path: `${own}/preview`, policy, body: StackBody, isQuestion: true },
       handle: async (request) => {
-        const { view, definition, content } = await wantedBy(core, request, method === 'PATCH');
-        const changes = await planChanges(view, definition, content, callerOf(request).token);
+        const { view, definition, content, token } = await wantedBy(
+          core,
+          request,
+          method === 'PATCH',
+        );
+        const changes = await planChanges(view, definition, content, token);
         const shown = maskedChanges(changes, view.definition, definition);
         return { body: { resource_changes: byEffect(view.stack, shown) } };
       },
@@ -83,14 +90,22 @@ async function wantedBy(core: StackCore, request: Request<StackRequest>, isPatch
   const view = await viewOf(core, stack);
   const body = await fetched(core, request);
   if (body.adopt_stack_data) throw badRequest('adopt_stack_data is only supported in stack create');
+  const caller = callerOf(request);
+  const delegation = await core.delegations.delegate(caller.token);
+  const author =
+    isPatch && keepsContent(body, view.content)
+      ? await jointAuthor(core, caller, authorOf(view))
+      : delegation;
+  const token = author === delegation ? caller.token : await tokenFor(core, author, { delegation });
   const content: Content = {
     ...(isPatch ? patched(body, view.content) : contentFrom(body, view.content)),
     ...(body.converge === true ? { converge: true } : {}),
+    author,
   };
   const definition = definitionOf(core, stack, content);
-  await validateStack(core, callerOf(request).token, definition, content);
+  await validateStack(core, token, definition, content);
   if (stack.action !== 'DELETE') refuseImmutable(view.definition, definition);
-  return { view, definition, content };
+  return { view, definition, content, token };
 }
 
 async function update(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {

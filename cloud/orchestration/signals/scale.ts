@@ -1,12 +1,15 @@
 /** A signal to a scaling policy is a new revision of the group's stack. An event tells what came of it, also when nothing did. */
+
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
+import { rootAuthor } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { statusOf } from '../stacks/status.ts';
 import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { contentWithin } from '../things/nested.ts';
+import { authorOf, authorOfApplied, weaker } from '../things/rights.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
 import { resourceTypes } from '../types/all.ts';
 import {
@@ -177,8 +180,12 @@ async function reviseGroup(
     .executeTakeFirstOrThrow();
   await revise(core, tx, numbered(row), {
     action: 'UPDATE',
-    content: contentWithin(content, { template, parameters: {} }, group.name),
-    delegation: stack.delegation,
+    content: {
+      ...contentWithin(content, { template, parameters: {} }, group.name),
+      // The group's properties and the stack's environment differ in their authors after a failed update.
+      author: weaker(core, authorOf({ stack, content }), authorOfApplied(group)),
+    },
+    delegation: await rootAuthor(core, tx, stack),
   });
 }
 

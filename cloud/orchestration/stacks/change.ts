@@ -11,7 +11,7 @@ import { reasonOf } from './status.ts';
 export interface Revision {
   readonly action: string;
   readonly content: Content;
-  /** Of whoever asks for it; the stack goes on by his right. */
+  /** Of the user who asks for it. The revision runs with no role that this user or the content's author lacks. */
   readonly delegation?: string;
   readonly set?: Partial<Pick<StackRow, 'rollback' | 'timeout_mins' | 'tags_json' | 'cause'>>;
 }
@@ -54,6 +54,7 @@ export async function createStack(
     ...{ committed: 0, has_leftovers: 0 },
     ...{ action: 'CREATE', failure: null, cause: null, delegation: stack.delegation },
     ...{ rollback: stack.rollback ? 1 : 0, timeout_mins: stack.timeoutMins ?? null },
+    inherited_author: null,
     tags_json: JSON.stringify(stack.tags),
     secret: core.sealer.seal(stack.id, core.random.bytes(32).toString('base64')),
     ...{
@@ -65,7 +66,10 @@ export async function createStack(
     },
   };
   await tx.insertInto('stack').values(row).execute();
-  return await revise(core, tx, row, { action: stack.isAdopted ? 'ADOPT' : 'CREATE', content });
+  return await revise(core, tx, row, {
+    action: stack.isAdopted ? 'ADOPT' : 'CREATE',
+    content: { author: stack.delegation, ...content },
+  });
 }
 
 async function checkRoom(core: StackCore, tx: Tx, projectId: string, name: string): Promise<void> {

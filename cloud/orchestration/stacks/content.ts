@@ -15,6 +15,8 @@ export interface Content {
   readonly template: Value;
   readonly environment: Environment;
   readonly files: Readonly<Record<string, string>>;
+  /** The delegation of the user who wrote it. Content of earlier releases has none: use `authorOf`. */
+  readonly author?: string;
   /** Of a nested stack whose template uses `resource_facade`. */
   readonly facade?: ValueMap;
   /** Of a way back to a snapshot: what was kept of resources, by name. */
@@ -38,8 +40,8 @@ export interface Content {
 }
 
 /** Without what one revision alone was for. */
-export function lasting({ template, environment, files, facade }: Content): Content {
-  return { template, environment, files, ...(facade && { facade }) };
+export function lasting({ template, environment, files, facade, author }: Content): Content {
+  return { template, environment, files, ...(facade && { facade }), ...(author && { author }) };
 }
 
 /** What stacks within get beside their own template and parameters. */
@@ -86,6 +88,7 @@ export const emptied = (content: Content): Content => ({
   template: { heat_template_version: '2021-04-16' },
   environment: { ...content.environment, parameters: {}, parameter_defaults: {} },
   files: {},
+  ...(content.author && { author: content.author }),
 });
 
 export function definitionOf(

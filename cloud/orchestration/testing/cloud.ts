@@ -76,10 +76,7 @@ const coreParts = (
       'logo.png': Buffer.from([0x89, 0x50]),
     }),
   },
-  delegations: {
-    delegate: async (token) => `by ${token}`,
-    tokenOf: async (delegation) => delegation.slice(3),
-  },
+  delegations: services.delegations,
   hourlyPrice: async (ids) => ({ amount: ids.length * 0.1, currency: 'EUR' }),
   loadHistory: async () => services.load,
   settings: defaultsOf(orchestrationSettings),

@@ -1,11 +1,13 @@
 /** Other services, as far as stacks need them: things that are made once for a key, shown, changed and deleted. In memory. */
+import { type MemoryDelegations, memoryDelegations } from '../../api/testing/memory-delegations.ts';
 import type { CallService, LoadHistory, ServiceCall, ServiceReply } from '../core.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 
 export interface MemoryServices {
   readonly call: CallService;
+  readonly delegations: MemoryDelegations;
   /** What there is, by path and id. */
-  readonly things: ReadonlyMap<string, ValueMap>;
+  readonly things: Map<string, ValueMap>;
   /** Requests that changed something, in order. */
   readonly changes: readonly string[];
   /** What the object store has, as a template and as a file. */
@@ -168,6 +170,7 @@ export function memoryServices(): MemoryServices {
 
   const isThing = (path: string) => things.has(path);
   const services: MemoryServices = {
+    delegations: memoryDelegations(),
     things,
     changes,
     retired: [],

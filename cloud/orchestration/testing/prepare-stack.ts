@@ -27,7 +27,14 @@ export async function prepareStack(
         core,
         tx,
         {
-          ...{ id, projectId: 'p', userId: 'u', userName: 'u', name: 's', delegation: 'by member' },
+          ...{
+            id,
+            projectId: 'p',
+            userId: 'u',
+            userName: 'u',
+            name: 's',
+            delegation: 'by user-member',
+          },
           ...{ rollback: false, timeoutMins: undefined, tags: [] },
         },
         content,

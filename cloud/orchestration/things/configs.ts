@@ -14,11 +14,17 @@ export function configsOf(core: StackCore, projectId: string, id: string): Confi
     ensure: async (config) => {
       await core.change(async (tx) => {
         const row = configRow(core, projectId, id, config);
-        const { id: _, created_at_us: _created, ...changing } = row;
+        const { id: _, project_id: _project, created_at_us: _created, ...changing } = row;
         await tx
           .insertInto('stack_config')
           .values(row)
-          .onConflict((conflict) => conflict.column('id').doUpdateSet(changing))
+          // The id of an adopted config is a user's claim.
+          .onConflict((conflict) =>
+            conflict
+              .column('id')
+              .doUpdateSet(changing)
+              .where('stack_config.project_id', '=', projectId),
+          )
           .execute();
       });
     },

@@ -1,11 +1,12 @@
 /** A resource as its type sees it: with services to ask, stacks of its own, and secrets that are the same at every try. */
+
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
-import { Failure } from '#common';
 import type { StackCore } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
 import { deploymentsFor } from '../deployments/of-thing.ts';
 import type { Content } from '../stacks/content.ts';
 import { templateAt } from '../stacks/fetched.ts';
+import type { StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type {
@@ -19,16 +20,25 @@ import type {
   Thing,
 } from '../types/type.ts';
 import { configsOf } from './configs.ts';
+import { askAsAdopted } from './foreign.ts';
 import { askService } from './requests.ts';
+import { limited, tokenFor } from './rights.ts';
 import { type ThingRecord, undoOf } from './state.ts';
+import type { StackValues } from './values.ts';
 
 export interface Surroundings {
   readonly core: StackCore;
   readonly stack: StackRow;
   readonly content: Content;
   readonly siblings: readonly ThingRecord[];
-  /** Of whoever asks; without it, the resource's own delegation is good. */
-  readonly token?: string;
+  /** While a template's functions are evaluated; without it, the resource acts for its own author. */
+  readonly evaluation?: Evaluation;
+}
+
+export interface Evaluation {
+  token(): Promise<string>;
+  /** The same evaluation in a nested stack. */
+  within(nested: StackView): StackValues;
 }
 
 export class LiveThing implements Thing {
@@ -95,22 +105,26 @@ export class LiveThing implements Thing {
   }
 
   async ask(request: ServiceRequest): Promise<ValueMap | undefined> {
-    const { core, stack, token } = this.around;
     const { row } = this.record;
-    const key = `${this.id}.${row.action}.${row.revision}`;
-    return await askService(
-      core,
-      { key, token: async () => token ?? (await tokenFor(core, row.delegation, stack)) },
-      request,
-    );
+    const asker = { key: `${this.id}.${row.action}.${row.revision}`, token: () => this.token() };
+    const ask = (one: ServiceRequest) => askService(this.around.core, asker, one);
+    const adopted = { projectId: this.stack.projectId, physicalId: this.physicalId };
+    return await (row.adopted_by === null ? ask(request) : askAsAdopted(ask, request, adopted));
+  }
+
+  private async token(): Promise<string> {
+    const { core, stack, evaluation } = this.around;
+    if (evaluation !== undefined) return await evaluation.token();
+    const { delegation, adopted_by: adopter } = this.record.row;
+    return await tokenFor(core, limited(core, delegation, adopter ?? delegation), stack);
   }
 
   async templateAt(url: string): Promise<string> {
-    const { core, stack, content, token } = this.around;
+    const { core, stack, content } = this.around;
     const sent = Object.hasOwn(content.files, url) ? content.files[url] : undefined;
     if (sent !== undefined) return sent;
     return await templateAt(core.templates, url, {
-      token: token ?? (await tokenFor(core, this.record.row.delegation, stack)),
+      token: await this.token(),
       projectId: stack.project_id,
     });
   }
@@ -221,23 +235,3 @@ export const removalKey = 'removal';
 export const policyKey = 'policy';
 
 export const signalPrefix = 'signal.';
-
-/** By the right of whoever began the change; when that has ended, of whoever changed the stack last. */
-export async function tokenFor(
-  core: StackCore,
-  delegation: string,
-  stack: Pick<StackRow, 'delegation'>,
-): Promise<string> {
-  const token =
-    (await core.delegations.tokenOf(delegation)) ??
-    (delegation === stack.delegation
-      ? undefined
-      : await core.delegations.tokenOf(stack.delegation));
-  if (token !== undefined) return token;
-  throw new Failure(
-    'denied',
-    'delegation-ended',
-    'The user who changed this stack last has lost the right to do so: update it with credentials that are good',
-    { worded: true },
-  );
-}

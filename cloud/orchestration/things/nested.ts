@@ -1,16 +1,18 @@
 /** The stack that a resource is. Its id is the resource's, so that making it twice makes it once. */
+
 import { Failure } from '#common';
 import { isPassing } from '../failures.ts';
 import { createStack, type Revision, revise } from '../stacks/change.ts';
 import { type Content, contentOf, emptied, lasting } from '../stacks/content.ts';
 import { withFacade } from '../stacks/facade.ts';
 import { snapshotIdOf } from '../stacks/snapshots.ts';
-import { findStack, numbered, viewOf } from '../stacks/view.ts';
+import { findStack, numbered, viewOf, wantedOf } from '../stacks/view.ts';
 import { editionOf } from '../template/edition.ts';
 import { registryWithin } from '../template/environment.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
 import { removalKey, type Surroundings } from './live-thing.ts';
+import { authorOf, weaker } from './rights.ts';
 import type { ThingRecord } from './state.ts';
 import { StackValues } from './values.ts';
 
@@ -19,13 +21,13 @@ export function nestedStacks(
   record: ThingRecord,
   name: string,
 ): NestedStacks {
-  const { core, stack, token } = around;
+  const { core, stack, evaluation } = around;
   const { id } = record;
   const values = async () => {
     const nested = await findStack(core, id);
     if (nested === undefined || nested.deleted_at_us !== null) throw gone();
     const view = await viewOf(core, nested);
-    return { view, values: new StackValues(view, token) };
+    return { view, values: evaluation?.within(view) ?? new StackValues(view) };
   };
   const change = async (revision: Revision) =>
     await core.change(async (tx) => {
@@ -36,18 +38,23 @@ export function nestedStacks(
         .executeTakeFirstOrThrow();
       await revise(core, tx, numbered(row), revision);
     });
-  const { delegation } = record.row;
+  const { delegation } = stack;
   const { rollback, defers = stack.rollback === 1 ? 'always' : 'while-room' } = around.content;
   const undoing = rollback === undefined ? {} : { rollback };
   return {
     ensure: async (wanted) => {
       const { action } = stack;
       const given = contentWithin(around.content, wanted, record.name, action);
-      const within = await withFacade(around, record, given);
+      const nested = await findStack(core, id);
+      const own = weaker(core, record.row.delegation, authorOf(around));
+      const author =
+        wanted.keepsDefinitions === true && nested !== undefined
+          ? weaker(core, own, authorOf(await wantedOf(core, nested)))
+          : own;
+      const within = { ...(await withFacade(around, record, given)), author };
       // Going back to the same snapshot twice is done twice, and so is looking at what is there.
       const isAgain = within.restore !== undefined || within.converge === true;
       const content = isAgain ? { ...within, visit: record.revision } : within;
-      const nested = await findStack(core, id);
       if (nested === undefined) return await begin(around, record, name, wanted, content);
       const is = await contentOf(core, id, nested.wanted);
       const isThere = nested.failure === null && nested.action !== 'DELETE';
@@ -72,7 +79,7 @@ export function nestedStacks(
       const empty = emptied(await contentOf(core, id, nested.wanted));
       const isRequested = (at(record.state.progress, removalKey) ?? 'requested') === 'requested';
       const content: Content = isRequested ? empty : { ...empty, ...undoing, isAutomatic: true };
-      await change({ action: 'DELETE', content, delegation: stack.delegation });
+      await change({ action: 'DELETE', content, delegation });
     },
     visit: async (action) => {
       const nested = await findStack(core, id);
@@ -168,7 +175,7 @@ export function contentWithin(
 
 async function begin(
   { core, stack }: Surroundings,
-  { id, row, name: resource }: ThingRecord,
+  { id, name: resource }: ThingRecord,
   name: string,
   { timeoutMins }: NestedStack,
   content: Content,
@@ -194,7 +201,7 @@ async function begin(
           userId: stack.user_id,
           userName: stack.user_name,
         },
-        ...{ delegation: row.delegation, rollback: false, timeoutMins, tags: [] },
+        ...{ delegation: stack.delegation, rollback: false, timeoutMins, tags: [] },
         ...(content.adopt === undefined ? {} : { isAdopted: true }),
         parent: { id: stack.id, resource, depth: stack.depth },
       },

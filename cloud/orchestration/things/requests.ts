@@ -1,4 +1,4 @@
-/** Requests to the other services for a resource: by the right of the stack's owner, and with what they refuse in their words. */
+/** Requests to the other services for a resource: with the asker's token, and with what they refuse in their words. */
 import { Failure, type FailureKind } from '#common';
 import type { ServiceReply, StackCore } from '../core.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
@@ -26,6 +26,14 @@ export async function askService(
   request: ServiceRequest,
 ): Promise<ValueMap | undefined> {
   const { service, method, path, body, version, step = '', contentType, accept } = request;
+  // Ids from templates and adoption data are parts of paths, and must not lead to another route.
+  if (
+    service !== 'object_store' &&
+    /[\\#\s]|\/(\.|%2e){1,2}(\/|$)/i.test(path.split('?', 1)[0] ?? '')
+  )
+    throw new Failure('invalid', 'stack-validation', `The path ${path} contains an invalid id`, {
+      worded: true,
+    });
   const header = version === undefined || version.includes(' ') ? version : `${service} ${version}`;
   const reply = await core.call({
     ...{ token: await asker.token(), service, method, path },

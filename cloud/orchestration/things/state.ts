@@ -10,6 +10,8 @@ export interface ThingState {
   /** Properties as the template gives them: those that it has, and those that the action under way gives it. */
   readonly applied: ValueMap | null;
   readonly wanted: ValueMap;
+  /** During and after an unfinished update: the author of `applied`. The row's delegation is then the author of `wanted`. */
+  readonly appliedBy?: string | undefined;
   /** What the type keeps. */
   readonly data: ValueMap;
   /** Of the action under way. */

@@ -2,6 +2,7 @@
  * What templates ask of resources that are there. Functions are pure and cannot wait: where one needs an attribute that nobody has asked
  * for yet, it gives up, the attribute is asked for, and the value is made again.
  */
+
 import { currentOf } from '../plan/order.ts';
 import type { StackView } from '../stacks/view.ts';
 import type { ResourceScope } from '../template/definition.ts';
@@ -11,6 +12,7 @@ import { type Path, problem } from '../template/problem.ts';
 import { isMap, jsonOf, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { ResourceType } from '../types/type.ts';
 import { LiveThing } from './live-thing.ts';
+import { authorOf, tokenFor } from './rights.ts';
 import type { ThingRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
@@ -26,21 +28,24 @@ class Needed extends Error {
 }
 
 export class StackValues {
-  private readonly view: StackView;
-  private readonly token: string | undefined;
+  protected readonly view: StackView;
+  protected readonly token: () => Promise<string>;
   private readonly current: ReadonlyMap<string, ThingRecord>;
   private readonly attributes = new Map<string, Value>();
 
   private readonly willChange: (name: string, what: 'reference' | 'attribute') => boolean;
 
-  /** `token` of whoever asks; without it, by the stack's own right. `willChange`: what nobody knows before a change is done. */
+  /** `token` of whoever asks; without it, the author's. `willChange`: what nobody knows before a change is done. */
   constructor(
     view: StackView,
-    token?: string,
+    token?: string | (() => Promise<string>),
     willChange: (name: string, what: 'reference' | 'attribute') => boolean = () => false,
   ) {
     this.view = view;
-    this.token = token;
+    this.token =
+      typeof token === 'string'
+        ? async () => token
+        : (token ?? (() => tokenFor(view.core, authorOf(view), view.stack)));
     this.willChange = willChange;
     this.current = currentOf(view.things);
   }
@@ -78,7 +83,7 @@ export class StackValues {
         siblings: this.view.things,
         content: this.view.content,
       },
-      ...(this.token === undefined ? {} : { token: this.token }),
+      evaluation: { token: this.token, within: (nested: StackView) => this.within(nested) },
     };
     const properties = record.state.applied ?? record.state.wanted;
     const type = typeOf(
@@ -86,6 +91,10 @@ export class StackValues {
       this.view.content.files,
     );
     return { type, thing: new LiveThing(record, around, properties) };
+  }
+
+  protected within(nested: StackView): StackValues {
+    return new StackValues(nested, this.token);
   }
 
   reference(name: string): Value {

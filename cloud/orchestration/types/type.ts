@@ -115,6 +115,8 @@ export interface NestedStack {
   readonly timeoutMins?: number;
   /** It deletes what it replaces without waiting for the stack around it to commit. */
   readonly cleansUp?: true;
+  /** Some of its resources keep their former definitions, which another user may have written. */
+  readonly keepsDefinitions?: boolean;
 }
 
 export interface NestedState {

@@ -1,12 +1,15 @@
 /** Goes on with whatever is under way in a stack, eight at a time, and tells what has come of it. */
+
 import { Gate, isFailure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
 import { driftKey, unsureIn } from '../plan/judge.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
-import { LiveThing, tokenFor } from '../things/live-thing.ts';
+import { isForeign } from '../things/foreign.ts';
+import { LiveThing } from '../things/live-thing.ts';
 import { Lookups, withIds } from '../things/lookups.ts';
 import { askService } from '../things/requests.ts';
+import { authorOf, tokenFor } from '../things/rights.ts';
 import { type ThingRecord, withChange } from '../things/state.ts';
 import { typeOf } from '../things/types.ts';
 import { stack as stackType } from '../types/heat/stacks.ts';
@@ -50,8 +53,9 @@ export async function actAll(view: StackView): Promise<Acted[]> {
 }
 
 /** Most of what resources name is the stack's own. */
-export function lookupsFor({ core, stack, things }: StackView): Lookups {
-  const asker = { key: '', token: () => tokenFor(core, stack.delegation, stack) };
+export function lookupsFor(view: StackView): Lookups {
+  const { core, stack, things } = view;
+  const asker = { key: '', token: () => tokenFor(core, authorOf(view), stack) };
   const own = things.flatMap(({ row }) =>
     isId.test(row.physical_id ?? '') ? [row.physical_id] : [],
   );
@@ -87,7 +91,10 @@ async function act(view: StackView, thing: ThingRecord, lookups: Lookups): Promi
         { err: error, stack: view.stack.id, resource: thing.name },
         'a resource failed unexpectedly',
       );
-    return { thing: failed(known, error), changed: true, gone: false };
+    // The stack does not keep an id that it could not adopt.
+    const left =
+      thing.action === 'ADOPT' && thing.row.adopted_by !== null ? { physical_id: null } : {};
+    return { thing: failed(withChange(known, left), error), changed: true, gone: false };
   }
 }
 
@@ -158,8 +165,15 @@ export async function run(
     const last = await keepLast(type, thing);
     if (last !== undefined) return last;
   }
-  const news = (await actionOf(type, row.action)?.(thing)) ?? { done: true };
   const isOwn = at(state.data, 'external') === undefined;
+  // An `external_id` of another project is only ever read.
+  if (
+    !isOwn &&
+    row.action !== 'CHECK' &&
+    isForeign(await type.show?.(thing), thing.stack.projectId)
+  )
+    return { done: true };
+  const news = (await actionOf(type, row.action)?.(thing)) ?? { done: true };
   return row.action === 'CHECK' && news.done && isOwn
     ? { ...news, drift: await drifted(type, thing) }
     : news;
@@ -230,7 +244,7 @@ function advanced(thing: ThingRecord, progress: Progress): Acted {
     };
   }
   const complete = { ...physical, status: 'COMPLETE', reason: 'state changed' } as const;
-  const settled = { data, progress: {}, applied: state.wanted };
+  const settled = { data, progress: {}, applied: state.wanted, appliedBy: undefined };
   return {
     thing: withChange(thing, complete, settled),
     changed: true,

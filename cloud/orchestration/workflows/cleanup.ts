@@ -6,11 +6,13 @@
  *
  * A nested stack stops before step 1 until the stack around it gets here. So nothing is deleted while any part of the update can still fail.
  */
+
 import { removable, unused, unwanted } from '../plan/order.ts';
 import { numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
 import { removalKey } from '../things/live-thing.ts';
+import { authorOfApplied } from '../things/rights.ts';
 import { type ThingRecord, undoOf, withChange } from '../things/state.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Removal } from '../types/type.ts';
@@ -82,11 +84,18 @@ function removals(view: StackView, next: readonly ThingRecord[]): Decision {
   const { resources } = view.definition;
   const staying = view.things.filter((one) => one.isCurrent && resources.has(one.name));
   const dropped = going.filter(
-    (one) => one.row.deletion_policy === 'Retain' || staying.some((other) => isTwin(one, other)),
+    (one) =>
+      one.row.deletion_policy === 'Retain' ||
+      isUnadopted(one) ||
+      staying.some((other) => isTwin(one, other)),
   );
   const removed = going.filter((one) => !dropped.includes(one));
   return { ...nothing, dropped, things: removed.map((one) => stopped(view, removing(view, one))) };
 }
+
+/** Its adoption never succeeded: what its id and data name is not the stack's to delete. */
+const isUnadopted = ({ row, state }: ThingRecord): boolean =>
+  row.adopted_by !== null && (state.applied === null || row.physical_id === null);
 
 /** Whoever was killed while making it has to look first what came of it. */
 const isKnown = (thing: ThingRecord): boolean =>
@@ -117,7 +126,7 @@ const removing = (view: StackView, thing: ThingRecord): ThingRecord =>
     {
       ...{ action: 'DELETE', status: 'IN_PROGRESS', reason: 'state changed' },
       ...{ revision: view.stack.wanted, begun_at_us: view.core.nowUs() },
-      delegation: view.stack.delegation,
+      delegation: authorOfApplied(thing),
     },
     {
       progress: { [removalKey]: removalOf(view, thing) },

@@ -6,6 +6,7 @@
  *  3. All that is written at once, with the operation's step (`record.ts`). Killed before, the next one does the same again: requests carry
  *     keys by which services know them, so that what was made is found.
  */
+
 import Type from 'typebox';
 import {
   askAgain,
@@ -21,7 +22,7 @@ import { startConverging } from '../stacks/change.ts';
 import { discardSnapshot, snapshotsOf } from '../stacks/snapshots.ts';
 import { findStack, numbered, viewOf } from '../stacks/view.ts';
 import type { StackRow, StackTables } from '../tables.ts';
-import { tokenFor } from '../things/live-thing.ts';
+import { tokenFor } from '../things/rights.ts';
 import { actAll } from './act.ts';
 import { decide } from './decide.ts';
 import { fail, record } from './record.ts';

@@ -1,4 +1,5 @@
 /** What is to begin now, seen from what is there: nothing is done here, and nothing written. */
+
 import { Failure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
 import { checkedKey, surroundingsKey, unsureKey } from '../plan/judge.ts';
@@ -13,6 +14,7 @@ import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { nameKey, policyKey } from '../things/live-thing.ts';
 import { checked, propertiesPath } from '../things/properties.ts';
+import { authorOf, authorOfApplied, exceeds } from '../things/rights.ts';
 import {
   noState,
   recordOf,
@@ -182,12 +184,16 @@ async function changed(
     refuseRestricted(view, thing, effect);
   const former = withChange(current, { is_current: 0 });
   if (effect === 'replace') return [fresh, former];
+  const isIdle = effect === 'none' && thing.isCurrent;
+  const author = authorOf(view);
+  // Both users wrote these very properties, and the one who created the resource can delete it.
+  const stays = isIdle && exceeds(view.core, thing.row.delegation, author);
+  const delegation = stays ? thing.row.delegation : author;
   const same = {
     ...{ revision: view.stack.wanted, deletion_policy: definition.deletionPolicy },
-    ...{ requires_json: fresh.row.requires_json, delegation: view.stack.delegation },
+    ...{ requires_json: fresh.row.requires_json, delegation },
     ...{ type: definition.type, stands_for: standsFor, is_current: 1 },
   };
-  const isIdle = effect === 'none' && thing.isCurrent;
   const isSaid = isEqual(metadata, thing.state.metadata);
   if (isIdle && !stopsBefore(view, thing.name))
     return [withChange(thing, same, isSaid ? undefined : { metadata })];
@@ -195,6 +201,7 @@ async function changed(
   const isReturning = !thing.isCurrent || at(thing.state.progress, returningKey) === true;
   const update: Partial<ThingState> = {
     ...{ wanted, metadata, applied: thing.state.applied ?? thing.state.wanted },
+    appliedBy: authorOfApplied(thing),
     data: { ...thing.state.data, ...fresh.state.data },
     progress: { ...progress, [unsureKey]: unsure, [returningKey]: isReturning },
   };
@@ -222,7 +229,7 @@ function adopted(
   const id = type.visit === undefined ? textOf(at(known, 'resource_id') ?? '') : null;
   return withChange(
     thing,
-    { action: 'ADOPT', physical_id: id },
+    { action: 'ADOPT', physical_id: id, adopted_by: id === null ? null : thing.row.delegation },
     {
       data: {
         ...{ ...(isMap(data) ? data : {}), ...thing.state.data },
@@ -278,14 +285,14 @@ const visited = ({ stack, core, content }: StackView, thing: ThingRecord): Thing
         reason: 'state changed',
         revision: stack.wanted,
       },
-      ...{ begun_at_us: core.nowUs(), delegation: stack.delegation },
+      ...{ begun_at_us: core.nowUs(), delegation: authorOfApplied(thing) },
     },
     { progress, wanted: thing.state.applied ?? thing.state.wanted, data },
   );
 };
 
 function freshThing(
-  { stack, core }: StackView,
+  { stack, core, content }: StackView,
   definition: ResourceDefinition,
   wanted: ValueMap,
   more: Partial<ThingState> = {},
@@ -303,7 +310,8 @@ function freshThing(
       },
       ...{ physical_id: null, action: 'CREATE', status: 'IN_PROGRESS', reason: 'state changed' },
       ...{ revision: stack.wanted, is_current: 1, requires_json: JSON.stringify([...requires]) },
-      ...{ deletion_policy: deletionPolicy, delegation: stack.delegation, state: '' },
+      ...{ deletion_policy: deletionPolicy, state: '' },
+      ...{ delegation: authorOf({ stack, content }), adopted_by: null },
       ...{ created_at_us: now, updated_at_us: now, begun_at_us: now },
     },
     { ...noState, wanted, ...more },

@@ -6,8 +6,8 @@ import type { StackCore, Tx } from '../core.ts';
 import { isPassing } from '../failures.ts';
 import { findStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
-import { tokenFor } from '../things/live-thing.ts';
 import { askService } from '../things/requests.ts';
+import { tokenFor } from '../things/rights.ts';
 import type { Expiry, Service } from '../types/type.ts';
 
 const input = Type.Object({
@@ -16,6 +16,8 @@ const input = Type.Object({
   path: Type.String(),
   name: Type.Optional(Type.String()),
   atMs: Type.Number(),
+  /** The delegation of the resource's author; operations of earlier releases have none. */
+  author: Type.Optional(Type.String()),
 });
 
 /** Retired volumes are deleted first, and free their volume type. */
@@ -25,7 +27,7 @@ export async function startExpiry(
   core: StackCore,
   tx: Tx,
   stack: StackRow,
-  expiry: Expiry,
+  expiry: Expiry & { readonly author: string },
 ): Promise<void> {
   const atMs = core.nowUs() / 1000 + core.settings.restorableMs + marginMs;
   await core.operations.start(
@@ -52,8 +54,8 @@ export const expireWorkflow = (core: StackCore): Workflow =>
       },
       {
         ...{ name: 'delete', timeoutMs: 60_000, retriesMax: 10 },
-        run: async ({ input: { stackId, service, path, name }, operation }) => {
-          await expire(core, operation.id, stackId, { service: service as Service, path }, name);
+        run: async ({ input: given, operation }) => {
+          await expire(core, operation.id, given);
           return undefined;
         },
       },
@@ -63,13 +65,13 @@ export const expireWorkflow = (core: StackCore): Workflow =>
 async function expire(
   core: StackCore,
   key: string,
-  stackId: string,
-  place: Expiry,
-  name: string | undefined,
+  { stackId, service, path, name, author }: Type.Static<typeof input>,
 ): Promise<void> {
   const stack = await findStack(core, stackId);
   if (stack === undefined) return;
-  const asker = { key, token: () => tokenFor(core, stack.delegation, stack) };
+  const place = { service: service as Service, path };
+  const delegation = author ?? stack.inherited_author ?? stack.delegation;
+  const asker = { key, token: () => tokenFor(core, delegation, stack) };
   try {
     const shown =
       name === undefined ? {} : await askService(core, asker, { ...place, method: 'GET' });

@@ -1,6 +1,8 @@
 /** Asks a service what state a resource is in now, before a change decides whether to keep it. */
+
 import { isFailure } from '#common';
 import type { StackView } from '../stacks/view.ts';
+import { authorOfApplied } from '../things/rights.ts';
 import { type ThingRecord, withChange } from '../things/state.ts';
 import { ended, failed, liveOf, lookupsFor, run } from './act.ts';
 
@@ -13,7 +15,7 @@ export async function inspected(
     thing,
     {
       ...{ action: 'CHECK', status: 'IN_PROGRESS', begun_at_us: view.core.nowUs() },
-      delegation: view.stack.delegation,
+      delegation: authorOfApplied(thing),
     },
     { progress: {}, wanted: thing.state.applied ?? thing.state.wanted },
   );

@@ -37,8 +37,11 @@ export async function record(
   for (const { thing, gone } of news)
     if (gone) await tx.deleteFrom('stack_resource').where('id', '=', thing.id).execute();
     else await save(core, tx, thing);
-  for (const { expiry } of news)
-    if (expiry !== undefined) await startExpiry(core, tx, view.stack, expiry);
+  for (const { thing, expiry } of news)
+    if (expiry !== undefined) {
+      const { delegation, adopted_by: adopter } = thing.row;
+      await startExpiry(core, tx, view.stack, { ...expiry, author: adopter ?? delegation });
+    }
   await writeKept(
     core,
     tx,
@@ -111,10 +114,10 @@ function isSame(thing: ThingRecord, before: ThingRecord | undefined): boolean {
 /** All of them at once: a stack has up to a thousand. */
 async function saveRevision(
   tx: Tx,
-  { wanted: revision, delegation }: StackRow,
-  things: readonly ThingRecord[],
+  { wanted: revision }: StackRow,
+  all: readonly ThingRecord[],
 ): Promise<void> {
-  if (things.length > 0)
+  for (const [delegation, things] of Map.groupBy(all, ({ row }) => row.delegation))
     await tx
       .updateTable('stack_resource')
       .set({ revision, delegation })

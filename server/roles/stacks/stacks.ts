@@ -1,4 +1,4 @@
-/** Stacks: other services are asked within the process, by the right of whoever changed a stack last. */
+/** Stacks: other services are asked within the process, with the rights of a stack's author. */
 import type { AskNeighbour, Door } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';

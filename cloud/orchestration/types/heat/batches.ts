@@ -13,7 +13,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { integer, map, number, type Schema } from '../schema.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type NestedStack, type Progress, type Thing, waiting } from '../type.ts';
 import { settle, settled } from './within.ts';
 
 export interface Pace {
@@ -140,7 +140,8 @@ export async function settleInBatches(
     ]),
   );
   const template = { heat_template_version: '2015-04-30', resources };
-  const news = await settleBatch(thing, template, step);
+  const keepsDefinitions = stage.members.some((name) => !stage.fresh.has(name));
+  const news = await settleBatch(thing, { template, parameters: {}, keepsDefinitions }, step);
   const more = { ...news, last, progress: { ...kept, ...news.progress } };
   if (!news.done) return more;
   if (step + 1 >= stages.length) return { ...done({ physicalId: thing.id }), last };
@@ -154,13 +155,12 @@ const isOutOfRoom = /quota|OverLimit|No valid host/i;
  * Replaced members are kept until the whole update has succeeded. If that leaves no room for a batch, and no rollback depends on them, they are
  * deleted, the batch is tried again, and each later batch deletes its own.
  */
-async function settleBatch(thing: Thing, template: Value, step: number): Promise<Progress> {
+async function settleBatch(thing: Thing, wanted: NestedStack, step: number): Promise<Progress> {
   const room = at(thing.progress, 'room');
   if (room === 'clearing') {
     const cleared = await settled(thing);
     return cleared.done ? waiting({ progress: { room: 'scarce', asked: null } }) : cleared;
   }
-  const wanted = { template, parameters: {} };
   if (room === 'scarce') return await settle(thing, { ...wanted, cleansUp: true }, step);
   try {
     return await settle(thing, wanted, step);
