@@ -1,4 +1,5 @@
 /** What 10,000 alarms cost that are looked at every minute: `node bench/alarms.ts [ALARMS]`. Measures and rows lie in memory, the state in a file. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { alarmSettings } from '../cloud/alarm/settings.ts';
 import type { AlarmRow } from '../cloud/alarm/tables.ts';
 import { thresholdWatch } from '../cloud/alarm/watch/thresholds.ts';
 import { Policy } from '../cloud/api/index.ts';
+import { memoryDelegations } from '../cloud/api/testing/memory-delegations.ts';
 import { Events, journalMigrations } from '../cloud/journal/index.ts';
 import { MeteringCore } from '../cloud/metering/core.ts';
 import { meteringMigrations } from '../cloud/metering/migrations/index.ts';
@@ -83,7 +85,7 @@ const core = new AlarmCore({
     },
   },
   callAction: async () => undefined,
-  delegations: { delegate: async () => '', tokenOf: async () => undefined },
+  delegations: memoryDelegations(),
 });
 const row = (at: number): AlarmRow => ({
   ...{ id: `alarm-${at}`, name: 'busy', description: '', type: 'gnocchi_resources_threshold' },

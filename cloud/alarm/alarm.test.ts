@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
+import { memoryDelegations } from '../api/testing/memory-delegations.ts';
 import {
   personOf,
   projects,
@@ -20,6 +21,7 @@ import { isWithin } from './rules/schedule.ts';
 import { alarmService } from './service.ts';
 import { alarmSettings } from './settings.ts';
 import { actWorkflow } from './watch/act.ts';
+import { changeState } from './watch/change-state.ts';
 import { eventWatch } from './watch/events.ts';
 import { historyExpiry } from './watch/expire-history.ts';
 import { thresholdWatch } from './watch/thresholds.ts';
@@ -160,10 +162,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
             if (!isDown) throw new Failure('unreachable', 'away', 'Nobody is there');
             calls.push(call);
           },
-          delegations: {
-            delegate: async (token) => `for ${token}`,
-            tokenOf: async (delegation) => `token ${delegation}`,
-          },
+          delegations: memoryDelegations(),
         });
         parts.operations.add([actWorkflow(made)]);
         const service = alarmService(made, async (token) => personOf(token));
@@ -191,6 +190,40 @@ describe.each(engines)('the alarm service on %s', (engine) => {
   };
   const look = (watch: typeof thresholdWatch) => watch(core).step(new AbortController().signal);
 
+  it('sends a kept trust action with no more rights than its author has', async () => {
+    const tokenAfter = async (alarm: { alarm_id: string }, change: object) => {
+      await call('admin', 'PUT', `/alarms/${alarm.alarm_id}`, { ...alarm, ...change, state: 'ok' });
+      const row = await core.db.selectFrom('alarm').selectAll().executeTakeFirstOrThrow();
+      const verdict = { state: 'alarm', reason: '', data: {} } as const;
+      calls.length = 0;
+      await core.change((tx) => changeState(core, tx, row, verdict));
+      await expect.poll(() => calls.length).toBe(1);
+      return calls[0]?.token;
+    };
+    const alarm = await create({ alarm_actions: ['trust+http://heat/signal'] });
+    expect(await tokenAfter(alarm, { name: 'renamed' })).toBe('member');
+    const alarm_actions = ['trust+http://heat/other'];
+    expect(await tokenAfter(alarm, { alarm_actions })).toBe('admin as member');
+  });
+
+  it('shows readers no URL that works without a token', async () => {
+    const trusted = 'trust+http://heat/signal';
+    const { alarm_id: id } = await create({ ok_actions: ['https://u:hush@x/hush?hush', trusted] });
+    const reads: readonly (readonly [string, string, object?])[] = [
+      ...['', `/${id}`, `/${id}/history`].map((rest) => ['GET', `/alarms${rest}`] as const),
+      ...['', '/history'].map((rest) => ['POST', `/query/alarms${rest}`, {}] as const),
+    ];
+    for (const read of reads) {
+      expect((await call('member', ...read)).text).toContain('hush');
+      const { text } = await call('reader', ...read);
+      expect(text).not.toContain('hush');
+      for (const shown of ['https://x/******', trusted]) expect(text).toContain(shown);
+    }
+    const filter = JSON.stringify({ '>': { detail: '{' } });
+    expect((await call('member', 'POST', '/query/alarms/history', { filter })).status).toBe(200);
+    expect((await call('reader', 'POST', '/query/alarms/history', { filter })).status).toBe(400);
+  });
+
   it('looks when a period has ended, and tells until it is taken', async () => {
     const actions = { alarm_actions: ['trust+http://heat/signal'], ok_actions: ['http://x/ok'] };
     const alarm = await create(actions);
@@ -202,7 +235,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     await look(thresholdWatch);
     expect(asked).toMatchObject([{ granularitySeconds: 60, toUs: us('2026-12-01T10:01:00') }]);
     await expect.poll(() => calls.length).toBe(1);
-    expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'token for member' });
+    expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'member' });
     expect(JSON.parse(calls[0]?.body ?? '')).toMatchObject({
       ...{ alarm_id: alarm.alarm_id, alarm_name: 'busy', severity: 'low' },
       ...{ previous: 'insufficient data', current: 'alarm' },

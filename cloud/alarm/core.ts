@@ -37,6 +37,11 @@ export type CallAction = (call: ActionCall) => Promise<void>;
 export interface Delegations {
   delegate(token: string): Promise<string>;
   tokenOf(delegation: string): Promise<string | undefined>;
+  /** Without the roles that `bound` lacks; the same text if there are none. */
+  limitDelegation(delegation: string, bound: string): string;
+  /** With a member's roles at most. */
+  memberDelegation(delegation: string): string;
+  userOfDelegation(delegation: string): string;
 }
 
 export interface Feed {

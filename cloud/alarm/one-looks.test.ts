@@ -1,7 +1,9 @@
 /** Several processes look after the same alarms. */
+
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, systemClock } from '#common';
+import { memoryDelegations } from '../api/testing/memory-delegations.ts';
 import { personOf, type ServiceCloud, startServiceCloud } from '../api/testing/service-cloud.ts';
 import { AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
@@ -34,7 +36,7 @@ beforeEach(async () => {
           },
         },
         callAction: async (call) => void called.push(call.url),
-        delegations: { delegate: async () => '', tokenOf: async () => undefined },
+        delegations: memoryDelegations(),
       });
       parts.operations.add([actWorkflow(core)]);
       return { core, services: { '': alarmService(core, async (token) => personOf(token)) } };

@@ -38,16 +38,6 @@ export type AlarmBody = Static<typeof alarmBody>;
 
 const schemes = ['http:', 'https:', 'trust+http:', 'trust+https:', 'log:'];
 
-export const needsToken = (row: ActionsIn): boolean =>
-  allActions(row).some((action) => action.startsWith('trust+'));
-
-type ActionsIn = Pick<AlarmRow, 'ok_actions' | 'alarm_actions' | 'insufficient_data_actions'>;
-
-const allActions = (row: ActionsIn): readonly string[] =>
-  [row.ok_actions, row.alarm_actions, row.insufficient_data_actions].flatMap(
-    (text) => JSON.parse(text) as readonly string[],
-  );
-
 export interface Written
   extends Omit<
     AlarmRow,

@@ -1,4 +1,5 @@
 /** Alarms: made, listed, changed, deleted, and set into a state by hand. */
+
 import { applyListing, type Route } from '#cloud/api';
 import {
   type AlarmCaller,
@@ -16,6 +17,7 @@ import type { AlarmRow } from '../tables.ts';
 import { type Change, noteChange } from '../watch/change-state.ts';
 import { feedLock, followFeed } from '../watch/events.ts';
 import { nextTimeOf } from '../watch/thresholds.ts';
+import { delegationFor, seesActions, withMaskedActions } from './actions.ts';
 import {
   type AlarmBody,
   alarmBody,
@@ -23,7 +25,6 @@ import {
   alarmState,
   alarmView,
   changeableView,
-  needsToken,
   type Written,
   writtenIn,
 } from './alarm-rows.ts';
@@ -52,7 +53,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       path: '/v2/alarms',
       policy: 'telemetry:get_alarms',
       target: ownProject,
-      handle: async (request) => ({ body: (await listed(core, request)).map(alarmView) }),
+      handle: async (request) => ({ body: (await listed(core, request)).map(viewFor(request)) }),
     }),
     route({
       method: 'POST',
@@ -76,7 +77,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       mediaTypes: json,
       body: complexQuery,
       handle: async (request) => ({
-        body: (await queried(core, request, request.body)).map(alarmView),
+        body: (await queried(core, request, request.body)).map(viewFor(request)),
       }),
     }),
     route({
@@ -84,7 +85,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       path,
       policy: 'telemetry:get_alarm',
       target,
-      handle: async (request) => ({ body: alarmView(await alarmOf(core, request)) }),
+      handle: async (request) => ({ body: viewFor(request)(await alarmOf(core, request)) }),
     }),
     route({
       method: 'PUT',
@@ -147,6 +148,9 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
     }),
   ];
 }
+
+const viewFor = (request: Request) => (row: AlarmRow) =>
+  seesActions(request, row.project_id) ? alarmView(row) : withMaskedActions(alarmView(row));
 
 const byHand = 'Manually set via API';
 
@@ -246,7 +250,7 @@ async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
     ...{ state_reason: 'Not evaluated yet', state_at_us: nowUs },
     ...{ changed_at_us: nowUs, evaluated_at_us: nowUs },
     next_at_us: nextTimeOf(core, written, nowUs),
-    delegation: await delegated(core, request, written),
+    delegation: await delegationFor(core, request, written),
   };
   const cursor = row.type === 'event' ? await core.events.end() : undefined;
   return await core.change(
@@ -267,9 +271,6 @@ async function checkRule(core: AlarmCore, written: Written): Promise<void> {
   if (problem !== undefined) throw invalid(problem);
 }
 
-const delegated = async (core: AlarmCore, request: Request, written: Written) =>
-  needsToken(written) ? await core.delegations.delegate(askerOf(request).token) : null;
-
 async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
   const before = await alarmOf(core, request);
   const written = writtenIn(core, body, isAdmin(request));
@@ -283,7 +284,7 @@ async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
     ...{ project_id: before.project_id, user_id: before.user_id, changed_at_us: nowUs },
     ...(isSet ? { state_reason: byHand, state_at_us: nowUs } : {}),
     next_at_us: nextTimeOf(core, written, nowUs),
-    delegation: await delegated(core, request, written),
+    delegation: await delegationFor(core, request, written, before),
   };
   const cursor = row.type === 'event' ? await core.events.end() : undefined;
   const former = changeableView(before);

@@ -1,8 +1,10 @@
 /** What has become of alarms: of one, or of all that a query finds. */
+
 import { applyListing, type Route } from '#cloud/api';
 import { type AlarmCaller, askerOf, isAdmin, json, type Request, route } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmChangeRow } from '../tables.ts';
+import { seesActions, withMaskedActions } from './actions.ts';
 import { timeOf } from './alarm-rows.ts';
 import { alarmOf, ownProject } from './alarms.ts';
 import {
@@ -27,8 +29,17 @@ const fields: Fields = {
   timestamp: ['at_us', 'time'],
 };
 
-const view = (row: AlarmChangeRow) => ({
-  ...{ event_id: row.id, alarm_id: row.alarm_id, type: row.type, detail: row.detail },
+const { detail: _, ...readersFields } = fields;
+
+/** Comparisons with `detail` would reveal the actions in it, character by character. */
+const fieldsFor = (request: Request): Fields =>
+  seesActions(request, askerOf(request).projectId) ? fields : readersFields;
+
+const detailFor = (request: Request, { detail, on_behalf_of: projectId }: AlarmChangeRow) =>
+  seesActions(request, projectId) ? detail : JSON.stringify(withMaskedActions(JSON.parse(detail)));
+
+const view = (request: Request, row: AlarmChangeRow) => ({
+  ...{ event_id: row.id, alarm_id: row.alarm_id, type: row.type, detail: detailFor(request, row) },
   ...{ user_id: row.user_id, project_id: row.project_id, on_behalf_of: row.on_behalf_of },
   ...{ severity: row.severity, timestamp: timeOf(row.at_us) },
 });
@@ -42,9 +53,9 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       target: async (request) => ({ project_id: (await alarmOf(core, request)).project_id }),
       handle: async (request) => {
         const { id } = await alarmOf(core, request);
-        const conditions = askedIn(request).map((one) => compared(fields, one));
+        const conditions = askedIn(request).map((one) => compared(fieldsFor(request), one));
         const own = compared(fields, { field: 'alarm_id', op: 'eq', value: id });
-        return { body: await changes(core, [own, ...conditions], request.query) };
+        return { body: await changes(core, request, [own, ...conditions], request.query) };
       },
     }),
     route({
@@ -57,9 +68,15 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       body: complexQuery,
       handle: async (request) => {
         const { filter } = request.body;
-        const conditions = typeof filter === 'string' ? [conditionIn(fields, filter)] : [];
+        const conditions =
+          typeof filter === 'string' ? [conditionIn(fieldsFor(request), filter)] : [];
         return {
-          body: await changes(core, [...conditions, ...visible(request)], orderOf(request.body)),
+          body: await changes(
+            core,
+            request,
+            [...conditions, ...visible(request)],
+            orderOf(request.body),
+          ),
         };
       },
     }),
@@ -73,13 +90,14 @@ const visible = (request: Request) =>
 
 async function changes(
   core: AlarmCore,
+  request: Request,
   conditions: readonly ReturnType<typeof compared>[],
   query: URLSearchParams,
 ) {
   const { limitMax } = core.settings;
-  const listing = pageIn(query, { table: 'alarm_change', fields, limitMax });
+  const listing = pageIn(query, { table: 'alarm_change', fields: fieldsFor(request), limitMax });
   let all = core.db.selectFrom('alarm_change').selectAll();
   for (const condition of conditions) all = all.where(condition);
   const rows = await applyListing(all, listing, 'alarm_change').execute();
-  return rows.slice(0, listing.limit).map(view);
+  return rows.slice(0, listing.limit).map((row) => view(request, row));
 }

@@ -15,6 +15,12 @@ const input = Type.Object({
 
 const trust = /^trust\+/;
 
+/** Earlier releases stored the delegation of the last user who changed an alarm, so only its owner's keeps all roles. */
+function tokenFor({ delegations }: AlarmCore, delegation: string, ownerId: string) {
+  const isOwners = delegations.userOfDelegation(delegation) === ownerId;
+  return delegations.tokenOf(isOwners ? delegation : delegations.memberDelegation(delegation));
+}
+
 export function actWorkflow(core: AlarmCore): Workflow {
   return declareWorkflow({
     name: actionWorkflow,
@@ -40,7 +46,7 @@ export function actWorkflow(core: AlarmCore): Workflow {
           }
           const token =
             trust.test(url) && alarm.delegation !== null
-              ? await core.delegations.tokenOf(alarm.delegation)
+              ? await tokenFor(core, alarm.delegation, alarm.user_id)
               : undefined;
           await core.callAction({
             ...{ url: url.replace(trust, ''), projectId: alarm.project_id, token, signal },
