@@ -1,4 +1,4 @@
-/** What holds for every stack, whatever its template says: it ends, it keeps secrets, and it asks for whoever changed it last. */
+/** What holds for every stack, whatever its template says: it ends, it keeps secrets, and it asks for its author. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { State } from '#cloud/state';
 import { createMetrics, Failure, silentLogger, systemClock, systemRandom } from '#common';
@@ -63,7 +63,7 @@ const isGone = async (name: string, path: string) => {
   await expect.poll(() => idOf(name)).toBeUndefined();
 };
 
-test('services are asked for whoever changed it last', async () => {
+test('services are asked for the user who sent the template', async () => {
   const resources = (name: string) =>
     `resources: {net: {type: OS::Neutron::Net, properties: {name: ${name}}}}`;
   askers.clear();

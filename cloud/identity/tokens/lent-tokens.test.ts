@@ -62,6 +62,22 @@ describe('a delegation', () => {
     expect(await cloud.identity.tokenOf(delegation)).toBeUndefined();
   });
 
+  it("can be limited to another's roles, or to a member's", async () => {
+    const { delegate, limitDelegation, memberDelegation, userOfDelegation } = cloud.identity;
+    const user = await somebody();
+    const [strong, weak] = [await delegate(admin), await delegate(user.token)];
+    const limited = limitDelegation(strong, weak);
+    expect(await rolesOf(strong)).toContain('admin');
+    for (const one of [
+      limited,
+      memberDelegation(strong),
+      limitDelegation(strong, memberDelegation(strong)),
+    ])
+      expect(await rolesOf(one)).toEqual(['member', 'reader']);
+    expect(userOfDelegation(limited)).toBe(userOfDelegation(strong));
+    expect(limitDelegation(weak, strong)).toBe(weak);
+  });
+
   it('makes no tokens, credentials or trusts', async () => {
     const user = await somebody();
     const token = String(await cloud.identity.tokenOf(await cloud.identity.delegate(user.token)));

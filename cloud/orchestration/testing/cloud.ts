@@ -10,7 +10,7 @@ import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } fr
 import { startApiServer } from '../../api/index.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import type { StackCaller } from '../caller.ts';
-import { type CoreOptions, StackCore } from '../core.ts';
+import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';
 import { createOrchestration } from '../orchestration.ts';
 import { orchestrationSettings } from '../settings.ts';
@@ -88,10 +88,13 @@ export const coreFor = (...parts: Parameters<typeof coreParts>): StackCore =>
 
 export const stackMigrations = [operationMigrations, orchestrationMigrations];
 
-export async function startStackCloud(engine: EngineName = 'sqlite') {
+export async function startStackCloud(
+  engine: EngineName = 'sqlite',
+  observe?: (call: ServiceCall) => void,
+) {
   const database = new TestDatabase(engine);
   const state = await database.open(stackMigrations);
-  const services = memoryServices();
+  const services = memoryServices(observe);
   const { operations, service, ...room } = openRoom(state, services);
   await operations.open();
   const common = {

@@ -41,7 +41,7 @@ function portsOf(server: ValueMap): string[] {
   );
 }
 
-export function memoryServices(): MemoryServices {
+export function memoryServices(observe?: (call: ServiceCall) => void): MemoryServices {
   const things = new Map<string, ValueMap>(known);
   const answers = new Map<string, ServiceReply>();
   const changes: string[] = [];
@@ -181,6 +181,7 @@ export function memoryServices(): MemoryServices {
     refuse: (path, status, message) =>
       void refusals.set(path, reply(status, { error: { message } })),
     call: async (call) => {
+      observe?.(call);
       const [path = '', query = ''] = call.path.replace(/\/detail$/, '').split('?', 2);
       if (call.method === 'POST') return post(call, path);
       if (call.headers.accept !== undefined)
