@@ -9,11 +9,14 @@ export const injectedFilesMax = 5;
 export const injectedBytesMax = 10_240;
 export const injectedPathMax = 255;
 
+/** Base64 with white space. No two parts match the same run of blanks, which would take quadratic time. */
+export const base64Pattern = '^[A-Za-z0-9+/\\s]*(={1,2}\\s*)?$';
+
 export const personality = Type.Array(
   Type.Object(
     {
       path: Type.String({ minLength: 1 }),
-      contents: Type.String({ pattern: '^[A-Za-z0-9+/\\s]*={0,2}\\s*$' }),
+      contents: Type.String({ pattern: base64Pattern }),
     },
     { additionalProperties: false },
   ),

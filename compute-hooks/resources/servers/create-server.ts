@@ -19,7 +19,7 @@ import {
   quotaAmounts,
   resourcesOf,
 } from '../../guests/flavor-facts.ts';
-import { filesJson, personality } from '../../guests/injected-files.ts';
+import { base64Pattern, filesJson, personality } from '../../guests/injected-files.ts';
 import { afterTaking, type HostView, hostViews } from '../../hosts/host-views.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { begin } from '../../operations.ts';
@@ -58,9 +58,7 @@ const server = fields.object({
   max_count: Type.Optional(fields.count(1)),
   return_reservation_id: Type.Optional(fields.flag),
   security_groups: Type.Optional(Type.Array(Type.Object({ name: fields.name }), { maxItems: 100 })),
-  user_data: fields.optional(
-    Type.String({ maxLength: 65_535, pattern: '^[A-Za-z0-9+/\\s]*={0,2}\\s*$' }),
-  ),
+  user_data: fields.optional(Type.String({ maxLength: 65_535, pattern: base64Pattern })),
   description: fields.optional(fields.text),
   tags: Type.Optional(
     Type.Array(Type.String({ minLength: 1, maxLength: 60, pattern: '^[^,/]*$' }), { maxItems: 50 }),

@@ -53,7 +53,7 @@ const unevaluated = new Set([
 
 /** Services and identity providers whose keys AWS and MinIO allow beside S3's actions; a provider may be a host name. */
 const otherPrefix =
-  /^(codebuild|ec2|glue|iam|identitycenter|identitystore|jwt|kms|lambda|ldap|s3-object-lambda|saml|ssm|sts|svc|[^:]+\.[^:]+):./;
+  /^(codebuild|ec2|glue|iam|identitycenter|identitystore|jwt|kms|lambda|ldap|s3-object-lambda|saml|ssm|sts|svc|[^:][^:.]*\.[^:]+):./;
 
 export type KeyStanding = 'known' | 'not-implemented' | 'unknown';
 

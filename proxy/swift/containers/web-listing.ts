@@ -78,7 +78,7 @@ export function listingPage(page: ListingPage): string {
   const query = html(page.query);
   const short = (name: unknown) => String(name).slice(prefix.length);
   const link = (name: string) => `<a href="${encodePercent(name)}${query}">${html(name)}</a>`;
-  const above = prefix.replace(/[^/]*\/$/, '');
+  const above = prefix.replace(/(?<![^/])[^/]*\/$/, '');
   const parent =
     prefix === '' || !above.startsWith(top)
       ? ''

@@ -23,7 +23,8 @@ export async function bulkDelete(request: SwiftRequest, next: SwiftHandler): Pro
   const tally = new DeleteTally();
   try {
     const targets = await readNames(request);
-    const isObject = ({ path }: Target) => path?.replace(/^\/+|\/+$/g, '').includes('/') === true;
+    const isObject = ({ path }: Target) =>
+      path?.replace(/^\/+|(?<!\/)\/+$/g, '').includes('/') === true;
     for (const wanted of [true, false])
       await deleteAll(
         request,

@@ -30,7 +30,7 @@ export async function extractArchive(
   services: SwiftServices,
 ): Promise<Reply> {
   const { exchange, query } = request;
-  const type = (query.get('extract-archive') ?? '').toLowerCase().replace(/^\.+|\.+$/g, '');
+  const type = (query.get('extract-archive') ?? '').toLowerCase().replace(/^\.+|(?<!\.)\.+$/g, '');
   const unpack = forms.get(type);
   if (unpack === undefined) throw refusal('bad-request', `Unsupported archive format`);
   if (exchange.body.length === undefined && exchange.headers['transfer-encoding'] !== 'chunked')

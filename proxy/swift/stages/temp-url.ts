@@ -215,7 +215,7 @@ function dressed({ exchange, path, query }: TempUrlRequest, signed: Signed, repl
 }
 
 const nameOf = ({ object = '' }: TempUrlRequest['path']): string =>
-  object.replace(/\/+$/, '').replace(/^.*\//, '');
+  object.replace(/(?<!\/)\/+$/, '').replace(/^.*\//, '');
 
 function named(kind: string, filename: string): string {
   const encoded = encodePercent(filename);
