@@ -5,6 +5,7 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import { Connection } from './connection.ts';
 import type { NbdClient, NbdExports } from './exports.ts';
 import { IoBuffers } from './reply-writer.ts';
+import { sharedExports } from './shared-exports.ts';
 import type { NbdTls } from './tls.ts';
 
 export interface NbdServerOptions {
@@ -36,6 +37,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
   const connections = new Set<Connection>();
   const servers: ReturnType<typeof createServer>[] = [];
   const buffers = new IoBuffers();
+  const exports = sharedExports(options.exports, settings.connectionsMax);
   let handshakes = 0;
 
   const accept = (accepted: Socket, client: Pick<NbdClient, 'local' | 'host'>) => {
@@ -47,6 +49,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
     handshakes++;
     const connection = new Connection({
       ...options,
+      exports,
       socket: accepted,
       client,
       buffers,

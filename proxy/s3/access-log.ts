@@ -9,6 +9,7 @@ import {
   messageOf,
   type Random,
   randomHex,
+  Shares,
   type Timer,
 } from '#common';
 import type { Container, ObjectService } from '#objects';
@@ -42,7 +43,8 @@ interface Gathered extends LogTarget {
 
 const flushMs = 60_000;
 const objectBytesMax = 1_048_576;
-const targetsMax = 1_000;
+/** Log objects being gathered; accounts share them. */
+const targetsMax = 1_400;
 
 export interface AccessLogOptions {
   readonly objects: ObjectService;
@@ -56,6 +58,7 @@ export interface AccessLogOptions {
 export class AccessLog {
   private readonly options: AccessLogOptions;
   private readonly gathered = new Map<string, Gathered>();
+  private shares = new Shares(targetsMax);
   private timer: Timer | undefined;
 
   constructor(options: AccessLogOptions) {
@@ -73,7 +76,7 @@ export class AccessLog {
     const key = [account, target.bucket, target.prefix, source, day.slice(0, 10)].join('\n');
     let into = this.gathered.get(key);
     if (into === undefined) {
-      if (this.gathered.size >= targetsMax) return;
+      if (!this.shares.tryTake(account)) return;
       into = { account, source, day, ...target, lines: [], bytes: 0 };
       this.gathered.set(key, into);
     }
@@ -82,6 +85,7 @@ export class AccessLog {
     into.bytes += text.length;
     if (into.bytes >= objectBytesMax) {
       this.gathered.delete(key);
+      this.shares.release(account);
       void this.put(into);
     }
     this.timer ??= this.options.clock.after(flushMs, () => void this.flush());
@@ -93,6 +97,7 @@ export class AccessLog {
     this.timer = undefined;
     const all = [...this.gathered.values()];
     this.gathered.clear();
+    this.shares = new Shares(targetsMax);
     await Promise.all(all.map((each) => this.put(each)));
   }
 

@@ -19,3 +19,19 @@ test('a guest that says that it has sent all is answered, however late', async (
   expect(await text(guest)).toMatch(/^HTTP\/1.1 200 OK\r\n[\s\S]*told me$/);
   server.close();
 });
+
+test('a guest that opens every connection it can leaves some to another', async () => {
+  const server = serverForGuests((_request, response) => response.end('told'));
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const greedy = Array.from({ length: 256 }, () =>
+    net.connect({ port, host: '127.0.0.1' }).resume(),
+  );
+  await expect.poll(() => greedy.filter(({ destroyed }) => destroyed).length).toBe(64);
+  const other = net.connect({ port, host: '127.0.0.1', localAddress: '127.0.0.2' });
+  other.write('GET / HTTP/1.0\r\n\r\n');
+  expect(await text(other)).toMatch(/told$/);
+  for (const socket of greedy) socket.destroy();
+  server.close();
+});

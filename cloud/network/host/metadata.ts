@@ -5,8 +5,8 @@
  */
 import { spawn } from 'node:child_process';
 import * as http from 'node:http';
-import type { Server } from 'node:net';
-import { type Clock, Failure, type Logger, messageOf } from '#common';
+import type { Server, Socket } from 'node:net';
+import { type Clock, Failure, type Logger, messageOf, Shares } from '#common';
 import { cidrOf } from '../addresses/ip.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import { ensureNamespace, run, succeeds } from './commands.ts';
@@ -223,7 +223,13 @@ export function serverForGuests(listener: http.RequestListener): http.Server {
     },
     listener,
   );
-  server.maxConnections = connectionsMax;
+  // Guests of several projects may be in one network, and port security keeps their addresses true.
+  const shares = new Shares(connectionsMax);
+  server.on('connection', (socket: Socket) => {
+    const guest = socket.remoteAddress ?? '';
+    if (shares.tryTake(guest)) socket.once('close', () => shares.release(guest));
+    else socket.destroy();
+  });
   // Small clients, such as those upon nc, say that they have sent all; what they sent would be dropped with the answer.
   return Object.assign(server, { httpAllowHalfOpen: true });
 }

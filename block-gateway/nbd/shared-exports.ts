@@ -1,0 +1,29 @@
+/** Gives each export a share of the NBD connections, so that the clients of one cannot keep guests from their disks. */
+import { Failure, Shares } from '#common';
+import type { NbdExports } from './exports.ts';
+
+export function sharedExports(exports: NbdExports, connectionsMax: number): NbdExports {
+  const shares = new Shares(connectionsMax);
+  return {
+    find: (name, client) => exports.find(name, client),
+    list: (client) => exports.list(client),
+    attach: async (name, options) => {
+      if (!shares.tryTake(name))
+        throw new Failure('busy', 'too-many-connections', 'The export has too many connections');
+      try {
+        const attachment = await exports.attach(name, options);
+        return {
+          ...{ device: attachment.device, readOnly: attachment.readOnly },
+          status: (...range) => attachment.status(...range),
+          release: () => {
+            shares.release(name);
+            attachment.release();
+          },
+        };
+      } catch (error) {
+        shares.release(name);
+        throw error;
+      }
+    },
+  };
+}
