@@ -16,7 +16,7 @@ test('the clients of one export leave connections to another', async () => {
     4,
   );
   const attach = (name: string) =>
-    exports.attach(name, { client: { local: true }, contexts: [], cut: () => {} });
+    exports.attach(name, { client: { local: true, tls: false }, contexts: [], cut: () => {} });
   const [first] = await Promise.all([attach('a'), attach('a'), attach('a')]);
   await expect(attach('a')).rejects.toMatchObject({ kind: 'busy' });
   await expect(attach('none')).rejects.toMatchObject({ kind: 'missing' });
