@@ -10,6 +10,7 @@ import {
   routesFor,
 } from '#cloud/api';
 import { stackFailure } from './failures.ts';
+import { withBudget } from './jobs/compute.ts';
 
 export { callerOf, parameter } from '#cloud/api';
 
@@ -49,7 +50,7 @@ export function route<const S extends TSchema | undefined = undefined>(
     ...(body === undefined ? {} : { body, bodyBytesMax }),
     target: (request) => ({ project_id: request.params.project_id }),
     // Its body was checked against the schema that the declaration has.
-    handle: (request) => declaration.handle(request as never),
+    handle: (request) => withBudget(async () => await declaration.handle(request as never)),
   });
 }
 

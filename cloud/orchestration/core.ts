@@ -3,7 +3,7 @@ import type { Kysely, Transaction } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import type { Operations } from '#cloud/operations';
 import { roomOf, type State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import { type Clock, type Logger, type Random, randomUuid, type TaskPool } from '#common';
 import type { OrchestrationSettings } from './settings.ts';
 import type { Content } from './stacks/content.ts';
 import type { TemplateStore } from './stacks/fetched.ts';
@@ -88,6 +88,8 @@ export interface CoreOptions {
   readonly hourlyPrice: HourlyPrice;
   readonly loadHistory: LoadHistory;
   readonly settings: OrchestrationSettings;
+  /** Where templates are read and evaluated. */
+  readonly pool: TaskPool;
   readonly region: string;
   /** This service's address, for signals. */
   readonly url: string;
@@ -120,6 +122,7 @@ export class StackCore {
   readonly hourlyPrice: HourlyPrice;
   readonly loadHistory: LoadHistory;
   readonly settings: OrchestrationSettings;
+  readonly pool: TaskPool;
   readonly region: string;
   readonly url: string;
   readonly clock: Clock;
@@ -127,7 +130,7 @@ export class StackCore {
   readonly log: Logger;
   /** A revision never changes, and a stack under way is looked at again and again. By stack and revision. */
   readonly defined = new LRUCache<string, Defined>({
-    ...{ max: 1_000, maxSize: 4 * 2 ** 20 },
+    ...{ max: 1_000, maxSize: 16 * 2 ** 20 },
     sizeCalculation: ({ size }) => size,
   });
   /** Stacks within resources are looked at as any other: the two would need each other to load. */
@@ -146,6 +149,7 @@ export class StackCore {
     this.hourlyPrice = options.hourlyPrice;
     this.loadHistory = options.loadHistory;
     this.settings = options.settings;
+    this.pool = options.pool;
     this.region = options.region;
     this.url = options.url;
     this.clock = options.clock;

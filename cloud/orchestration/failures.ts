@@ -110,7 +110,8 @@ export const stackDialect: Dialect = {
 
 export const stackFailure = failing(stackFailures);
 
-export const badRequest = (text: string): Failure => stackFailure('bad-request', { why: text });
+export { badRequest } from './template/problem.ts';
+
 export const notFound = (entity: string, name: string): Failure =>
   stackFailure('not-found', { entity, name });
 

@@ -1,15 +1,14 @@
 /** Stacks for operators on the machine: what a change would do, and what a stack waits for. */
 import type { StackCore } from './core.ts';
 import { stackFailure } from './failures.ts';
+import { withBudget } from './jobs/compute.ts';
+import { prepareStack } from './jobs/read-stack.ts';
 import { type ReplayView, viewOf as viewOfReplay } from './resources/replay.ts';
-import { isSameDocument, isTemplateText } from './stacks/check-content.ts';
-import { type Content, definitionOf } from './stacks/content.ts';
 import { type Explanation, explainStack } from './stacks/explain.ts';
 import { maskedChanges } from './stacks/masked.ts';
 import { type PlannedChange, planChanges } from './stacks/plan.ts';
 import { replay } from './stacks/replay.ts';
 import type { StackRequest } from './stacks/request.ts';
-import { patched } from './stacks/request-content.ts';
 import { numbered, type StackView, viewOf } from './stacks/view.ts';
 import { authorOf, tokenFor } from './things/rights.ts';
 
@@ -32,9 +31,8 @@ export const stackOperators = (core: StackCore): StackOperators => ({
   explain: async (stack) => await explainStack(await find(core, stack)),
   replay: async (stack, group, days, wanted) => {
     const view = await find(core, stack);
-    const content = patched(asStored(wanted, view.content), view.content);
-    const definition = definitionOf(core, view.stack, content);
-    return viewOfReplay(await replay(view, { group, days, definition, content }));
+    const { definition } = await preparedFor(view, wanted);
+    return viewOfReplay(await replay(view, { group, days, definition }));
   },
 });
 
@@ -44,22 +42,15 @@ export async function planned(
   wanted: StackRequest,
   token: string,
 ): Promise<PlannedChange[]> {
-  const content = patched(asStored(wanted, view.content), view.content);
-  const definition = definitionOf(view.core, view.stack, content);
-  const plan = await planChanges(view, definition, content, token);
-  return maskedChanges(plan, view.definition, definition);
+  return await withBudget(async () => {
+    const { definition, content } = await preparedFor(view, wanted);
+    const plan = await planChanges(view, definition, content, token);
+    return maskedChanges(plan, view.definition, definition);
+  });
 }
 
-/** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */
-function asStored(wanted: StackRequest, { files: stored }: Content): StackRequest {
-  const files = Object.entries(wanted.files ?? {}).map(([name, text]) => {
-    const own = Object.hasOwn(stored, name) ? stored[name] : undefined;
-    const isDocument = isTemplateText(text) || wanted.environment_files?.includes(name);
-    const isSame = own === `\ufeff${text}` || (isDocument && isSameDocument(text, own));
-    return [name, isSame ? own : text];
-  });
-  return { ...wanted, files: Object.fromEntries(files) };
-}
+const preparedFor = ({ core, stack, content }: StackView, wanted: StackRequest) =>
+  prepareStack(core, stack, wanted, { kind: 'plan', former: content });
 
 async function find(core: StackCore, named: string): Promise<StackView> {
   const rows = await core.db

@@ -20,6 +20,7 @@ const entries = [
   'bench/load-worker.ts',
   'cloud/billing/invoices/pdf-thread.ts',
   'cloud/image/content/digest-thread.ts',
+  'cloud/orchestration/jobs/thread.ts',
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
   'proxy/fronts/front-thread.ts',

@@ -1,11 +1,11 @@
 /** What a guest finds at the metadata address of what it is to be set up with, in the form that OpenStack's agents read. */
 import type { StackCore } from '../core.ts';
 import { at, isMap, type ValueMap } from '../template/value.ts';
-import { configView, findConfig } from '../things/configs.ts';
+import { configView } from '../things/configs.ts';
 import { openThing, type ThingRecord } from '../things/state.ts';
 import { collectConfig, metadataAddress } from './address.ts';
 import { answeredAt } from './inputs.ts';
-import { deploymentsOf } from './rows.ts';
+import { configsOfServer } from './rows.ts';
 
 export interface Guest {
   readonly serverId: string;
@@ -17,11 +17,8 @@ export const deploymentPrefix = 'deployment.';
 
 /** Configurations for a server in the order of their names, each as `GET /software_configs/ID` has it. */
 export async function configsFor(core: StackCore, { serverId, projectId }: Guest) {
-  const found = [];
-  for (const { id, config_id: configId } of await deploymentsOf(core.db, projectId, serverId)) {
-    const row = await findConfig(core, projectId, configId);
-    if (row !== undefined) found.push({ id, view: configView(core, row) });
-  }
+  const rows = await configsOfServer(core, projectId, serverId);
+  const found = rows.map((row) => ({ id: row.deployment_id, view: configView(core, row) }));
   return found.sort((one, other) => (one.view.name < other.view.name ? -1 : 1));
 }
 

@@ -1,7 +1,9 @@
 /** Deployments: which configuration a server is to be set up with, by whom it was asked, and what came of it. */
+import { sql } from 'kysely';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
+import { limitExceeded } from '../template/meter.ts';
 import type { ValueMap } from '../template/value.ts';
 
 export interface DeploymentContent {
@@ -33,12 +35,41 @@ export const findDeployment = (
     .where('project_id', '=', projectId)
     .executeTakeFirst();
 
-export const deploymentsOf = (
-  db: Db | Tx,
+const ofServer = (db: Db, projectId: string, serverId: string | undefined) => {
+  const mine = db.selectFrom('stack_deployment as d').where('d.project_id', '=', projectId);
+  return serverId === undefined ? mine : mine.where('d.server_id', '=', serverId);
+};
+
+/** With their inputs and outputs, so their size is checked before they are read. */
+export async function deploymentsOf(
+  core: StackCore,
   projectId: string,
   serverId?: string,
-): Promise<DeploymentRow[]> => {
-  const mine = db.selectFrom('stack_deployment').selectAll().where('project_id', '=', projectId);
-  const wanted = serverId === undefined ? mine : mine.where('server_id', '=', serverId);
-  return wanted.orderBy('created_at_us').orderBy('id').execute();
-};
+): Promise<DeploymentRow[]> {
+  const wanted = ofServer(core.db, projectId, serverId);
+  const size = await wanted.select(sql`sum(length(d.content))`.as('bytes')).executeTakeFirst();
+  checkSize(core, size?.bytes, 'List them by server_id, or delete some.');
+  return await wanted.selectAll().orderBy('created_at_us').orderBy('id').execute();
+}
+
+/** Each deployment of a server with its config, which is repeated for each that uses it. */
+export async function configsOfServer(core: StackCore, projectId: string, serverId: string) {
+  const wanted = ofServer(core.db, projectId, serverId).innerJoin('stack_config as c', (join) =>
+    join.onRef('c.id', '=', 'd.config_id').onRef('c.project_id', '=', 'd.project_id'),
+  );
+  const size = await wanted.select(sql`sum(length(c.content))`.as('bytes')).executeTakeFirst();
+  checkSize(core, size?.bytes, 'Delete some deployments of the server.');
+  return await wanted
+    .selectAll('c')
+    .select('d.id as deployment_id')
+    .orderBy('d.created_at_us')
+    .orderBy('d.id')
+    .execute();
+}
+
+function checkSize({ settings }: StackCore, bytes: unknown, remedy: string): void {
+  if (Number(bytes) > settings.requestBytesMax)
+    throw limitExceeded(
+      `The software deployments have more than ${settings.requestBytesMax} bytes (orchestration.requestBytesMax). ${remedy}`,
+    );
+}

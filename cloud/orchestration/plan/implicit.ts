@@ -1,6 +1,10 @@
 /** What resources need of each other though no template says so: a port needs its network's subnets, a floating address a way in. */
+
 import type { ResourceDefinition } from '../template/definition.ts';
-import { at, isEqual, isList, isMap, type Value } from '../template/value.ts';
+import { spend } from '../template/meter.ts';
+import { at, isList, isMap, type Value } from '../template/value.ts';
+import { ValueSet } from '../template/value-set.ts';
+import { usersOf } from './order.ts';
 
 type Definitions = ReadonlyMap<string, ResourceDefinition>;
 
@@ -11,10 +15,15 @@ export function withImplicit(resources: Definitions): Definitions {
   );
   if (subnets.length === 0 && ways.length === 0) return resources;
   const all = new Map(resources);
+  const users = usersOf(resources);
   for (const one of resources.values()) {
-    const more = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])]
-      .map(({ name }) => name)
-      .filter((name) => name !== one.name && !requires(all, name, one.name));
+    const wanted = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])];
+    if (wanted.length === 0) continue;
+    // Waiting for one of these would close a circle.
+    const later = dependents(users, one.name);
+    const more = wanted.map(({ name }) => name).filter((name) => !later.has(name));
+    spend(wanted.length);
+    for (const name of more) users.get(name)?.push(one.name);
     if (more.length > 0)
       all.set(one.name, { ...one, requires: new Set([...one.requires, ...more]) });
   }
@@ -38,9 +47,11 @@ function subnetsFor(
       : standsFor === 'OS::Nova::Server'
         ? networksOf(at(properties, 'networks'))
         : [];
+  if (networks.length === 0) return [];
+  const named = new ValueSet(networks.filter((one) => one !== undefined));
   return subnets.filter((subnet) => {
     const own = networkOf(subnet.properties);
-    return own !== undefined && networks.some((one) => one !== undefined && isEqual(one, own));
+    return own !== undefined && named.has(own);
   });
 }
 
@@ -52,15 +63,13 @@ const networkOf = (properties: Value): Value | undefined =>
 const networksOf = (given: Value | undefined): (Value | undefined)[] =>
   isList(given) ? given.map(networkOf) : [];
 
-/** Whether the first needs the second, over any others. */
-function requires(
-  all: Definitions,
-  first: string,
-  second: string,
-  seen = new Set<string>(),
-): boolean {
-  if (first === second) return true;
-  if (seen.has(first)) return false;
-  seen.add(first);
-  return [...(all.get(first)?.requires ?? [])].some((name) => requires(all, name, second, seen));
+/** The resource and all that need it, directly or through others. */
+function dependents(users: ReadonlyMap<string, readonly string[]>, name: string): Set<string> {
+  const found = new Set([name]);
+  for (const one of found) {
+    const next = users.get(one) ?? [];
+    spend(1 + next.length / 4);
+    for (const user of next) found.add(user);
+  }
+  return found;
 }

@@ -24,20 +24,28 @@ export type Definitions = ReadonlyMap<string, Wanted>;
 const isReady = (standing: Standing | undefined, revision: number): boolean =>
   standing !== undefined && standing.revision === revision && standing.status === 'COMPLETE';
 
+/** Asked for once for each resource of a stack. */
+const currents = new WeakMap<readonly Standing[], ReadonlyMap<string, Standing>>();
+
 export function currentOf<T extends Standing>(standings: readonly T[]): ReadonlyMap<string, T> {
-  return new Map(standings.filter((one) => one.isCurrent).map((one) => [one.name, one]));
+  const known =
+    currents.get(standings) ??
+    new Map(standings.filter((one) => one.isCurrent).map((one) => [one.name, one]));
+  currents.set(standings, known);
+  return known as ReadonlyMap<string, T>;
+}
+
+/** For each resource, those that require it. */
+export function usersOf(wanted: Definitions): Map<string, string[]> {
+  const users = new Map([...wanted.keys()].map((name) => [name, [] as string[]]));
+  for (const [name, { requires }] of wanted)
+    for (const other of requires) users.get(other)?.push(name);
+  return users;
 }
 
 /** Who is required requires instead: what uses others stops before them. */
-export function reversed(wanted: Definitions): Definitions {
-  const names = [...wanted.keys()];
-  return new Map(
-    names.map((name) => [
-      name,
-      { requires: new Set(names.filter((other) => wanted.get(other)?.requires.has(name))) },
-    ]),
-  );
-}
+export const reversed = (wanted: Definitions): Definitions =>
+  new Map([...usersOf(wanted)].map(([name, users]) => [name, { requires: new Set(users) }]));
 
 /** Nobody waits for anybody: where things are only looked at, what is wrong with one hides no other. */
 export const apart = (wanted: Definitions): Definitions =>

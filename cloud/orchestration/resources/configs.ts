@@ -3,6 +3,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
+import { checkQuota } from '../deployments/quota.ts';
 import { notFound } from '../failures.ts';
 import { projectOf } from '../stacks/find.ts';
 import type { ConfigRow } from '../tables.ts';
@@ -29,19 +30,7 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
       ...{ method: 'GET', path: '/software_configs', policy: 'software_configs:index' },
-      handle: async (request) => {
-        const marker = request.query.get('marker');
-        const rows = await core.db
-          .selectFrom('stack_config')
-          .selectAll()
-          .where('project_id', '=', projectOf(request))
-          .orderBy('created_at_us')
-          .orderBy('id')
-          .execute();
-        const from = marker === null ? 0 : rows.findIndex(({ id }) => id === marker) + 1;
-        const page = rows.slice(from, from + (countAsked(request, 'limit') ?? 1_000));
-        return { body: { software_configs: page.map(configSummary) } };
-      },
+      handle: async (request) => ({ body: { software_configs: await listed(core, request) } }),
     }),
     route({
       ...{
@@ -64,7 +53,10 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
             options: (options ?? {}) as Value,
           },
         });
-        await core.db.insertInto('stack_config').values(row).execute();
+        await core.change(async (tx) => {
+          await checkQuota(core, tx, 'stack_config', row.project_id);
+          await tx.insertInto('stack_config').values(row).execute();
+        });
         return { body: detail(row) };
       },
     }),
@@ -85,4 +77,25 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
   ];
+}
+
+const pageMax = 1_000;
+
+/** Without their contents. A marker that is not found lists from the beginning. */
+async function listed(core: StackCore, request: Request) {
+  const mine = core.db
+    .selectFrom('stack_config')
+    .select(['id', 'name', 'group_name', 'created_at_us'])
+    .where('project_id', '=', projectOf(request));
+  const id = request.query.get('marker');
+  const marker = id === null ? undefined : await mine.where('id', '=', id).executeTakeFirst();
+  const later =
+    marker === undefined
+      ? mine
+      : mine.where(({ eb, refTuple, tuple }) =>
+          eb(refTuple('created_at_us', 'id'), '>', tuple(marker.created_at_us, marker.id)),
+        );
+  const limit = countAsked(request, 'limit') ?? pageMax;
+  const rows = await later.orderBy('created_at_us').orderBy('id').limit(limit).execute();
+  return rows.map(configSummary);
 }

@@ -4,6 +4,7 @@ import type { Route } from '#cloud/api';
 import { parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { configsFor } from '../deployments/guests.ts';
+import { checkQuota } from '../deployments/quota.ts';
 import {
   deploymentsOf,
   findDeployment,
@@ -80,7 +81,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       ...{ method: 'GET', path: all, policy },
       handle: async (request) => {
         const server = request.query.get('server_id') ?? undefined;
-        const rows = await deploymentsOf(core.db, projectOf(request), server);
+        const rows = await deploymentsOf(core, projectOf(request), server);
         return { body: { software_deployments: rows.map(view) } };
       },
     }),
@@ -95,7 +96,10 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
           ...{ created_at_us: core.nowUs(), updated_at_us: null },
         };
         const row = await changed(fresh, request.body);
-        await core.db.insertInto('stack_deployment').values(row).execute();
+        await core.change(async (tx) => {
+          await checkQuota(core, tx, 'stack_deployment', row.project_id);
+          await tx.insertInto('stack_deployment').values(row).execute();
+        });
         return { body: { software_deployment: view(row) } };
       },
     }),

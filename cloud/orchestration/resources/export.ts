@@ -1,8 +1,10 @@
 /** A stack as data: to be looked at, or to let its resources go on without it; and what has no stack, as data for one. */
+
 import type { Route } from '#cloud/api';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
+import { forAnswer } from '../jobs/compute.ts';
 import { ofStack, writeEvents } from '../stacks/events.ts';
 import { liveStackOf, projectOf, viewFor } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
@@ -64,7 +66,10 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
       ...{ metadata: state.metadata, resource_data: state.data },
       ...(within === undefined
         ? {}
-        : { template: within.definition.template.data, resources: await resourcesOf(within) }),
+        : {
+            template: forAnswer(core, within.definition.template.data),
+            resources: await resourcesOf(within),
+          }),
     };
   }
   return all;

@@ -3,12 +3,11 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { parameter, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { definitionOf } from '../stacks/content.ts';
+import { prepareStack } from '../jobs/read-stack.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { viewFor } from '../stacks/find.ts';
 import { type Replay, replay } from '../stacks/replay.ts';
 import { StackBody } from '../stacks/request.ts';
-import { patched } from '../stacks/request-content.ts';
 
 /** As long as the measures of a minute are kept. */
 export const replayDaysUsual = 7;
@@ -29,12 +28,13 @@ export const replayRoute = (core: StackCore): Route<StackCaller> =>
     body: Body,
     handle: async (request) => {
       const view = await viewFor(core, request);
-      const content = patched(await fetched(core, request), view.content);
+      const body = await fetched(core, request);
+      const intent = { kind: 'plan', former: view.content } as const;
+      const { definition } = await prepareStack(core, view.stack, body, intent);
       const found = await replay(view, {
         group: parameter(request, 'resource_name'),
         days: request.body.days ?? replayDaysUsual,
-        definition: definitionOf(core, view.stack, content),
-        content,
+        definition,
       });
       return { body: { replay: viewOf(found) } };
     },

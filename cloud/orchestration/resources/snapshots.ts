@@ -5,9 +5,10 @@ import type { Route } from '#cloud/api';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
+import { forAnswer } from '../jobs/compute.ts';
+import { definedAsStored } from '../jobs/read-stack.ts';
 import { jointAuthor, visitedContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
-import { definitionOf } from '../stacks/content.ts';
 import { liveStackOf, stackOf } from '../stacks/find.ts';
 import {
   beginSnapshot,
@@ -44,7 +45,9 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       handle: async (request) => {
         const stack = await stackOf(core, request);
         const rows = await snapshotsOf(core, stack.id);
-        return { body: { snapshots: rows.map((row) => viewOf(core, stack, row)) } };
+        const snapshots = [];
+        for (const row of rows) snapshots.push(forAnswer(core, await viewOf(core, stack, row)));
+        return { body: { snapshots } };
       },
     }),
     route({
@@ -53,14 +56,14 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         const stack = await liveStackOf(core, request);
         const row = await take(core, request, stack, request.body?.name ?? null);
         // Bare, unlike that of every other answer: clients print its fields.
-        return { body: viewOf(core, stack, row) };
+        return { body: await viewOf(core, stack, row) };
       },
     }),
     route({
       ...{ method: 'GET', path: one, policy: 'stacks:show_snapshot' },
       handle: async (request) => {
         const { stack, row } = await find(core, request);
-        return { body: { snapshot: viewOf(core, stack, row) } };
+        return { body: { snapshot: await viewOf(core, stack, row) } };
       },
     }),
     route({
@@ -147,9 +150,9 @@ async function restore(core: StackCore, request: Request): Promise<void> {
   }));
 }
 
-function viewOf(core: StackCore, stack: StackRow, row: SnapshotRow) {
+async function viewOf(core: StackCore, stack: StackRow, row: SnapshotRow) {
   const { content, resources } = openSnapshot(core, row);
-  const { template } = definitionOf(core, stack, content);
+  const { template } = await definedAsStored({ core, stack }, content);
   const hidden = [...template.parameters.values()].filter((parameter_) => parameter_.hidden);
   const all = Object.entries(resources).map(([name, { type, physicalId, kept }]) => [
     name,

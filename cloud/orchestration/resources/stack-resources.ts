@@ -1,4 +1,5 @@
 /** The resources of a stack: listed, shown, signalled, and marked as broken. */
+
 import Type from 'typebox';
 import { type Route, routesFor } from '#cloud/api';
 import {
@@ -13,7 +14,8 @@ import {
 import type { StackCore } from '../core.ts';
 import { deploymentsShown, isSetUp } from '../deployments/guests.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
-import { currentOf } from '../plan/order.ts';
+import { forAnswer } from '../jobs/compute.ts';
+import { currentOf, usersOf } from '../plan/order.ts';
 import { signalAddresses, signalledBy } from '../signals/caller.ts';
 import { deliverSignal } from '../signals/deliver.ts';
 import { clearHook, hookToClear } from '../signals/hooks.ts';
@@ -53,7 +55,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         const resource =
           one === undefined
             ? await detailed(request, view, thingIn(view, request))
-            : awaitedView(request, view.stack, one, requiredBy(view, waiting, one.name));
+            : awaitedView(request, view.stack, one, usersIn(view, waiting)(one.name));
         return { body: { resource } };
       },
     }),
@@ -123,15 +125,14 @@ function notBegun({ stack, definition, things }: StackView): readonly ResourceDe
   return [...definition.resources.values()].filter(({ name }) => !current.has(name));
 }
 
-/** Who needs the one of this name, `waiting` ones too. */
-const requiredBy = (
-  { things }: StackView,
-  waiting: readonly ResourceDefinition[],
-  name: string,
-): readonly string[] => [
-  ...things.filter((one) => one.isCurrent && one.requires.includes(name)).map((one) => one.name),
-  ...waiting.filter(({ requires }) => requires.has(name)).map((one) => one.name),
-];
+/** For each resource, those that need it, `waiting` ones too. */
+function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) {
+  const all = [...things.filter((one) => one.isCurrent), ...waiting];
+  const users = usersOf(
+    new Map(all.map(({ name, requires }) => [name, { requires: new Set(requires) }])),
+  );
+  return (name: string): readonly string[] => users.get(name) ?? [];
+}
 
 /** With those of the stacks within, as deep as is asked for. */
 async function listed(
@@ -142,23 +143,22 @@ async function listed(
   const { core, stack } = view;
   const all = [];
   const waiting = notBegun(view);
+  const requiredBy = usersIn(view, waiting);
   const withDetail = isAsked(request, 'with_detail');
   for (const thing of currentOf(view.things).values()) {
     const nested = await findStack(core, thing.id);
-    const detail = withDetail ? await attributesOf(request, view, thing) : {};
+    const detail = withDetail ? forAnswer(core, await attributesOf(request, view, thing)) : {};
     all.push(
       resourceView(request, stack, thing, {
         nested,
-        requiredBy: requiredBy(view, waiting, thing.name),
+        requiredBy: requiredBy(thing.name),
         ...detail,
       }),
     );
     if (nested !== undefined && depth > 0)
       all.push(...(await listed(request, await viewOf(core, nested), depth - 1)));
   }
-  const later = waiting.map((one) =>
-    awaitedView(request, stack, one, requiredBy(view, waiting, one.name)),
-  );
+  const later = waiting.map((one) => awaitedView(request, stack, one, requiredBy(one.name)));
   return [...all, ...later];
 }
 
@@ -199,7 +199,7 @@ async function detailed(request: Request, view: StackView, thing: ThingRecord) {
   const nested = await findStack(view.core, thing.id);
   const parts = {
     nested,
-    requiredBy: requiredBy(view, notBegun(view), thing.name),
+    requiredBy: usersIn(view, notBegun(view))(thing.name),
     ...(await attributesOf(request, view, thing)),
   };
   return resourceView(request, view.stack, thing, parts);

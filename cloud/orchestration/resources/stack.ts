@@ -4,16 +4,16 @@ import type { Route } from '#cloud/api';
 import { callerOf, isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
+import { prepareStack } from '../jobs/read-stack.ts';
 import { jointAuthor, keepsContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
-import { type Content, contentOf, definitionOf, emptied } from '../stacks/content.ts';
+import { type Content, contentOf, emptied } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { liveStackOf, stackOf, viewFor, wantedFor } from '../stacks/find.ts';
 import { harmView } from '../stacks/losses.ts';
 import { maskedChanges } from '../stacks/masked.ts';
 import { type PlannedChange, planChanges } from '../stacks/plan.ts';
 import { StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
-import { contentFrom, patched } from '../stacks/request-content.ts';
 import { refuseImmutable, validateStack } from '../stacks/validate.ts';
 import { numbered, viewOf, type WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
@@ -97,13 +97,15 @@ async function wantedBy(core: StackCore, request: Request<StackRequest>, isPatch
       ? await jointAuthor(core, caller, authorOf(view))
       : delegation;
   const token = author === delegation ? caller.token : await tokenFor(core, author, { delegation });
+  const intent = { kind: isPatch ? 'patch' : 'update', former: view.content } as const;
+  const prepared = await prepareStack(core, stack, body, intent);
+  await validateStack(core, token, prepared);
+  const { definition } = prepared;
   const content: Content = {
-    ...(isPatch ? patched(body, view.content) : contentFrom(body, view.content)),
-    ...(body.converge === true ? { converge: true } : {}),
+    ...prepared.content,
+    ...(body.converge === true && { converge: true }),
     author,
   };
-  const definition = definitionOf(core, stack, content);
-  await validateStack(core, token, definition, content);
   if (stack.action !== 'DELETE') refuseImmutable(view.definition, definition);
   return { view, definition, content, token };
 }

@@ -1,4 +1,5 @@
 /** Stacks of a project: listed, created, previewed, and found by their names. */
+
 import type { Route } from '#cloud/api';
 import {
   callerOf,
@@ -11,16 +12,15 @@ import {
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
-import { adoptedFrom, refuseUnadoptable } from '../stacks/adopt.ts';
+import { forAnswer } from '../jobs/compute.ts';
+import { prepareStack } from '../jobs/read-stack.ts';
 import { createStack } from '../stacks/change.ts';
-import { definitionOf } from '../stacks/content.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { lookUp, projectOf } from '../stacks/find.ts';
 import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
-import { contentFrom } from '../stacks/request-content.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
-import { numbered, viewOf } from '../stacks/view.ts';
+import { numbered, wantedOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { linkTo, stackDetail, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
@@ -44,7 +44,7 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
         const rows = await select(core, request, false);
         const stacks = [];
         for (const row of rows.slice(0, 100))
-          stacks.push(stackDetail(request, await viewOf(core, row)));
+          stacks.push(forAnswer(core, stackDetail(request, await wantedOf(core, row))));
         return { body: { stacks } };
       },
     }),
@@ -203,13 +203,12 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   if (body.converge === true)
     throw badRequest('converge flag only supported in stack update (or update preview) request.');
   const isAdopted = Boolean(body.adopt_stack_data);
-  const content = isAdopted ? adoptedFrom(body) : contentFrom(body);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   const projectId = projectOf(request);
   const place = { id: core.newId(), name, project_id: projectId };
-  const definition = definitionOf(core, place, content);
-  await validateStack(core, caller.token, definition, content);
-  if (isAdopted) refuseUnadoptable(definition, content);
+  const prepared = await prepareStack(core, place, body, { kind: isAdopted ? 'adopt' : 'create' });
+  await validateStack(core, caller.token, prepared);
+  const { content } = prepared;
   const delegation = await core.delegations.delegate(caller.token);
   const stack = await core.change((tx) =>
     createStack(

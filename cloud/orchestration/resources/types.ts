@@ -3,22 +3,16 @@ import type { Route } from '#cloud/api';
 import { isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
-import type { Content } from '../stacks/content.ts';
+import { compute } from '../jobs/compute.ts';
+import { typeNamesJob, validateJob } from '../jobs/validate.ts';
 import { fetched } from '../stacks/fetched.ts';
-import { StackBody } from '../stacks/request.ts';
-import { contentFrom } from '../stacks/request-content.ts';
+import { projectOf } from '../stacks/find.ts';
+import { StackBody, type StackRequest } from '../stacks/request.ts';
 import { cfnFormats, cfnFunctions } from '../template/cloud-formation.ts';
 import type { Constraint } from '../template/constraints.ts';
-import { type Environment, typeFor as standsFor, typeFor } from '../template/environment.ts';
+import { typeFor } from '../template/environment.ts';
 import { describeFunction } from '../template/functions/descriptions.ts';
-import { knownOf } from '../template/known.ts';
-import type { Parameter } from '../template/parameters.ts';
-import { startMatcher } from '../template/patterns.ts';
-import { problem } from '../template/problem.ts';
-import { readTemplate } from '../template/template.ts';
-import { at, isMap, type Value } from '../template/value.ts';
 import { findVersion, functionNames, versions } from '../template/versions.ts';
-import { typeOf } from '../things/types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Property, Schema } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
@@ -33,7 +27,7 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
       method: 'GET',
       path: '/resource_types',
       policy: 'stacks:list_resource_types',
-      handle: listTypes,
+      handle: (request) => listTypes(core, request),
     }),
     route({
       ...{ method: 'GET', path: '/resource_types/:type_name', policy: 'stacks:resource_schema' },
@@ -72,26 +66,22 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
     route({
       ...{ method: 'POST', path: '/validate', policy: 'stacks:validate_template', body: StackBody },
       isQuestion: true,
-      handle: async (request) => ({
-        body: validated(request, contentFrom(await fetched(core, request))),
-      }),
+      handle: (request) => validate(core, request),
     }),
   ];
 }
 
 const supportStatuses = ['UNKNOWN', 'SUPPORTED', 'DEPRECATED', 'UNSUPPORTED', 'HIDDEN'];
 
-function listTypes(request: Request) {
+async function listTypes(core: StackCore, request: Request) {
   const { query } = request;
   refuseUnknownFilters(query, ['name', 'support_status', 'with_description']);
   const status = query.get('support_status') || 'SUPPORTED';
   if (!supportStatuses.includes(status))
     throw badRequest(`Invalid support status and should be one of ${supportStatuses.join(', ')}`);
-  // Heat takes a pattern for the beginning of the name; a part of the name counts here too.
-  const name = query.get('name') ?? '';
-  const matches = startMatcher(name);
-  const fits = (one: string) => one.includes(name) || matches(one);
-  const found = status === 'SUPPORTED' ? [...resourceTypes.keys()].sort().filter(fits) : [];
+  const stack = { project_id: projectOf(request) };
+  const named = await compute({ core, stack }, typeNamesJob, query.get('name') ?? '');
+  const found = status === 'SUPPORTED' ? named : [];
   const types = isAsked(request, 'with_description')
     ? found.map((one) => ({ resource_type: one, description: '' }))
     : found;
@@ -215,126 +205,10 @@ const templateOf = ({ name, properties, attributes }: ResourceType) => ({
   ),
 });
 
-interface NestedView {
-  readonly resource: string;
-  readonly Type: string;
-}
-
-const nestedMax = 5;
-
-const apiTypes = {
-  ...{ string: 'String', number: 'Number', boolean: 'Boolean' },
-  ...{ comma_delimited_list: 'CommaDelimitedList', json: 'Json' },
-} as const;
-
-function parameterView(parameter_: Parameter, given: unknown) {
-  const { constraints } = parameter_;
-  const bounds = constraints.flatMap(
-    ({
-      length,
-      range,
-      modulo,
-      allowed_values: values,
-      allowed_pattern: pattern,
-      custom_constraint: custom,
-    }) => [
-      ...(length === undefined ? [] : [{ MinLength: length.min, MaxLength: length.max }]),
-      ...(range === undefined ? [] : [{ MinValue: range.min, MaxValue: range.max }]),
-      ...(modulo === undefined ? [] : [{ Step: modulo.step, Offset: modulo.offset }]),
-      ...(values === undefined ? [] : [{ AllowedValues: values }]),
-      ...(pattern === undefined ? [] : [{ AllowedPattern: pattern }]),
-      ...(custom === undefined ? [] : [{ CustomConstraint: custom }]),
-    ],
-  );
-  const said = constraints.flatMap(({ description }) =>
-    description === undefined ? [] : [description],
-  );
-  return {
-    ...{ Type: apiTypes[parameter_.type], Description: parameter_.description },
-    ...{ NoEcho: String(parameter_.hidden), Label: parameter_.label },
-    ...(parameter_.default === undefined ? {} : { Default: parameter_.default }),
-    ...(given === undefined ? {} : { Value: given }),
-    ...(parameter_.tags.length === 0 ? {} : { Tags: parameter_.tags }),
-    ...Object.assign({}, ...bounds),
-    ...(said.length === 0 ? {} : { ConstraintDescription: said.join(' ') }),
-  };
-}
-
-/** What a template asks for; nobody has to give its parameters for that. */
-function validated(request: Request, content: Content) {
-  const { environment } = content;
-  const within = nestedIn(content);
-  const registered = Object.fromEntries(within.map(({ Type }) => [Type, Type]));
-  return {
-    ...templateView(content),
-    ...(isAsked(request, 'show_nested') && within.length > 0
-      ? {
-          NestedParameters: Object.fromEntries(
-            within.map(({ resource, ...view }) => [resource, view]),
-          ),
-        }
-      : {}),
-    Environment: environmentView({
-      ...environment,
-      resource_registry: { ...registered, ...environment.resource_registry },
-    }),
-  };
-}
-
-function templateView({ template: given, environment, files }: Content) {
-  const template = readTemplate(given);
-  for (const [name, resource] of Object.entries(template.resources))
-    typeIn(resource, name, environment, files);
-  const { parameters } = environment;
-  return {
-    Description: template.description,
-    Parameters: Object.fromEntries(
-      [...template.parameters.values()].map((one) => [
-        one.name,
-        parameterView(one, at(parameters, one.name)),
-      ]),
-    ),
-    ...(template.groups.length === 0 ? {} : { ParameterGroups: template.groups }),
-  };
-}
-
-function typeIn(
-  resource: Value,
-  name: string,
-  { resource_registry: registry }: Environment,
-  files: Content['files'],
-) {
-  const type = isMap(resource) ? at(resource, 'type') : undefined;
-  if (typeof type !== 'string')
-    throw problem('Each resource must contain a type key.', undefined, ['resources', name]);
-  const found = standsFor(registry, type, name);
-  typeOf({ type, standsFor: found }, files);
-  return found;
-}
-
-/** Resources that are templates themselves, with what those ask for, as deep as they go. */
-function nestedIn({ template: text, environment, files }: Content, depth = 0): NestedView[] {
-  if (depth > nestedMax) return [];
-  const template = readTemplate(text);
-  return Object.entries(template.resources).flatMap(([resource, given]) => {
-    const type = typeIn(given, resource, environment, files);
-    const source = Object.hasOwn(files, type) ? files[type] : undefined;
-    if (source === undefined) return [];
-    const properties = isMap(given) ? at(given, 'properties') : undefined;
-    const parameters = isMap(properties) ? knownOf(properties, template, environment, files) : {};
-    const content = { template: source, files, environment: { ...environment, parameters } };
-    const within = nestedIn(content, depth + 1);
-    return [
-      {
-        ...{ resource, Type: type, ...templateView(content) },
-        ...(within.length === 0
-          ? {}
-          : {
-              NestedParameters: Object.fromEntries(
-                within.map(({ resource: name, ...view }) => [name, view]),
-              ),
-            }),
-      },
-    ];
-  });
+async function validate(core: StackCore, request: Request<StackRequest>) {
+  const body = await fetched(core, request);
+  const stack = { project_id: projectOf(request) };
+  const input = { body, showsNested: isAsked(request, 'show_nested') };
+  const { view, environment } = await compute({ core, stack }, validateJob, input);
+  return { body: { ...view, Environment: environmentView(environment) } };
 }

@@ -1,7 +1,10 @@
 /** Gives a signal to the resource that waits for it, and wakes its stack. */
+
 import type { StackCore } from '../core.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { notFound, stackFailure } from '../failures.ts';
+import { refuseDeep } from '../jobs/transfer.ts';
+import { limitExceeded } from '../template/meter.ts';
 import type { Value } from '../template/value.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
 import { typeOf } from '../things/types.ts';
@@ -9,11 +12,15 @@ import type { Signalled } from './caller.ts';
 import { scaleBy } from './scale.ts';
 import { tellOf } from './tell.ts';
 
+/** Of all that one resource keeps. */
+const signalBytesMax = 4 * 2 ** 20;
+
 export async function deliverSignal(
   core: StackCore,
   { view, thing }: Signalled,
   details: Value,
 ): Promise<void> {
+  refuseDeep(details);
   const type = typeOf(
     { type: thing.row.type, standsFor: thing.row.stands_for },
     view.content.files,
@@ -34,6 +41,8 @@ export async function deliverSignal(
     if (row === undefined) throw notFound('Resource', thing.name);
     const now = openThing(core.sealer, row);
     const { data, reason } = receive(now.state.data, details);
+    if (JSON.stringify(data).length > signalBytesMax)
+      throw limitExceeded(`The signals to ${thing.name} have more than ${signalBytesMax} bytes.`);
     const { state } = sealedRow(core.sealer, withChange(now, {}, { data }));
     await tx.updateTable('stack_resource').set({ state }).where('id', '=', thing.id).execute();
     await tellOf(core, tx, row, reason);

@@ -4,13 +4,14 @@ import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { rootAuthor } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
+import { contentWithin } from '../stacks/content.ts';
 import { statusOf } from '../stacks/status.ts';
 import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
-import { contentWithin } from '../things/nested.ts';
 import { authorOf, authorOfApplied, weaker } from '../things/rights.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
+import { rootOf, treeSizeOf } from '../things/tree-size.ts';
 import { resourceTypes } from '../types/all.ts';
 import {
   adjusted,
@@ -139,13 +140,16 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   if (leftS > 0) return only(`${group.name} was scaled a moment ago and rests for ${leftS} s`);
   const before = members.names.length;
   const wanted = resized(members, adjusted(before, propertiesOf(policy)), properties);
-  const most = affordable(before, priced, properties);
+  const paid = affordable(before, priced, properties);
+  const room = wanted.names.length > before ? await roomFor(view, tx, group, before) : before;
+  const most = Math.min(paid, room);
   const next = wanted.names.length > most ? resized(members, most, properties) : wanted;
   const after = next.names.length;
-  const limit =
-    after === wanted.names.length
-      ? ''
-      : `, since ${wanted.names.length} would cost more than ${textOf(at(properties, 'hourly_price_max') ?? '')} an hour`;
+  const why =
+    room < paid
+      ? 'exceed the limits of a stack (orchestration.resourcesPerStack, orchestration.requestBytesMax)'
+      : `cost more than ${textOf(at(properties, 'hourly_price_max') ?? '')} an hour`;
+  const limit = after === wanted.names.length ? '' : `, since ${wanted.names.length} would ${why}`;
   if (before === after) return only(`${group.name} has ${after} already${limit}`);
   const leaving = withLeaving(group, members, next, nowMs);
   await reviseGroup(view, tx, group, [...leaving.names, ...next.names]);
@@ -155,6 +159,23 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
     said: `${group.name} goes from ${before} to ${after}${limit}`,
     data: { [scaledKey]: nowMs },
   };
+}
+
+/** How many members the group can have, if new ones are as large as those that it has. */
+async function roomFor(
+  { core, stack }: StackView,
+  tx: Tx,
+  group: ThingRecord,
+  count: number,
+): Promise<number> {
+  const { resourcesPerStack: max, requestBytesMax } = core.settings;
+  const memberBytes = JSON.stringify(at(propertiesOf(group), 'resource') ?? {}).length;
+  const byBytes = Math.max(count, Math.floor(requestBytesMax / 2 / memberBytes));
+  if (max < 0) return byBytes;
+  const all = await treeSizeOf(tx, (await rootOf(tx, stack)).id);
+  const own = await treeSizeOf(tx, group.id);
+  const each = Math.max(1, Math.ceil(own.wanted / Math.max(1, count)));
+  return Math.min(byBytes, count + Math.max(0, Math.floor((max - all.wanted) / each)));
 }
 
 /** Those who are not listed any more stay for a while, if the group says so. */

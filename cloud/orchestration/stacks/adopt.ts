@@ -1,20 +1,23 @@
 /** A stack made of what is there already: data that `stack abandon` or `stack export` has given, here or in another cloud. */
-import { badRequest } from '../failures.ts';
+
+import { contentFrom } from '../jobs/request-content.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { mergeEnvironments, readEnvironment } from '../template/environment.ts';
-import { placed, problem } from '../template/problem.ts';
+import { spendOn } from '../template/meter.ts';
+import { badRequest, placed, problem } from '../template/problem.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
 import { typeOf } from '../things/types.ts';
 import type { ResourceType } from '../types/type.ts';
 import type { Content } from './content.ts';
 import type { StackRequest } from './request.ts';
-import { contentFrom } from './request-content.ts';
 
 /** What the request sends beside the data rules over it. */
 export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest): Content {
   const data =
-    typeof given === 'string' ? parseYaml(given, { what: 'adopt data' }).value : (given as Value);
+    typeof given === 'string'
+      ? parseYaml(given, { what: 'adopt data' }).value
+      : spendOn(given as Value);
   if (!isMap(data)) throw badRequest('Invalid adopt data: it is no map');
   const map = (name: string): ValueMap => {
     const section = at(data, name) ?? {};
@@ -23,6 +26,8 @@ export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest):
   };
   const template = at(data, 'template');
   if (template === undefined) throw badRequest('Invalid adopt data: it has no template');
+  if (Object.values(map('files')).some((text) => typeof text !== 'string'))
+    throw badRequest('Invalid adopt data: "files" must map names to strings');
   const files = { ...map('files'), ...body.files } as Readonly<Record<string, string>>;
   const environment = mergeEnvironments(
     readEnvironment(at(data, 'environment')),

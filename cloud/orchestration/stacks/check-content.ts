@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import { checkTemplate } from '../template/checks/check-template.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { typeFor } from '../template/environment.ts';
-import { lined, placed, problem } from '../template/problem.ts';
+import { isLimit, lined, placed, problem } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
@@ -51,7 +51,7 @@ export function isSameDocument(one: Value, other: Value | undefined): boolean {
     const value = read(one);
     return isMap(value) && isEqual(value, read(other));
   } catch (error) {
-    if (isFailure(error, 'invalid')) return false;
+    if (isFailure(error, 'invalid') && !isLimit(error)) return false;
     throw error;
   }
 }

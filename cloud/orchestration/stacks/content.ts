@@ -1,14 +1,16 @@
 /** What a revision of a stack is made of, as people gave it. */
+
 import { createHash } from 'node:crypto';
 import type { Db, Sealing, StackCore, Tx } from '../core.ts';
 import { withImplicit } from '../plan/implicit.ts';
 import type { StackRow } from '../tables.ts';
 import { defineStack, type StackDefinition } from '../template/definition.ts';
 import { editionOf } from '../template/edition.ts';
-import type { Environment } from '../template/environment.ts';
+import { type Environment, registryWithin } from '../template/environment.ts';
 import { parseJson } from '../template/json.ts';
 import { readTemplate } from '../template/template.ts';
-import { jsonOf, type Value, type ValueMap } from '../template/value.ts';
+import { at, isMap, jsonOf, type Value, type ValueMap } from '../template/value.ts';
+import type { NestedStack } from '../types/type.ts';
 
 export interface Content {
   /** Text, or what was text. */
@@ -42,6 +44,29 @@ export interface Content {
 /** Without what one revision alone was for. */
 export function lasting({ template, environment, files, facade, author }: Content): Content {
   return { template, environment, files, ...(facade && { facade }), ...(author && { author }) };
+}
+
+/**
+ * Types, defaults and files are those of the stack around it; parameters are its own. So is what it is made of or goes back to, where the stack around
+ * it is adopted or restored.
+ */
+export function contentWithin(
+  { environment, files, ...around }: Content,
+  { template, parameters }: NestedStack,
+  resource: string,
+  action?: string,
+): Content {
+  const registry = registryWithin(environment.resource_registry, resource, editionOf(environment));
+  const known = at(around.adopt ?? {}, resource);
+  const adopt = action === 'ADOPT' && isMap(known) ? at(known, 'resources') : undefined;
+  const restore = action === 'RESTORE' ? at(around.restore ?? {}, resource) : undefined;
+  return {
+    ...{ template, files },
+    environment: { ...environment, parameters, resource_registry: registry },
+    ...(isMap(adopt) ? { adopt } : {}),
+    ...(isMap(restore) ? { restore } : {}),
+    ...(around.converge === true && action === 'UPDATE' ? { converge: true } : {}),
+  };
 }
 
 /** What stacks within get beside their own template and parameters. */
@@ -91,9 +116,12 @@ export const emptied = (content: Content): Content => ({
   ...(content.author && { author: content.author }),
 });
 
+export type StackIdentity = Pick<StackRow, 'id' | 'name' | 'project_id'>;
+
+/** For use within a job; elsewhere `defined` (`jobs/read-stack.ts`) runs it. */
 export function definitionOf(
   core: Pick<StackCore, 'region'>,
-  stack: Pick<StackRow, 'id' | 'name' | 'project_id'>,
+  stack: StackIdentity,
   { template, environment, files, facade }: Content,
 ): StackDefinition {
   const definition = defineStack({

@@ -1,15 +1,11 @@
 /** Stacks that an earlier version stored, and that would now be refused or evaluated to other values. */
-import { type DoubtfulDocument, type DoubtfulSource, isFailure } from '#common';
+import { type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
+import { compute } from '../jobs/compute.ts';
+import { doubtJob } from '../jobs/doubt.ts';
 import type { StackRow } from '../tables.ts';
-import { checkEnvironment } from '../template/checks/check-environment.ts';
-import { nothingYet, type StackDefinition } from '../template/definition.ts';
-import { editionOf, newestEdition } from '../template/edition.ts';
-import { Unknown } from '../template/language.ts';
-import { type Path, pathText } from '../template/problem.ts';
-import { at, isEqual, isMap, type Value } from '../template/value.ts';
-import { checkTemplates } from './check-content.ts';
-import { type Content, contentOf, definitionOf } from './content.ts';
+import { isLimit } from '../template/problem.ts';
+import { contentOf } from './content.ts';
 import { numbered } from './view.ts';
 
 const pageMax = 50;
@@ -26,7 +22,7 @@ export const doubtfulStacks = (core: StackCore): DoubtfulSource =>
         .limit(pageMax)
         .execute();
       for (const stack of rows.map(numbered)) {
-        const cause = doubtAbout(core, stack, await contentOf(core, stack.id, stack.wanted));
+        const cause = await doubtAbout(core, stack);
         if (cause !== undefined)
           yield {
             resource: `stack ${stack.name} (${stack.id}) of project ${stack.project_id}`,
@@ -37,73 +33,16 @@ export const doubtfulStacks = (core: StackCore): DoubtfulSource =>
         after = stack.id;
       }
       if (rows.length < pageMax) return;
-      // Templates are parsed in this process: let it serve requests between pages.
       await core.clock.sleep(1);
     }
   };
 
-/** Quotes no value of a parameter: they may be secrets. */
-function doubtAbout(core: StackCore, stack: StackRow, content: Content): string | undefined {
-  const newest = {
-    ...content,
-    environment: { ...content.environment, edition: newestEdition },
-  } as const;
-  const isEarlier = editionOf(content.environment) !== newestEdition;
-  // What a nested stack is made of is checked with its parent.
-  const refusal =
-    stack.parent_id !== null
-      ? undefined
-      : refusalOf(() => {
-          checkEnvironment(content.environment);
-          if (isEarlier) checkTemplates(newest);
-        });
-  if (refusal !== undefined) return `Part of it is ignored, and would now be refused: ${refusal}`;
-  if (!isEarlier) return undefined;
-  let place: Path | undefined;
-  const undefinable = refusalOf(() => {
-    place = firstDifference(definitionOf(core, stack, content), definitionOf(core, stack, newest));
-  });
-  if (undefinable !== undefined)
-    return 'Its parameters or conditions would now be refused; `pileus stack plan` with a changed template says why';
-  return place && `${pathText(place)} was evaluated to another value than Heat gives`;
-}
-
-function refusalOf(check: () => void): string | undefined {
+async function doubtAbout(core: StackCore, stack: StackRow): Promise<string | undefined> {
+  const content = await contentOf(core, stack.id, stack.wanted);
   try {
-    check();
-    return undefined;
+    return await compute({ core, stack }, doubtJob, { region: core.region, stack, content });
   } catch (error) {
-    if (isFailure(error, 'invalid')) return error.message;
-    throw error;
-  }
-}
-
-/** Among the values that do not depend on a resource. */
-function firstDifference(before: StackDefinition, after: StackDefinition): Path | undefined {
-  const differs = (path: Path, one: Value | undefined, other: Value | undefined) =>
-    !isEqual(outcomeOf(before, one, path), outcomeOf(after, other, path));
-  for (const name of new Set([...before.resources.keys(), ...after.resources.keys()])) {
-    const [one, other] = [before.resources.get(name), after.resources.get(name)];
-    if (one === undefined || one.standsFor !== other?.standsFor) return ['resources', name];
-    for (const [key, value] of Object.entries(one.properties)) {
-      const path = ['resources', name, 'properties', key];
-      // A string property has the same text from `2.0` as from "2.0".
-      const written = at(other.properties, key);
-      if (typeof value === 'string' && !isMap(written)) continue;
-      if (differs(path, value, written)) return path;
-    }
-  }
-  for (const [name, { value }] of before.outputs)
-    if (differs(['outputs', name], value, after.outputs.get(name)?.value)) return ['outputs', name];
-  return undefined;
-}
-
-function outcomeOf(definition: StackDefinition, value: Value | undefined, path: Path): Value {
-  try {
-    return { value: definition.evaluate(value ?? null, nothingYet, path) };
-  } catch (error) {
-    if (error instanceof Unknown) return 'unknown';
-    if (isFailure(error, 'invalid')) return 'refused';
+    if (isLimit(error)) return `Its template would now be refused: ${messageOf(error)}`;
     throw error;
   }
 }

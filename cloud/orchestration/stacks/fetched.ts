@@ -4,9 +4,10 @@ import { decodeText, isFailure, messageOf } from '#common';
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
-import { parseJson } from '../template/json.ts';
+import { compute } from '../jobs/compute.ts';
+import { exactJob } from '../jobs/prepare.ts';
+import { mayHaveNumeral } from '../template/json.ts';
 import { templateCharactersMax } from '../template/template.ts';
-import { isMap } from '../template/value.ts';
 import { projectOf } from './find.ts';
 import { refuseMistypedFields, type StackRequest } from './request.ts';
 
@@ -31,11 +32,12 @@ export interface TemplateStore {
 
 /** The request with what it names; what it sends itself rules. */
 export async function fetched(
-  { templates }: Pick<StackCore, 'templates'>,
+  core: StackCore,
   request: Request<StackRequest>,
 ): Promise<StackRequest> {
+  const { templates } = core;
   refuseMistypedFields(request.body);
-  const { template_url: url, files_container: container, ...body } = exactly(request.body);
+  const { template_url: url, files_container: container, ...body } = await exactly(core, request);
   const reader = { token: callerOf(request).token, projectId: projectOf(request) };
   const template = url && !body.template ? await templateAt(templates, url, reader) : body.template;
   const sent = { ...body, ...(template === undefined ? {} : { template }) };
@@ -47,12 +49,12 @@ export async function fetched(
 }
 
 /** Templates, environments and parameters that are sent as JSON keep their floats. */
-function exactly(body: StackRequest): StackRequest {
+async function exactly(core: StackCore, request: Request<StackRequest>): Promise<StackRequest> {
+  const { body } = request;
   const source = sourceOfBody(body);
-  if (source === undefined) return body;
-  const { template, environment, parameters, adopt_stack_data } = parseJson<StackRequest>(source);
-  const exact = Object.entries({ template, environment, parameters, adopt_stack_data });
-  return { ...body, ...Object.fromEntries(exact.filter(([, value]) => isMap(value))) };
+  if (source === undefined || !mayHaveNumeral(source)) return body;
+  const stack = { project_id: projectOf(request) };
+  return { ...body, ...(await compute({ core, stack }, exactJob, source)) };
 }
 
 export async function templateAt(

@@ -1,11 +1,13 @@
 /** Parameters whose `custom_constraint` says that they name a resource: whether the resource exists. */
+
 import { isFailure, messageOf } from '#common';
 import { isFormat } from '../template/custom-constraints.ts';
 import type { StackDefinition } from '../template/definition.ts';
+import { spend } from '../template/meter.ts';
 import { placed, problem } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { isLookup, type Lookups } from '../things/lookups.ts';
+import { isLookup, type Lookups, lookupValues } from '../things/lookups.ts';
 import type { Service, ServiceRequest } from '../types/type.ts';
 
 type Ask = (request: ServiceRequest) => Promise<ValueMap | undefined>;
@@ -35,6 +37,16 @@ export function refuseUnknownConstraints({ parameters }: Template): void {
         );
 }
 
+/** Pays for the requests that `checkNamedResources` will make. */
+export function spendOnNamedResources({ template, parameters }: StackDefinition): void {
+  for (const { name, constraints } of template.parameters.values())
+    for (const { custom_constraint: named = '' } of constraints) {
+      const value = parameters.get(name) ?? '';
+      if (value !== '' && (isLookup(named) || listings.has(named)))
+        spend(lookupValues * (isList(value) ? value.length : 1));
+    }
+}
+
 export async function checkNamedResources(
   { template, parameters }: StackDefinition,
   lookups: Lookups,
@@ -44,7 +56,7 @@ export async function checkNamedResources(
     for (const { custom_constraint: named = '' } of constraints) {
       const value = parameters.get(name) ?? '';
       const listing = template.edition === 1 ? undefined : listings.get(named);
-      if (value === '') continue;
+      if (value === '' || (!isLookup(named) && listing === undefined)) continue;
       try {
         for (const one of (isList(value) ? value : [value]).map(textOf)) {
           if (isLookup(named)) await lookups.find(named, one);

@@ -1,20 +1,20 @@
 /** What a revision would change, each with its reason, before anything happens. */
 import { isFailure } from '#common';
+import { defined, withLine } from '../jobs/read-stack.ts';
 import { compare, type PropertyChange } from '../plan/compare.ts';
 import { currentOf } from '../plan/order.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { Unknown } from '../template/language.ts';
-import { lined } from '../template/problem.ts';
+import { isLimit } from '../template/problem.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { LiveThing } from '../things/live-thing.ts';
-import { contentWithin } from '../things/nested.ts';
-import { checked, propertiesPath } from '../things/properties.ts';
+import { propertiesPath } from '../things/properties.ts';
 import { type ThingRecord, withChange } from '../things/state.ts';
 import { typeOf } from '../things/types.ts';
 import { StackValues } from '../things/values.ts';
 import type { ResourceType } from '../types/type.ts';
 import { type Choice, choose } from '../workflows/choose.ts';
-import { type Content, definitionOf, lasting, surroundingsOf } from './content.ts';
+import { type Content, contentWithin, lasting, surroundingsOf } from './content.ts';
 import {
   below,
   type DataLoss,
@@ -47,6 +47,7 @@ interface Planning {
   readonly definition: StackDefinition;
   readonly content: Content;
   readonly token: string;
+  readonly surroundings: string;
 }
 
 interface Foreseen {
@@ -63,7 +64,7 @@ export async function planChanges(
 ): Promise<PlannedChange[]> {
   // What is planned is an update, also after a rollback.
   const view = { ...known, content: lasting(known.content) };
-  const planning = { view, definition, content, token };
+  const planning = { view, definition, content, token, surroundings: surroundingsOf(content) };
   const planned = new Map<string, PlannedChange>();
   const returning = new Map<string, ThingRecord>();
   const valuesNow = () => {
@@ -137,7 +138,7 @@ async function plan(
     }
     const choice = await choose(view, current, {
       ...{ type, standsFor, properties: after, unknown },
-      ...{ surroundings: surroundingsOf(content), converges: content.converge === true },
+      ...{ surroundings: planning.surroundings, converges: content.converge === true },
     });
     const { thing, judged } = choice;
     const { effect, changes, reason } = judged;
@@ -153,7 +154,7 @@ async function plan(
     const losses = [...(await lostWith(view, current)), ...change.losses];
     return { change: { ...change, effect: 'replace', reason: back, losses }, chosen: thing };
   } catch (error) {
-    throw lined(error, definition.template.lineOf);
+    throw await withLine(view, definition, error);
   }
 }
 
@@ -173,7 +174,7 @@ async function foresee(
       if (!(error instanceof Unknown)) throw error;
       unknown.add(property);
     }
-  return { type, after: checked(type, resource, given, unknown), unknown };
+  return { type, after: await values.checked(type, resource, given, unknown), unknown };
 }
 
 type Harm = Pick<PlannedChange, 'losses' | 'refusal'>;
@@ -223,7 +224,7 @@ async function harmWithin(
     return { refusal: undefined, losses: uncertain(await lostWithin(view, thing)) };
   try {
     const within = contentWithin(content, wanted, thing.name, 'UPDATE');
-    const definition = definitionOf(core, nested.stack, within);
+    const definition = await defined(nested, within);
     const changes = await planChanges(nested, definition, within, token);
     const refused = changes.find((one) => one.refusal !== undefined);
     const losses = changes.flatMap((one) => one.losses);
@@ -232,7 +233,7 @@ async function harmWithin(
       losses: below(thing.name, losses),
     };
   } catch (error) {
-    if (!isFailure(error, 'invalid')) throw error;
+    if (!isFailure(error, 'invalid') || isLimit(error)) throw error;
     return { refusal: error.message, losses: [] };
   }
 }

@@ -1,11 +1,11 @@
 /** What a scaling group would have done with the load of the last days, as its measures tell it. */
 import { badRequest, notFound } from '../failures.ts';
+import { compute } from '../jobs/compute.ts';
+import { namedPropertiesJob } from '../jobs/evaluate.ts';
 import { hoursOf, type PlayedPolicy, play, type Replayed, type Watched } from '../plan/play.ts';
 import { priceOf } from '../signals/member-price.ts';
-import type { ResourceDefinition, ResourceScope, StackDefinition } from '../template/definition.ts';
+import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { at, isList, textOf, type ValueMap } from '../template/value.ts';
-import { foresee } from '../things/properties.ts';
-import { typeOf } from '../things/types.ts';
 import {
   autoScalingGroup,
   membersIn,
@@ -13,7 +13,6 @@ import {
   scheduleOf,
   sizeWithin,
 } from '../types/heat/scaling.ts';
-import type { Content } from './content.ts';
 import type { StackView } from './view.ts';
 
 export interface Replay extends Replayed {
@@ -31,7 +30,6 @@ export interface ReplayQuery {
   readonly days: number;
   /** The stack as it is, or as somebody means it to be. */
   readonly definition: StackDefinition;
-  readonly content: Content;
 }
 
 const dayUs = 86_400_000_000;
@@ -40,20 +38,18 @@ const playedMax = 10;
 const valuesMax = 200_000;
 const watchedType = 'OS::Aodh::GnocchiAggregationByResourcesAlarm';
 
-/** Resources stand for themselves: that says whose group and whose alarm each is. */
-const byName: ResourceScope = { reference: (name) => name, attribute: (name) => name };
-
 export async function replay(view: StackView, query: ReplayQuery): Promise<Replay> {
   const { core } = view;
-  const { group: name, days, definition, content } = query;
-  const propertiesOf = (one: ResourceDefinition): ValueMap =>
-    foresee(definition, typeOf(one, content.files), one, byName).properties;
+  const { group: name, days, definition } = query;
   const all = [...definition.resources.values()];
   const ofType = (type: string) => all.filter(({ standsFor }) => standsFor === type);
   const found = definition.resources.get(name);
   if (found === undefined) throw notFound('Resource', name);
   if (found.standsFor !== autoScalingGroup.name)
     throw badRequest(`${name} is no ${autoScalingGroup.name}`);
+  const wanted = [found, ...ofType(scalingPolicy.name), ...ofType(watchedType)];
+  const known = await compute(view, namedPropertiesJob, { definition, resources: wanted });
+  const propertiesOf = (one: ResourceDefinition): ValueMap => known.get(one.name) ?? {};
 
   const toUs = core.nowUs();
   const fromUs = toUs - days * dayUs;

@@ -4,7 +4,8 @@ import { isFailure } from '#common';
 import { resourcesMax } from '../template/definition.ts';
 import { type Edition, editionOf } from '../template/edition.ts';
 import { registryWithin, typeFor } from '../template/environment.ts';
-import { inFile } from '../template/problem.ts';
+import { spend } from '../template/meter.ts';
+import { inFile, isLimit } from '../template/problem.ts';
 import { readTemplate, type Template } from '../template/template.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Content } from './content.ts';
@@ -27,6 +28,7 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
         for (const used of usedBy(given, standsFor)) {
           const name = used.file ?? `resources.${resource}.properties.template`;
           const text = used.text ?? (Object.hasOwn(files, name) ? files[name] : undefined);
+          spend(1);
           if (text === undefined || seen.has(text)) continue;
           seen.add(text);
           if (used.isExamined && !isReadable(text, edition)) continue;
@@ -52,7 +54,7 @@ function isReadable(text: string, edition: Edition): boolean {
     readTemplate(text, edition);
     return true;
   } catch (error) {
-    if (isFailure(error, 'invalid')) return false;
+    if (isFailure(error, 'invalid') && !isLimit(error)) return false;
     throw error;
   }
 }

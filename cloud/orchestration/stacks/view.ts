@@ -1,9 +1,10 @@
 /** A stack as it is at one moment: its row, what its newest revision wants, and its resources. */
 import type { Db, StackCore, Tx } from '../core.ts';
+import { definedAsStored, learnTypes } from '../jobs/read-stack.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { openThing, type ThingRecord } from '../things/state.ts';
-import { type Content, contentOf, definitionOf, surroundingsOf } from './content.ts';
+import { type Content, contentOf, surroundingsOf } from './content.ts';
 
 export interface StackView {
   readonly core: StackCore;
@@ -40,7 +41,7 @@ export async function wantedOf(core: StackCore, stack: StackRow): Promise<Wanted
   let known = core.defined.get(key);
   if (known === undefined) {
     const content = await contentOf(core, stack.id, stack.wanted);
-    const definition = definitionOf(core, stack, content);
+    const definition = await definedAsStored({ core, stack }, content);
     const size = JSON.stringify(content).length;
     known = { content, definition, surroundings: surroundingsOf(content), size };
     core.defined.set(key, known);
@@ -57,5 +58,7 @@ export async function viewOf(core: StackCore, stack: StackRow): Promise<StackVie
     .orderBy('created_at_us')
     .orderBy('id')
     .execute();
+  const types = rows.map((row) => row.stands_for);
+  await learnTypes({ core, stack }, wanted.content.files, types);
   return { core, ...wanted, things: rows.map((row) => openThing(core.sealer, row)) };
 }

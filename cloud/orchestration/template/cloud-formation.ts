@@ -1,6 +1,8 @@
 /** Templates in the format of CloudFormation, written in the language of the others: what they call by other names is the same. */
+import { partsOf } from './functions/text.ts';
 import { jsonMapIn } from './json.ts';
 import type { TemplateFunction } from './language.ts';
+import { spend, spendOn } from './meter.ts';
 import type { Path } from './problem.ts';
 import { problem } from './problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
@@ -141,6 +143,7 @@ class Translator {
   }
 
   value(given: Value): Value {
+    spend(1);
     if (isList(given)) return given.map((one) => this.value(one));
     if (!isMap(given)) return given;
     const [[name, argument] = ['', null], ...others] = Object.entries(given);
@@ -219,19 +222,19 @@ export const memberListToMap: TemplateFunction = ({ name, given, resolve }) => {
     throw problem(
       `Wrong Arguments try: "{'${name}': ['Name', 'Value', ['.member.0.Name=key', '.member.0.Value=door']]}"`,
     );
-  const members = new Map<number, Record<string, string>>();
+  const members = new Map<number, Map<string, string>>();
   for (const one of list) {
     if (typeof one !== 'string') throw problem('Member list items must be strings');
     const [, number = '', field = '', text = ''] =
       /^\.member\.(\d+)\.([^=]*)=(.*)$/s.exec(one) ?? [];
-    if (number !== '')
-      members.set(Number(number), { ...members.get(Number(number)), [field]: text });
+    if (number === '') continue;
+    members.set(Number(number), (members.get(Number(number)) ?? new Map()).set(field, text));
   }
   const inOrder = [...members].sort(([one], [other]) => one - other);
   return Object.fromEntries(
     inOrder.flatMap(([, member]): [string, string][] => {
-      const [left, right] = [at(member, key), at(member, value)];
-      return left === undefined || right === undefined ? [] : [[textOf(left), textOf(right)]];
+      const [left, right] = [member.get(key), member.get(value)];
+      return left === undefined || right === undefined ? [] : [[left, right]];
     }),
   );
 };
@@ -243,7 +246,7 @@ export const selectOne: TemplateFunction = ({ name, given, resolve, scope }) => 
   const isFirst = scope.edition === 1;
   const json = typeof all === 'string' && !isFirst ? jsonMapIn(`{"": ${all}}`)?.[''] : undefined;
   const within =
-    isList(json) || isMap(json) ? json : typeof all === 'string' ? all.split(',') : all;
+    isList(json) || isMap(json) ? spendOn(json) : typeof all === 'string' ? partsOf(all, ',') : all;
   if (isMap(within)) return at(within, textOf(key)) ?? '';
   if (within === null) return '';
   if (isList(within) && /^-?\d+$/.test(textOf(key)))

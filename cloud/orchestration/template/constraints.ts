@@ -1,8 +1,11 @@
 /** What values may be, for parameters of templates and properties of resources alike. */
+
 import type { Edition } from './edition.ts';
+import { spend, spendOn, spendScan } from './meter.ts';
 import { matches } from './patterns.ts';
 import { problem } from './problem.ts';
-import { at, isEqual, isList, isMap, isScalar, jsonOf, textOf, type Value } from './value.ts';
+import { at, isList, isMap, isScalar, jsonOf, textOf, type Value } from './value.ts';
+import { ValueSet } from './value-set.ts';
 
 export interface Constraint {
   readonly length?: Bounds;
@@ -23,6 +26,8 @@ interface Bounds {
 /** Fails with upstream's words when the value is not allowed; things that services know are asked elsewhere. */
 export function constrain(value: Value, constraints: readonly Constraint[]): void {
   for (const constraint of constraints) {
+    spend(1);
+    spendScan(typeof value === 'string' ? 8 * value.length : 0);
     const why = refusalOf(value, constraint);
     if (why !== undefined) throw problem(constraint.description ?? why);
   }
@@ -49,24 +54,26 @@ function refusalOf(value: Value, constraint: Constraint): string | undefined {
   return undefined;
 }
 
-const sizeOf = (value: Value): number =>
-  isList(value)
-    ? value.length
-    : isMap(value)
-      ? Object.keys(value).length
-      : [...textOf(value)].length;
+function sizeOf(value: Value): number {
+  if (isList(value)) return value.length;
+  if (isMap(value)) return spendOn(Object.keys(value)).length;
+  let count = 0;
+  for (const _ of textOf(value)) count++;
+  return count;
+}
 
 const isWithin = (value: number, { min, max }: Bounds): boolean =>
   (min === undefined || value >= min) && (max === undefined || value <= max);
 
 const bounds = ({ min, max }: Bounds): string => `min: ${min ?? 'None'}, max: ${max ?? 'None'}`;
 
-const isAllowed = (value: Value, allowed: readonly Value[]): boolean =>
-  isList(value)
-    ? value.every((one) => isAllowed(one, allowed))
-    : allowed.some(
-        (one) => isEqual(one, value) || (isScalar(one) && textOf(one) === textOf(value)),
-      );
+function isAllowed(value: Value, allowed: readonly Value[]): boolean {
+  const values = new ValueSet(allowed);
+  const texts = new Set(allowed.filter(isScalar).map(textOf));
+  const test = (one: Value): boolean =>
+    isList(one) ? one.every(test) : values.has(one) || texts.has(textOf(one));
+  return test(value);
+}
 
 const kinds = [
   'length',

@@ -1,7 +1,9 @@
 /** Heat's `custom_constraint`s that depend on the value alone. Those that name a resource are checked in `stacks/named-resources.ts`. */
+
 import { isIP } from 'node:net';
 import { Cron } from 'croner';
 import { parseJson } from './json.ts';
+import { requireThread, spend } from './meter.ts';
 import { problem } from './problem.ts';
 import { isList, textOf, type Value } from './value.ts';
 
@@ -26,6 +28,7 @@ const isTime = (text: string): boolean =>
 
 /** For formats that only their parser knows. */
 const isTakenBy = (parse: (text: string) => unknown) => (text: string) => {
+  requireThread();
   try {
     parse(text);
     return true;
@@ -61,9 +64,10 @@ export function checkFormat(name: string, value: Value, description?: string): v
   const format = formats.get(name);
   if (format === undefined) return;
   const [what, test] = format;
-  const wrong = (isList(value) ? value : [value])
-    .map(textOf)
-    .find((text) => text !== '' && !test(text));
+  const wrong = (isList(value) ? value : [value]).map(textOf).find((text) => {
+    spend(4 + text.length / 4);
+    return text !== '' && !test(text);
+  });
   if (wrong !== undefined)
     throw problem(description ?? `Error validating value '${wrong}': it is not ${what} (${name})`);
 }

@@ -2,12 +2,16 @@
  * A template with its parameters, environment and files: which resources there shall be, what each needs of others, and the outputs. Conditions
  * are decided here; properties stay as they are written until what they ask for is there.
  */
+import type { Failure } from '#common';
+import type { Edition } from './edition.ts';
 import { type Environment, typeFor } from './environment.ts';
 import { evaluate, functionIn, holds, type Language, type Scope, Unknown } from './language.ts';
+import { limitExceeded, spend } from './meter.ts';
 import { resolveParameters } from './parameters.ts';
 import { hinted, lined, type Path, placed, problem } from './problem.ts';
-import type { Template } from './template.ts';
+import { lineIn, type Template } from './template.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
+import { languageNamed, languageNameOf } from './versions.ts';
 
 export type DeletionPolicy = 'Delete' | 'Retain' | 'Snapshot';
 
@@ -34,14 +38,24 @@ export interface OutputDefinition {
   readonly value: Value;
 }
 
+/** What functions read beside resources. */
+export interface Inputs {
+  /** See `languageNameOf`. */
+  readonly language: string;
+  readonly edition: Edition;
+  readonly parameters: ReadonlyMap<string, Value>;
+  readonly files: Readonly<Record<string, string>>;
+  readonly conditions: ReadonlyMap<string, boolean>;
+  readonly facade: ValueMap;
+}
+
+/** Data only, so that it can come from another thread. */
 export interface StackDefinition {
-  readonly template: Template;
-  readonly environment: Environment;
+  readonly template: Omit<Template, 'version' | 'lineOf' | 'checkText'>;
   readonly parameters: ReadonlyMap<string, Value>;
   readonly resources: ReadonlyMap<string, ResourceDefinition>;
   readonly outputs: ReadonlyMap<string, OutputDefinition>;
-  /** A value of this template, with what resources are by now. */
-  evaluate(value: Value, resources: ResourceScope, path: Path): Value;
+  readonly inputs: Inputs;
 }
 
 export type ResourceScope = Pick<Scope, 'reference' | 'attribute'>;
@@ -62,7 +76,16 @@ export interface DefinitionParts {
   readonly facade?: ValueMap;
 }
 
+/** Of one template. The setting `resourcesPerStack` counts those of nested stacks too. */
 export const resourcesMax = 1_000;
+
+export const tooManyResources = (max: number): Failure =>
+  limitExceeded(
+    `Maximum resources per stack exceeded: a stack and its nested stacks may have ${max} (orchestration.resourcesPerStack).`,
+  );
+
+/** What a resource costs beside its values. */
+const resourceValues = 30;
 
 export const resourceKeys = (date: string): readonly string[] => [
   ...['type', 'properties', 'metadata', 'description'],
@@ -89,10 +112,47 @@ export function defineStack(parts: DefinitionParts): StackDefinition {
   }
 }
 
+/** A value of a template, with what resources are by now. */
+export const evaluateIn = (
+  inputs: Inputs,
+  value: Value,
+  resources: ResourceScope,
+  path: Path,
+): Value => evaluate(value, scopeOf(inputs, resources), languageNamed(inputs.language), path);
+
+/** Adds the line to a problem. It may parse the template again, so it is for use within a job. */
+export const linedIn = ({ template: { source, edition } }: StackDefinition, error: unknown) =>
+  lined(error, (path) => (typeof source === 'string' ? lineIn(source, edition, path) : undefined));
+
+function scopeOf(inputs: Inputs, resources: ResourceScope): Scope {
+  const { edition, parameters, files, conditions, facade } = inputs;
+  return {
+    ...{ ...resources, edition },
+    parameter: (name) => {
+      const value = parameters.get(name);
+      if (value !== undefined) return value;
+      throw problem(`The Parameter (${name}) was not provided.`, 'parameter-missing');
+    },
+    file: (name) => {
+      const text = Object.hasOwn(files, name) ? files[name] : undefined;
+      if (text !== undefined) return text;
+      throw problem(`No content found in the "files" section for get_file path: ${name}`);
+    },
+    condition: (name) => {
+      const found = conditions.get(name);
+      if (found !== undefined) return found;
+      throw problem(`Invalid condition "${name}"`);
+    },
+    facade: (what) => at(facade, what) ?? null,
+  };
+}
+
 class Definer {
   private readonly parts: DefinitionParts;
   private readonly language: Language;
   private readonly parameters: ReadonlyMap<string, Value>;
+  private readonly inputs: Inputs;
+  private readonly scope: Scope;
   private readonly decided = new Map<string, boolean | 'deciding'>();
 
   constructor(parts: DefinitionParts) {
@@ -111,43 +171,23 @@ class Definer {
         parts.template.edition,
       ),
     ]);
+    this.inputs = {
+      ...{ language: languageNameOf(parts.template.version), edition: parts.template.edition },
+      ...{ parameters: this.parameters, files: parts.files, facade: parts.facade ?? {} },
+      conditions: new Map(),
+    };
+    this.scope = { ...scopeOf(this.inputs, nothingYet), condition: (name) => this.condition(name) };
   }
 
   whole(): StackDefinition {
-    const { template, environment } = this.parts;
-    for (const name of Object.keys(template.conditions)) this.condition(name);
+    const { version: _, lineOf: _lineOf, checkText: _checkText, ...template } = this.parts.template;
+    const names = Object.keys(template.conditions);
+    const conditions = new Map(names.map((name) => [name, this.condition(name)]));
     const resources = this.resources();
     return {
-      ...{ template, environment, resources },
-      parameters: this.parameters,
+      ...{ template, resources, parameters: this.parameters },
       outputs: this.outputs(resources),
-      evaluate: (value, scope, path) => {
-        try {
-          return evaluate(value, this.scope(scope), this.language, path);
-        } catch (error) {
-          throw lined(error, template.lineOf);
-        }
-      },
-    };
-  }
-
-  private scope(resources: ResourceScope): Scope {
-    return {
-      ...resources,
-      edition: this.parts.template.edition,
-      parameter: (name) => {
-        const value = this.parameters.get(name);
-        if (value !== undefined) return value;
-        throw problem(`The Parameter (${name}) was not provided.`, 'parameter-missing');
-      },
-      file: (name) => {
-        const { files } = this.parts;
-        const text = Object.hasOwn(files, name) ? files[name] : undefined;
-        if (text !== undefined) return text;
-        throw problem(`No content found in the "files" section for get_file path: ${name}`);
-      },
-      condition: (name) => this.condition(name),
-      facade: (what) => at(this.parts.facade ?? {}, what) ?? null,
+      inputs: { ...this.inputs, conditions },
     };
   }
 
@@ -172,7 +212,7 @@ class Definer {
   }
 
   private holds(value: Value, path: Path): boolean {
-    return holds(value, this.scope(nothingYet), this.language, path);
+    return holds(value, this.scope, this.language, path);
   }
 
   private resources(): ReadonlyMap<string, ResourceDefinition> {
@@ -211,6 +251,7 @@ class Definer {
 
   private resource(name: string, given: ValueMap): ResourceDefinition {
     const { version, edition } = this.parts.template;
+    spend(resourceValues);
     const known = resourceKeys(version.date);
     const odd = Object.keys(given).find((key) => !known.includes(key));
     if (odd !== undefined) throw problem(`Invalid keyword(s) inside a resource definition: ${odd}`);
@@ -247,7 +288,7 @@ class Definer {
     const call = functionIn(properties, this.language);
     if (call === undefined) return properties;
     if (call.name !== 'if' || !isList(call.given))
-      return evaluate(properties, this.scope(nothingYet), this.language, ['properties']);
+      return evaluate(properties, this.scope, this.language, ['properties']);
     const [condition = null, yes = {}, no = {}] = call.given;
     const found = this.holds(condition, ['properties', 'if']) ? yes : no;
     return isMap(found) ? this.chosen(found) : found;
@@ -255,6 +296,7 @@ class Definer {
 
   private dependsOn(given: Value | undefined): string[] {
     const names = given === undefined || given === null ? [] : isList(given) ? given : [given];
+    spend(2 * names.length);
     return names.map(textOf).filter((name) => {
       const other = at(this.parts.template.resources, name);
       if (other === undefined)
@@ -270,7 +312,7 @@ class Definer {
 
   private deletionPolicy(given: Value | undefined): DeletionPolicy {
     if (given === undefined || given === null) return 'Delete';
-    const value = evaluate(given, this.scope(nothingYet), this.language, ['deletion_policy']);
+    const value = evaluate(given, this.scope, this.language, ['deletion_policy']);
     const found = (['Delete', 'Retain', 'Snapshot'] as const).find(
       (one) => one === value || one.toLowerCase() === value,
     );
@@ -280,6 +322,7 @@ class Definer {
 
   /** Resources that a value asks for, in the branches that hold. */
   private needs(value: Value): string[] {
+    spend(1);
     if (isList(value)) return value.flatMap((one) => this.needs(one));
     if (!isMap(value)) return [];
     const call = functionIn(value, this.language);
@@ -300,7 +343,7 @@ class Definer {
   /** A name that is itself asked of a resource becomes known later. */
   private named(value: Value): string | undefined {
     try {
-      return textOf(evaluate(value, this.scope(nothingYet), this.language, []));
+      return textOf(evaluate(value, this.scope, this.language, []));
     } catch (error) {
       if (error instanceof Unknown) return undefined;
       throw error;

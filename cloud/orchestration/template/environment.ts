@@ -1,7 +1,9 @@
 /** Environments: parameters, defaults, and which type stands for which. */
+
 import { suggest, withLineFeeds } from '#common';
 import { type Edition, newestEdition } from './edition.ts';
 import { fitsGlob } from './glob.ts';
+import { spend, spendOn } from './meter.ts';
 import { hinted, problem } from './problem.ts';
 import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
 import { parseYaml } from './yaml.ts';
@@ -44,7 +46,7 @@ export function readEnvironmentFile(
     typeof given === 'string' ? parseYaml(withLineFeeds(given), { what, edition }) : undefined;
   try {
     parsed?.check(1);
-    return sectionsOf((parsed === undefined ? given : parsed.value) ?? {});
+    return sectionsOf((parsed === undefined ? spendOn(given ?? null) : parsed.value) ?? {});
   } catch (error) {
     throw hinted(error, given);
   }
@@ -84,28 +86,41 @@ function sectionsOf(value: Value): ReturnType<typeof readEnvironmentFile> {
   return { environment, strategies };
 }
 
-/** The later one rules, name by name; registries join within their `resources`, too. */
-export function mergeEnvironments(one: Environment, other: Environment): Environment {
+/** Later ones rule, name by name; registries join within their `resources`, too. */
+export function mergeEnvironments(...all: readonly Environment[]): Environment {
+  const section = (name: 'parameters' | 'parameter_defaults') =>
+    Object.fromEntries(all.flatMap((one) => entriesOf(one[name])));
   return {
-    parameters: { ...one.parameters, ...other.parameters },
-    parameter_defaults: { ...one.parameter_defaults, ...other.parameter_defaults },
-    resource_registry: joined(one.resource_registry, other.resource_registry),
-    encrypted_param_names: union(one.encrypted_param_names, other.encrypted_param_names),
-    event_sinks: union(one.event_sinks, other.event_sinks),
+    parameters: section('parameters'),
+    parameter_defaults: section('parameter_defaults'),
+    resource_registry: joined(all.map((one) => one.resource_registry)),
+    encrypted_param_names: union(all.flatMap((one) => spendOn(one.encrypted_param_names))),
+    event_sinks: union(all.flatMap((one) => spendOn(one.event_sinks))),
   };
 }
 
-const union = (one: readonly Value[], other: readonly Value[]): Value[] => [
-  ...new Map([...one, ...other].map((item) => [jsonOf(item), item])).values(),
+/** Paid for as a copy of the map, which costs more than an item of a list does. */
+export function entriesOf(map: ValueMap): [string, Value][] {
+  const names = Object.keys(map);
+  spend(4 * names.length);
+  return names.map((name) => [name, map[name] ?? null]);
+}
+
+const union = (items: readonly Value[]): Value[] => [
+  ...new Map(items.map((item) => [jsonOf(item), item])).values(),
 ];
 
-function joined(one: ValueMap, other: ValueMap): ValueMap {
-  const both: Record<string, Value> = { ...one };
-  for (const [name, value] of Object.entries(other)) {
-    const own = at(one, name);
-    both[name] = isMap(own) && isMap(value) ? joined(own, value) : value;
+/** Maps under the same name are joined; any other value replaces what came before it. */
+function joined(maps: readonly ValueMap[]): ValueMap {
+  const runs = new Map<string, Value[]>();
+  for (const [name, value] of maps.flatMap(entriesOf)) {
+    const run = runs.get(name);
+    if (run !== undefined && isMap(run[0]) && isMap(value)) run.push(value);
+    else runs.set(name, [value]);
   }
-  return both;
+  return Object.fromEntries(
+    [...runs].map(([name, run]) => [name, run.length > 1 ? joined(run.filter(isMap)) : run[0]]),
+  ) as ValueMap;
 }
 
 /** The older names in Heat's default environment. A stack's own environment overrides them. */
@@ -144,19 +159,51 @@ function entriesFor(
   edition: Edition = newestEdition,
 ): (readonly [name: string, entry: ValueMap])[] {
   const own = at(registry, 'resources');
-  const fits = (name: string) =>
-    name === resource || ((edition > 1 || !/[?[]/.test(name)) && fitsGlob(name, resource));
-  return Object.entries(isMap(own) ? own : {}).flatMap(([name, entry]) =>
-    fits(name) && isMap(entry) ? [[name, entry] as const] : [],
+  if (!isMap(own)) return [];
+  const { places, patterns } = indexOf(own);
+  const fitting = patterns.filter(
+    (name) => name !== resource && (edition > 1 || !/[?[]/.test(name)) && fitsGlob(name, resource),
   );
+  return [...fitting, ...(places.has(resource) ? [resource] : [])]
+    .sort((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0))
+    .flatMap((name) => {
+      const entry = at(own, name);
+      return isMap(entry) ? [[name, entry] as const] : [];
+    });
+}
+
+interface Index {
+  readonly places: ReadonlyMap<string, number>;
+  readonly patterns: readonly string[];
+  /** Names that end with `*`, the longest first. */
+  readonly prefixes: readonly string[];
+}
+
+const indexes = new WeakMap<ValueMap, Index>();
+
+/** A registry is consulted for every resource, and most of its names are not patterns. */
+function indexOf(map: ValueMap): Index {
+  const known = indexes.get(map);
+  if (known !== undefined) return known;
+  const names = entriesOf(map).map(([name]) => name);
+  const patterns = names.filter((name) => /[*?[]/.test(name));
+  const index = {
+    places: new Map(names.map((name, place) => [name, place])),
+    patterns,
+    prefixes: patterns
+      .filter((name) => name.endsWith('*'))
+      .sort((one, other) => other.length - one.length),
+  };
+  indexes.set(map, index);
+  return index;
 }
 
 function mapped(registry: ValueMap, type: string): string | undefined {
   const exact = at(registry, type);
   if (typeof exact === 'string' && type !== 'resources') return exact;
-  const prefix = Object.keys(registry)
-    .filter((name) => name.endsWith('*') && type.startsWith(name.slice(0, -1)))
-    .sort((one, other) => other.length - one.length)[0];
+  const { prefixes } = indexOf(registry);
+  spend(1 + prefixes.length / 4);
+  const prefix = prefixes.find((name) => type.startsWith(name.slice(0, -1)));
   const to = prefix === undefined ? undefined : at(registry, prefix);
   if (prefix === undefined || typeof to !== 'string') return undefined;
   return to.endsWith('*') ? to.slice(0, -1) + type.slice(prefix.length - 1) : to;
@@ -173,10 +220,14 @@ export function registryWithin(
   resource: string,
   edition: Edition = newestEdition,
 ): ValueMap {
-  if (!isMap(at(registry, 'resources'))) return registry;
+  const own = at(registry, 'resources');
+  if (!isMap(own)) return registry;
   const entries = entriesFor(registry, resource, edition).map(([, entry]) => entry);
-  const resources = edition === 1 ? Object.assign({}, ...entries) : entries.reduce(joined, {});
-  return { ...registry, resources };
+  const resources =
+    edition === 1 ? Object.fromEntries(entries.flatMap(entriesOf)) : joined(entries);
+  // The same object again keeps its index.
+  if (indexOf(own).places.size === 0) return registry;
+  return Object.fromEntries([...entriesOf(registry), ['resources', resources]]);
 }
 
 /** `restricted_actions` or `hooks` of a resource, from every entry that fits; each is a word or a list of words. */

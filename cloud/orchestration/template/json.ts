@@ -1,15 +1,20 @@
 /** JSON with numbers as Python reads them: `2.0` stays a float, and a long integer keeps its digits. */
+import { spend } from './meter.ts';
 import { isMap, numberFrom, type Value, type ValueMap } from './value.ts';
 
 /** Finds every such number, and some others; most texts have none, and a reviver is slow. */
-const mayHaveNumeral = /(?:\.\d*0|\d[eE][-+]?\d{1,3}|\d{16})\s*(?:[,}\]]|$)/;
+export const mayHaveNumeral = (text: string): boolean =>
+  /(?:\.\d*0|\d[eE][-+]?\d{1,3}|\d{16})\s*(?:[,}\]]|$)/.test(text);
 
 /** `T` is for documents that this service wrote itself. */
 export function parseJson<T = Value>(text: string): T {
-  if (!mayHaveNumeral.test(text)) return JSON.parse(text) as T;
-  return JSON.parse(text, (_, value: unknown, context?: { readonly source?: string }) =>
-    typeof value === 'number' && context?.source !== undefined ? numberFrom(context.source) : value,
-  ) as T;
+  spend(text.length / 32, text.length);
+  if (!mayHaveNumeral(text)) return JSON.parse(text) as T;
+  return JSON.parse(text, (_, value: unknown, context?: { readonly source?: string }) => {
+    spend(2);
+    const source = typeof value === 'number' ? context?.source : undefined;
+    return source === undefined ? value : numberFrom(source);
+  }) as T;
 }
 
 /** Undefined for a text that is not a JSON object. */
@@ -23,6 +28,27 @@ export function jsonMapIn(text: string): ValueMap | undefined {
     if (error instanceof SyntaxError || error instanceof RangeError) return undefined;
     throw error;
   }
+}
+
+/** Whether an object within the first `depth` levels of a valid JSON text has a key twice. */
+export function repeatsKey(text: string, depth: number): boolean {
+  const open: (Set<string> | undefined)[] = [];
+  const marks = /["{}[\]]/g;
+  const colon = /\s*:/y;
+  for (let mark = marks.exec(text); mark !== null; mark = marks.exec(text)) {
+    if (mark[0] === '}' || mark[0] === ']') open.pop();
+    else if (mark[0] !== '"') open.push(open.length < depth ? new Set() : undefined);
+    else {
+      let end = mark.index + 1;
+      while (end < text.length && text[end] !== '"') end += text[end] === '\\' ? 2 : 1;
+      marks.lastIndex = end + 1;
+      colon.lastIndex = end + 1;
+      const keys = open.at(-1);
+      if (keys === undefined || !colon.test(text)) continue;
+      if (keys.size === keys.add(JSON.parse(text.slice(mark.index, end + 1))).size) return true;
+    }
+  }
+  return false;
 }
 
 /** With JavaScript's own numbers only. */

@@ -1,5 +1,7 @@
 /** How functions within templates are called; `versions.ts` says which there are. */
+
 import type { Edition } from './edition.ts';
+import { spend, spendOn } from './meter.ts';
 import { type Path, placed, problem } from './problem.ts';
 import { isList, isMap, type Value, type ValueMap } from './value.ts';
 
@@ -47,6 +49,9 @@ export const absent = Symbol('absent');
 
 const depthMax = 64;
 
+/** What a call costs beside its arguments and result. */
+const callValues = 8;
+
 export function evaluate(value: Value, scope: Scope, language: Language, path: Path): Value {
   const found = walk(value, scope, language, path, 0);
   return found === absent ? null : found;
@@ -60,16 +65,17 @@ function walk(
   depth: number,
 ): Value | typeof absent {
   if (depth > depthMax) throw placed(problem('It is nested too deeply'), path);
+  if (!isList(value) && !isMap(value)) return spendOn(value);
+  spend(2);
   const inner = (one: Value, ...within: Path) =>
     walk(one, scope, language, [...path, ...within], depth + 1);
   if (isList(value))
     return value.map((item, index) => inner(item, index)).filter((item) => item !== absent);
-  if (!isMap(value)) return value;
   const call = functionIn(value, language);
   if (call === undefined)
     return Object.fromEntries(
       Object.entries(value)
-        .map(([name, item]) => [name, inner(item, name)] as const)
+        .map(([name, item]) => [spendOn(name), inner(item, name)] as const)
         .filter((entry): entry is readonly [string, Value] => entry[1] !== absent),
     );
   const resolve = (one: Value, ...within: Path): Value => {
@@ -77,7 +83,10 @@ function walk(
     return found === absent ? null : found;
   };
   try {
-    return call.run({ ...call, scope, language, path: [...path, call.name], resolve });
+    spend(callValues);
+    const found = call.run({ ...call, scope, language, path: [...path, call.name], resolve });
+    // Invariant: a result is paid for in full, so a function pays itself only for work beyond the size of its arguments.
+    return found === absent || call.name === 'if' ? found : spendOn(found);
   } catch (error) {
     throw placed(error, [...path, call.name]);
   }
@@ -88,11 +97,12 @@ export function functionIn(
   value: ValueMap,
   language: Language,
 ): { readonly name: string; readonly given: Value; readonly run: TemplateFunction } | undefined {
-  const [first, ...others] = Object.entries(value);
-  if (first === undefined || others.length > 0) return undefined;
-  const [name, given] = first;
-  const run = language.functions.get(name);
-  return run === undefined ? undefined : { name, given, run };
+  const names = Object.keys(value);
+  const name = names.length === 1 ? names[0] : undefined;
+  const run = name === undefined ? undefined : language.functions.get(name);
+  return name === undefined || run === undefined
+    ? undefined
+    : { name, given: value[name] ?? null, run };
 }
 
 /** A condition: a name, a boolean, or a function of those that conditions may use. */

@@ -5,6 +5,7 @@
  *   means nothing, so more of it makes them strict.
  * - A dash alone within brackets, as in `[-, [a, b]]`. Quoted it is the same.
  */
+import { spend } from './meter.ts';
 
 interface Open {
   quote: string;
@@ -23,11 +24,14 @@ export function tightened(text: string): string {
       const indent = line.search(/\S/);
       if (open.depth > 0 || open.quote !== '') {
         const read = scan(line, open);
+        spend(1, margin);
         return indent < 0 ? line : ' '.repeat(margin + 1) + read;
       }
       if (indent < 0) return line;
       if (literal !== undefined && indent > literal) return line;
       literal = undefined;
+      // The patterns below may start again at every word of the line.
+      spend((line.length * line.split(/[:\-?] +[!&|>]/).length) / 64);
       const column = /^[\s]*(?:- +)*/.exec(line)?.[0].length ?? indent;
       if (/(?:^|[:\-?] +)(?:[!&]\S+ +)*[|>][-+0-9]*\s*(?:#.*)?$/.test(line)) {
         literal = /^\s*(?:- +)*[|>]/.test(line) ? indent : column;
@@ -72,5 +76,5 @@ function scan(line: string, open: Open): string {
       while (at + 1 < line.length && !/\s/.test(line[at + 1] ?? '')) at++;
     } else fresh = false;
   }
-  return dashes.reduceRight((text, at) => `${text.slice(0, at)}'-'${text.slice(at + 1)}`, line);
+  return [-1, ...dashes].map((at, index) => line.slice(at + 1, dashes[index])).join("'-'");
 }

@@ -1,6 +1,9 @@
 /** Merges a request's environment files in their order, as `parameter_merge_strategies` says. */
-import { type Environment, mergeEnvironments, noEnvironment } from './environment.ts';
+
+import { type Environment, entriesOf, mergeEnvironments } from './environment.ts';
+import { partsOf } from './functions/text.ts';
 import { parseJson } from './json.ts';
+import { spend, spendOn } from './meter.ts';
 import type { ParameterType } from './parameters.ts';
 import { problem } from './problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
@@ -16,38 +19,50 @@ export interface EnvironmentFile {
 type TypeOf = (parameter: string) => ParameterType | undefined;
 
 export function mergeFiles(files: readonly EnvironmentFile[], typeOf: TypeOf): Environment {
-  const chosen = new Map<string, string>();
-  let all = noEnvironment;
-  for (const file of files) {
-    const section = (name: 'parameters' | 'parameter_defaults'): ValueMap => {
-      const entries = Object.entries(withoutNulls(file.environment[name])).map(([key, value]) => {
-        const strategy = strategyFor(key, file, chosen);
-        const former = at(all[name], key);
-        const type = former === undefined || strategy === 'overwrite' ? undefined : typeOf(key);
-        if (former === undefined || type === undefined) return [key, value];
-        const found = merged(type, former, value, strategy === 'deep_merge');
-        if (found !== undefined) return [key, found];
-        throw problem(
-          `Invalid merge strategy '${strategy}' for parameter '${key}' in file '${file.name}': its values cannot be merged as ${type}.`,
-          undefined,
-          [],
-        );
-      });
-      return Object.fromEntries(entries);
-    };
-    all = mergeEnvironments(all, {
-      ...file.environment,
-      parameters: section('parameters'),
-      parameter_defaults: section('parameter_defaults'),
-      resource_registry: withoutNulls(file.environment.resource_registry),
-    });
+  // A file may be named many times: all of it is paid for before the first is merged.
+  for (const { environment } of new Set(files)) {
+    const times = files.filter((one) => one.environment === environment).length;
+    const { parameters, parameter_defaults: defaults } = environment;
+    spend(4 * times * (Object.keys(parameters).length + Object.keys(defaults).length));
   }
-  return all;
+  const chosen = new Map<string, string>();
+  const sections = {
+    parameters: new Map<string, Value>(),
+    parameter_defaults: new Map<string, Value>(),
+  };
+  for (const file of files)
+    for (const name of ['parameters', 'parameter_defaults'] as const)
+      for (const [key, value] of Object.entries(file.environment[name])) {
+        if (value === null) continue;
+        const strategy = strategyFor(key, file, chosen);
+        const former = sections[name].get(key);
+        const type = former === undefined || strategy === 'overwrite' ? undefined : typeOf(key);
+        const found =
+          former === undefined || type === undefined
+            ? value
+            : merged(type, former, spendOn(value), strategy === 'deep_merge');
+        if (found === undefined)
+          throw problem(
+            `Invalid merge strategy '${strategy}' for parameter '${key}' in file '${file.name}': its values cannot be merged as ${type}.`,
+            undefined,
+            [],
+          );
+        sections[name].set(key, found);
+      }
+  const others = files.map(({ environment }) => ({
+    ...{ ...environment, parameters: {}, parameter_defaults: {} },
+    resource_registry: withoutNulls(environment.resource_registry),
+  }));
+  return {
+    ...mergeEnvironments(...others),
+    parameters: Object.fromEntries(sections.parameters),
+    parameter_defaults: Object.fromEntries(sections.parameter_defaults),
+  };
 }
 
 /** An empty value in a later file does not erase an earlier one. */
 const withoutNulls = (map: ValueMap): ValueMap =>
-  Object.fromEntries(Object.entries(map).filter(([, value]) => value !== null));
+  Object.fromEntries(entriesOf(map).filter(([, value]) => value !== null));
 
 /** The first file that sets a parameter chooses its strategy. */
 function strategyFor(key: string, file: EnvironmentFile, chosen: Map<string, string>): string {
@@ -71,21 +86,26 @@ function merged(type: ParameterType, one: Value, other: Value, isDeep: boolean):
   if (type === 'json') {
     const [left, right] = [jsonIn(one), jsonIn(other)];
     if (isMap(left) && isMap(right)) return mergedMaps(left, right, isDeep);
-    return isList(left) && isList(right) ? [...left, ...right] : undefined;
+    return isList(left) && isList(right) ? both(left, right) : undefined;
   }
   if (isMap(one) || isMap(other)) return undefined;
-  if (type === 'comma_delimited_list') return [...itemsOf(one), ...itemsOf(other)];
+  if (type === 'comma_delimited_list') return both(itemsOf(one), itemsOf(other));
   const areStrings = typeof one === 'string' && typeof other === 'string';
   return type === 'string' && areStrings ? one + other : undefined;
 }
 
+function both(one: readonly Value[], other: readonly Value[]): Value[] {
+  spend((one.length + other.length) / 4);
+  return [...one, ...other];
+}
+
 const itemsOf = (value: Value): readonly Value[] =>
-  isList(value) ? value : value === '' ? [] : textOf(value).split(',');
+  isList(value) ? value : value === '' ? [] : partsOf(textOf(value), ',');
 
 function jsonIn(value: Value): Value {
   if (typeof value !== 'string') return value;
   try {
-    return value === '' ? {} : parseJson(value);
+    return value === '' ? {} : spendOn(parseJson(value));
   } catch (error) {
     if (error instanceof SyntaxError) return value;
     throw error;
@@ -97,8 +117,8 @@ function mergedMaps(one: ValueMap, other: ValueMap, isDeep: boolean): ValueMap {
   const entries = Object.entries(withoutNulls(other)).map(([key, value]) => {
     const own = isDeep ? at(one, key) : undefined;
     if (isMap(own) && isMap(value)) return [key, mergedMaps(own, value, true)];
-    if (isList(own) && isList(value)) return [key, [...own, ...value]];
+    if (isList(own) && isList(value)) return [key, both(own, value)];
     return [key, typeof own === 'string' && typeof value === 'string' ? own + value : value];
   });
-  return { ...one, ...Object.fromEntries(entries) };
+  return Object.fromEntries([...entriesOf(one), ...entries]);
 }

@@ -1,9 +1,12 @@
 /** Parameters: how a template declares them, and what people give. */
+
 import { type Constraint, constrain, readConstraints } from './constraints.ts';
 import { checkFormat } from './custom-constraints.ts';
 import type { Edition } from './edition.ts';
+import { partsOf } from './functions/text.ts';
 import { parseJson, withPlainNumbers } from './json.ts';
-import { placed, problem } from './problem.ts';
+import { spend, spendOn } from './meter.ts';
+import { isLimit, placed, problem } from './problem.ts';
 import {
   at,
   isList,
@@ -86,6 +89,7 @@ function readParameter(name: string, given: Value, edition: Edition): Parameter 
     try {
       constrain(converted(type, parameter.default), parameter.constraints);
     } catch (error) {
+      if (isLimit(error)) throw error;
       const why = error instanceof Error ? error.message : '';
       throw problem(
         `Parameter '${name}' is invalid: Invalid default ${textOf(parameter.default)} (${why})`,
@@ -127,6 +131,7 @@ export function resolveParameters(
       try {
         return [name, typed(parameter, value, edition)];
       } catch (error) {
+        if (isLimit(error)) throw placed(error, ['parameters', name]);
         const why = error instanceof Error ? error.message : '';
         // A secret is not repeated in what logs and screens show.
         const shown = parameter.hidden ? 'its value is not allowed' : why;
@@ -137,7 +142,8 @@ export function resolveParameters(
 }
 
 function typed({ type, constraints }: Parameter, value: Value, edition: Edition): Value {
-  const found = converted(type, value);
+  spend(2);
+  const found = converted(type, spendOn(value));
   constrain(found, constraints);
   if (edition === 1) return withPlainNumbers(found);
   for (const { custom_constraint: format, description } of constraints)
@@ -156,12 +162,13 @@ function converted(type: ParameterType, value: Value): Value {
     case 'comma_delimited_list':
       if (isList(value)) return value.map(textOf);
       if (!isScalar(value)) throw problem('Value must be a comma-delimited list string');
-      return textOf(value) === '' ? [] : textOf(value).split(',');
+      return textOf(value) === '' ? [] : partsOf(textOf(value), ',');
     case 'json':
       if (typeof value !== 'string') return value;
       try {
-        return value === '' ? '' : parseJson(value);
+        return value === '' ? '' : spendOn(parseJson(value));
       } catch (error) {
+        if (isLimit(error)) throw error;
         throw problem(`Value must be valid JSON: ${error instanceof Error ? error.message : ''}`);
       }
   }
@@ -177,7 +184,7 @@ export function asNumber(value: Value): number {
     isNumber(value) || typeof value === 'boolean'
       ? Number(value)
       : typeof value === 'string' &&
-          /^\s*[-+]?(\d[\d_]*\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$/.test(value)
+          /^\s*[-+]?(\d[\d_]*(\.\d*)?|\.\d+)([eE][-+]?\d+)?\s*$/.test(value)
         ? Number(value)
         : Number.NaN;
   if (Number.isNaN(number)) throw problem(`could not convert string to float: '${textOf(value)}'`);

@@ -2,32 +2,61 @@
  * Patterns that people write, tried on texts that people write. Most are read by an engine whose time grows with the text alone; those that look ahead or
  * back need JavaScript's own, which is ended when it takes too long.
  */
-import { runInNewContext } from 'node:vm';
+import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { limitExceeded, perJob, requireThread, spend } from './meter.ts';
 import { problem } from './problem.ts';
 
 const timeoutMs = 200;
 
-/** Whether the whole text matches; in Python's spelling. */
-export function matches(pattern: string, text: string): boolean {
-  try {
-    return RE2JS.compile(pattern.replaceAll('\\Z', '\\z')).matches(text);
-  } catch (error) {
-    if (!(error instanceof RE2JSSyntaxException)) throw error;
-    return matchesSlowly(pattern, text);
-  }
+/** What one run of JavaScript's engine costs at least: it starts a watchdog thread. */
+const slowMatchValues = 500;
+
+const programs = perJob<string, RE2JS | undefined>();
+
+/** Undefined for what RE2 does not accept. */
+function compiled(pattern: string): RE2JS | undefined {
+  return programs(pattern, () => {
+    // Flags, Unicode classes and large counts make a short pattern slow to compile.
+    if (pattern.length > 200 || /\(\?[^:]|\\[pPx]|\{\d*,?\d{4}|\}\)+[*+?]?\{/.test(pattern))
+      requireThread();
+    spend(50 + 4 * pattern.length);
+    try {
+      const program = RE2JS.compile(pattern);
+      spend(4 * program.programSize());
+      return program;
+    } catch (error) {
+      if (error instanceof RE2JSSyntaxException) return undefined;
+      throw error;
+    }
+  });
 }
 
-/** A test of whether a text begins with a match; nothing matches what is not a pattern. */
-export function startMatcher(pattern: string): (text: string) => boolean {
-  try {
-    const compiled = RE2JS.compile(pattern.slice(0, 255));
-    return (text) => compiled.matcher(text).lookingAt();
-  } catch (error) {
-    if (error instanceof RE2JSSyntaxException) return () => false;
-    throw error;
-  }
+const verdicts = perJob<string, Map<string, boolean>>();
+
+/** Whether the whole text matches; in Python's spelling. */
+export function matches(pattern: string, text: string): boolean {
+  const known = verdicts(pattern, () => new Map());
+  const verdict = known.get(text) ?? match(pattern, text);
+  known.set(text, verdict);
+  return verdict;
 }
+
+function match(pattern: string, text: string): boolean {
+  const program = compiled(pattern.replaceAll('\\Z', '\\z'));
+  if (program === undefined) return matchesSlowly(pattern, text);
+  spend(10 + text.length * (1 + program.programSize() / 32));
+  return program.matches(text);
+}
+
+/** The texts that begin with a match; none for what is not a pattern. */
+export function startingWith(pattern: string, texts: readonly string[]): string[] {
+  const program = compiled(pattern.slice(0, 255));
+  return texts.filter((text) => program?.matcher(text).lookingAt());
+}
+
+const test = new Script('new RegExp("^(?:" + pattern + ")$").test(text)');
+let context: Context | undefined;
 
 function matchesSlowly(pattern: string, text: string): boolean {
   const translated = pattern
@@ -35,16 +64,19 @@ function matchesSlowly(pattern: string, text: string): boolean {
     .replace(/\(\?P=(\w+)\)/g, '\\k<$1>')
     .replaceAll('\\Z', '$')
     .replaceAll('\\A', '^');
+  requireThread();
+  spend(slowMatchValues + translated.length + text.length / 8);
+  context ??= createContext();
   try {
-    return (
-      runInNewContext(
-        'new RegExp("^(?:" + pattern + ")$").test(text)',
-        { pattern: translated, text },
-        { timeout: timeoutMs },
-      ) === true
-    );
+    Object.assign(context, { pattern: translated, text });
+    return test.runInContext(context, { timeout: timeoutMs }) === true;
   } catch (error) {
+    if ((error as { code?: string }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
+      throw limitExceeded(`The pattern "${pattern}" takes more than ${timeoutMs} ms to match.`);
     const why = error instanceof Error ? error.message : 'it cannot be read';
     throw problem(`The pattern "${pattern}" cannot be used: ${why}`);
+  } finally {
+    // The text may be a secret.
+    context.text = '';
   }
 }

@@ -15,15 +15,35 @@ export type ProblemCode =
   | 'immutable-parameter'
   | 'dependency-circle'
   | 'request-limit'
+  | 'bad-request'
   | 'template-format';
 
 /** Kind `invalid`; its place is added by whoever knows it. */
-export function problem(why: string, code: ProblemCode = 'stack-validation', path?: Path): Failure {
+export function problem(
+  cause: string,
+  code: ProblemCode = 'stack-validation',
+  path?: Path,
+): Failure {
+  const why = shortened(cause);
   return new Failure('invalid', code, why, {
     facts: { why, ...(path === undefined ? {} : { path: pathText(path) }) },
     worded: true,
   });
 }
+
+export const badRequest = (why: string): Failure => problem(why, 'bad-request');
+
+const messageLengthMax = 8_000;
+
+/** Messages quote values, which may have megabytes. */
+const shortened = (text: string): string =>
+  text.length <= messageLengthMax
+    ? text
+    : `${text.slice(0, messageLengthMax / 2)} … ${text.slice(-messageLengthMax / 2)}`;
+
+/** A limit is never taken for a mistake in the template, which some callers pass over. */
+export const isLimit = (error: unknown): boolean =>
+  isFailure(error) && error.code === 'request-limit';
 
 export const pathText = (path: Path): string => path.join('.');
 
@@ -40,14 +60,21 @@ export function placed(error: unknown, path: Path): unknown {
   });
 }
 
+/** Undefined after a limit too: to find the line would cost more than is left. */
+export function unlinedPlaceOf(error: unknown): Path | undefined {
+  if (!isFailure(error, 'invalid') || isLimit(error)) return undefined;
+  const { path, line } = error.facts;
+  return typeof path === 'string' && path !== '' && line === undefined
+    ? path.split('.')
+    : undefined;
+}
+
 /** Adds the line of the place that a problem names. */
 export function lined(error: unknown, lineOf: (path: Path) => number | undefined): unknown {
-  if (!(error instanceof Failure) || error.kind !== 'invalid') return error;
-  const { path, line, why } = error.facts;
-  if (typeof path !== 'string' || path === '' || line !== undefined) return error;
-  const found = lineOf(path.split('.'));
-  if (found === undefined) return error;
-  const text = `${why} (line ${found})`;
+  const place = unlinedPlaceOf(error);
+  const found = place && lineOf(place);
+  if (found === undefined || !isFailure(error)) return error;
+  const text = `${error.facts.why} (line ${found})`;
   const facts = { ...error.facts, why: text, line: found };
   return new Failure('invalid', error.code, text, { facts, worded: true, cause: error });
 }
@@ -58,7 +85,7 @@ export const inFile = (error: Failure, file: string): Failure =>
 
 /** Adds what copying from elsewhere has left in the text, if anything: it is the likely cause. */
 export function hinted(error: unknown, text: Value | undefined): unknown {
-  const hint = typeof text === 'string' ? typingHint(text) : '';
+  const hint = typeof text === 'string' && !isLimit(error) ? typingHint(text) : '';
   if (hint === '' || !isFailure(error, 'invalid') || error.message.endsWith(hint)) return error;
   return reworded(error, `${error.facts.why ?? error.message}${hint}`);
 }

@@ -1,8 +1,11 @@
 /** Templates as people write them: their YAML, what is wrong with them and where, parameters, conditions, environments. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { messageOf } from '#common';
-import { defineStack, type ResourceScope } from './definition.ts';
+import { foresee } from '../things/properties.ts';
+import { value as valueType } from '../types/heat/values.ts';
+import { defineStack, evaluateIn, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';
 import { shownParameter } from './parameters.ts';
 import { readTemplate } from './template.ts';
@@ -133,13 +136,7 @@ describe('a template', () => {
     const resources = `${head}resources:\n  one:\n    type: OS::Heat::Value\n    properties:\n      value: {list_join: 1}\n`;
     const stack = define(resources);
     const one = stack.resources.get('one');
-    const value = () =>
-      stack.evaluate(one?.properties.value ?? null, noResources, [
-        'resources',
-        'one',
-        'properties',
-        'value',
-      ]);
+    const value = () => one && foresee(stack, valueType, one, noResources);
     expect(why(value)).toMatch(
       /^resources\.one\.properties\.value\.list_join: Incorrect .* \(line 6\)$/,
     );
@@ -231,7 +228,7 @@ parameters:
       }),
     );
     const output = (name: string) =>
-      stack.evaluate(stack.outputs.get(name)?.value ?? null, noResources, []);
+      evaluateIn(stack.inputs, stack.outputs.get(name)?.value ?? null, noResources, []);
     expect(output('all')).toEqual({ a: '1', b: '2=2' });
     expect(why(() => output('odd'))).toContain('Wrong Arguments');
   });
@@ -241,7 +238,7 @@ parameters:
 parameters: {a: {type: string, default: "${'a'.repeat(40)}!", constraints: [{allowed_pattern: "${pattern}"}]}}`;
     expect(why(() => define(text('(a+)+')))).toContain('does not match pattern');
     // One that looks ahead is read by another engine, which has to be stopped.
-    expect(why(() => define(text('(?=a)(a+)+')))).toContain('cannot be used');
+    expect(why(() => define(text('(?=a)(a+)+')))).toContain('takes more than 200 ms');
   });
 });
 

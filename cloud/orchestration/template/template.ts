@@ -1,8 +1,10 @@
 /** A template's text as its sections: what can be said of it before anybody gives parameters. */
+
 import { cfnPath, fromCloudFormation, isCloudFormation } from './cloud-formation.ts';
 import { type Edition, newestEdition } from './edition.ts';
+import { perJob, spendOn } from './meter.ts';
 import { type Parameter, readParameters } from './parameters.ts';
-import { hinted, lined, type Path, problem } from './problem.ts';
+import { hinted, isLimit, lined, type Path, problem } from './problem.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from './value.ts';
 import { cfnVersion, findVersion, type LanguageVersion, versions } from './versions.ts';
 import { parseYaml } from './yaml.ts';
@@ -35,8 +37,13 @@ const sections = [
   'outputs',
 ];
 
+const templates = { 1: perJob<Value, Template>(), 2: perJob<Value, Template>() };
+
 /** From text, or from what a client has parsed already. */
-export function readTemplate(given: Value, edition: Edition = newestEdition): Template {
+export const readTemplate = (given: Value, edition: Edition = newestEdition): Template =>
+  templates[edition](given, () => read(given, edition));
+
+function read(given: Value, edition: Edition): Template {
   if (typeof given === 'string' && given.length > templateCharactersMax)
     throw problem(
       `Request limit exceeded: Template size (${given.length} bytes) exceeds maximum allowed size (${templateCharactersMax} bytes).`,
@@ -44,7 +51,7 @@ export function readTemplate(given: Value, edition: Edition = newestEdition): Te
       [],
     );
   const parsed = typeof given === 'string' ? parseYaml(given, { edition }) : undefined;
-  const data = parsed === undefined ? given : parsed.value;
+  const data = parsed === undefined ? spendOn(given) : parsed.value;
   const lineOf = (path: Path) => parsed?.lineOf(path);
   try {
     if (data === null) throw problem('The template is empty.', 'template-format', []);
@@ -60,6 +67,12 @@ export function readTemplate(given: Value, edition: Edition = newestEdition): Te
   }
 }
 
+/** The line of a place in a template's text. */
+export function lineIn(source: string, edition: Edition, path: Path): number | undefined {
+  const { value, lineOf } = parseYaml(source, { edition });
+  return lineOf(isMap(value) && isCloudFormation(value) ? cfnPath(path) : path);
+}
+
 /** For the names and types of parameters and outputs, which are the same in every edition that can read the template. */
 export function readInterface(given: Value): Template {
   const failures: unknown[] = [];
@@ -67,6 +80,7 @@ export function readInterface(given: Value): Template {
     try {
       return readTemplate(given, edition);
     } catch (error) {
+      if (isLimit(error)) throw error;
       failures.push(error);
     }
   }

@@ -1,4 +1,5 @@
 /** What templates are made of, and how Python writes it as text: people's templates count on both. */
+import { spend } from './meter.ts';
 
 export type Value = null | boolean | number | Numeral | string | readonly Value[] | ValueMap;
 
@@ -78,6 +79,7 @@ export function textOf(value: Value): string {
 
 /** Python's `json.dumps(value, sort_keys=True)`. */
 export function jsonOf(value: Value): string {
+  spend(1);
   if (isList(value)) return `[${value.map(jsonOf).join(', ')}]`;
   if (isMap(value)) {
     const names = Object.keys(value).sort();
@@ -86,11 +88,13 @@ export function jsonOf(value: Value): string {
   return typeof value === 'string' ? ascii(value) : JSON.stringify(value);
 }
 
-const ascii = (text: string): string =>
-  JSON.stringify(text).replace(
-    /[\u007f-\uffff]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+function ascii(text: string): string {
+  spend(0, text.length);
+  return JSON.stringify(text).replace(/[\u007f-\uffff]/g, (one) => {
+    spend(1, 5);
+    return `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+}
 
 export function isEqual(one: Value, other: Value): boolean {
   if (isList(one))

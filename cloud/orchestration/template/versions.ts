@@ -118,3 +118,9 @@ export const findVersion = (named: string): LanguageVersion | undefined =>
 /** What people may use of a version, by name. */
 export const functionNames = (from: ReadonlyMap<string, TemplateFunction>): string[] =>
   [...from].filter(([, run]) => run !== lookup.removed).map(([name]) => name);
+
+/** A name by which another thread finds the same version. */
+export const languageNameOf = (version: LanguageVersion): string =>
+  version === cfnVersion ? 'cfn' : version.date;
+
+export const languageNamed = (name: string): LanguageVersion => findVersion(name) ?? cfnVersion;

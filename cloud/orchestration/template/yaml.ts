@@ -2,6 +2,7 @@
  * YAML as PyYAML's safe loader reads it, since that is what templates were written for: version 1.1 without `y` and `n`, numbers by its
  * own patterns, dates as text, the last of two equal keys. JSON is tried first, as Heat does. Infinity and NaN stay text.
  */
+
 import {
   isCollection,
   isMap,
@@ -12,13 +13,16 @@ import {
   type ScalarTag,
   visit,
   type YAMLError,
+  type YAMLMap,
 } from 'yaml';
 import { withLineFeeds } from '#common';
 import { type Edition, newestEdition } from './edition.ts';
-import { jsonMapIn } from './json.ts';
+import { jsonMapIn, repeatsKey } from './json.ts';
 import { tightened } from './loose-yaml.ts';
+import { perJob, spendOn, spendScan, tooDeep } from './meter.ts';
 import { hinted, type Path, problem } from './problem.ts';
 import { floatOf, integerOf, Numeral, type Value } from './value.ts';
+import { bindAliases, spendOnTokens } from './yaml-cost.ts';
 
 export interface ParsedText {
   readonly value: Value;
@@ -90,20 +94,33 @@ export const numeralTag: ScalarTag = {
 /** Aliases may make a small text large: it grows at most by so much. */
 const aliasCountMax = 1_000;
 
+const parsers = perJob<string, Map<string, ParsedText>>();
+
 export function parseYaml(given: string, reading: Reading = {}): ParsedText {
   const { what = 'template', edition = newestEdition } = reading;
+  const known = parsers(given, () => new Map());
+  const key = `${what} ${edition}`;
+  const parsed = known.get(key) ?? parsedText(given, what, edition);
+  known.set(key, parsed);
+  return parsed;
+}
+
+function parsedText(given: string, what: string, edition: Edition): ParsedText {
+  spendScan(given.length);
   const json = edition === 1 ? undefined : jsonMapIn(given.replace(/^\ufeff/, ''));
   let known: Read | undefined;
-  // JSON is read as YAML too only when a line is asked for.
+  // JSON is read as YAML too only when a line is asked for, or a key is repeated.
   const yaml = (): Read => {
     known ??= readLoosely(edition === 1 ? given : withLineFeeds(given));
     return known;
   };
   try {
     return {
-      value: json ?? plain(yaml(), what, edition),
+      value: spendOn(json ?? plain(yaml(), what, edition)),
       lineOf: (path) => lineOf(yaml(), path),
-      check: (depth) => checkKeys(yaml(), what, depth),
+      check: (depth) => {
+        if (json === undefined || repeatsKey(given, depth)) checkKeys(yaml(), what, depth);
+      },
     };
   } catch (error) {
     throw hinted(error, given);
@@ -138,11 +155,13 @@ type Read = ReturnType<typeof read>;
 function readLoosely(text: string): Read {
   const strict = read(text);
   if (strict.wrong === undefined) return strict;
-  const loose = read(tightened(text));
+  const tight = tightened(text);
+  const loose = tight === text ? strict : read(tight);
   return loose.wrong === undefined ? loose : strict;
 }
 
 function read(text: string) {
+  spendOnTokens(text);
   const lines = new LineCounter();
   const document = parseDocument(text, {
     ...{ schema: 'failsafe', customTags: (basic) => [...basic, ...tags, 'merge'], merge: true },
@@ -191,15 +210,13 @@ function plain(
     const { line, col } = lines.linePos(pos[0]);
     return unreadable(what, `${why} (line ${line}, column ${col})`);
   };
+  if (wrong?.code === 'RESOURCE_EXHAUSTION') throw tooDeep();
   if (wrong !== undefined) throw refused(wrong, wrong.message);
   // A `---` at the end, with nothing but comments after it, loses nothing.
   if (another && edition > 1 && /^(?!---[ \t]*$)[ \t]*[^#\s]/m.test(text.slice(another.pos[0])))
     throw refused(another, 'It holds several documents: leave one');
-  visit(document, {
-    Scalar: (role, node) => {
-      if (node.value instanceof Numeral && (role === 'key' || edition === 1))
-        node.value = node.value.text;
-    },
+  bindAliases(document.contents, (node, isKey) => {
+    if (node.value instanceof Numeral && (isKey || edition === 1)) node.value = node.value.text;
   });
   try {
     return (document.toJS({ maxAliasCount: aliasCountMax }) ?? null) as Value;
@@ -216,9 +233,7 @@ function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: 
     unreadable(what, `${why} (line ${hasRange(key) ? lines.linePos(key.range[0]).line : 1})`);
   const written = (node: unknown) =>
     hasRange(node) ? text.slice(node.range[0], node.range[1]).trim() : '';
-  visit(document, (_, node, around) => {
-    if (!isMap(node)) return;
-    const isShallow = around.filter((one) => isCollection(one)).length < depth;
+  const check = (node: YAMLMap, isShallow: boolean): void => {
     const seen = new Map<string, string>();
     for (const { key, value } of node.items) {
       const name = keyText(key);
@@ -230,5 +245,11 @@ function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: 
         throw refused(key, `"${name}" is given twice, and the second would replace the first`);
       seen.set(name, written(value));
     }
-  });
+  };
+  const walk = (node: unknown, level: number): void => {
+    if (isMap(node)) check(node, level < depth);
+    if (isPair(node)) for (const part of [node.key, node.value]) walk(part, level);
+    else if (isCollection(node)) for (const item of node.items) walk(item, level + 1);
+  };
+  walk(document.contents, 0);
 }

@@ -6,7 +6,14 @@ import {
   operationSettings,
 } from '#cloud/operations';
 import type { State } from '#cloud/state';
-import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  createMetrics,
+  defaultsOf,
+  inProcessPool,
+  silentLogger,
+  systemClock,
+  systemRandom,
+} from '#common';
 import { startApiServer } from '../../api/index.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import type { StackCaller } from '../caller.ts';
@@ -40,6 +47,7 @@ export function openRoom(
   state: State,
   services: MemoryServices,
   reached?: (point: string) => void,
+  own: Partial<CoreOptions> = {},
 ) {
   const common = { clock: systemClock, random: systemRandom, log: silentLogger };
   const operations = createOperations({
@@ -52,6 +60,7 @@ export function openRoom(
   });
   const room = createOrchestration({
     ...coreParts(state, operations, services),
+    ...own,
     authenticate: async (token) => callerOf(token),
   });
   return { operations, ...room };
@@ -80,6 +89,7 @@ const coreParts = (
   hourlyPrice: async (ids) => ({ amount: ids.length * 0.1, currency: 'EUR' }),
   loadHistory: async () => services.load,
   settings: defaultsOf(orchestrationSettings),
+  pool: inProcessPool,
   ...{ clock: systemClock, random: systemRandom, log: silentLogger },
 });
 
@@ -91,11 +101,12 @@ export const stackMigrations = [operationMigrations, orchestrationMigrations];
 export async function startStackCloud(
   engine: EngineName = 'sqlite',
   observe?: (call: ServiceCall) => void,
+  own: Partial<CoreOptions> = {},
 ) {
   const database = new TestDatabase(engine);
   const state = await database.open(stackMigrations);
   const services = memoryServices(observe);
-  const { operations, service, ...room } = openRoom(state, services);
+  const { operations, service, ...room } = openRoom(state, services, undefined, own);
   await operations.open();
   const common = {
     clock: systemClock,

@@ -70,6 +70,11 @@ export function configView(core: Pick<StackCore, 'sealer'>, row: ConfigRow) {
   return { ...configSummary(row), config, inputs, outputs, options };
 }
 
-export const configSummary = ({ id, name, group_name: group, created_at_us: at }: ConfigRow) => ({
+export const configSummary = ({
+  id,
+  name,
+  group_name: group,
+  created_at_us: at,
+}: Omit<ConfigRow, 'content' | 'project_id'>) => ({
   ...{ id, name, group, creation_time: timeOf(at) },
 });

@@ -4,6 +4,8 @@ import { createHash, createHmac, hkdfSync } from 'node:crypto';
 import type { StackCore } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
 import { deploymentsFor } from '../deployments/of-thing.ts';
+import { compute } from '../jobs/compute.ts';
+import type { Job } from '../jobs/job.ts';
 import type { Content } from '../stacks/content.ts';
 import { templateAt } from '../stacks/fetched.ts';
 import type { StackView } from '../stacks/view.ts';
@@ -57,6 +59,7 @@ export class LiveThing implements Thing {
   createdId: string | undefined;
   private readonly record: ThingRecord;
   private readonly around: Surroundings;
+  private within: NestedStacks | undefined;
 
   /** `properties` with ids in the place of names. */
   constructor(
@@ -129,6 +132,10 @@ export class LiveThing implements Thing {
     });
   }
 
+  compute<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output> {
+    return compute(this.around, job, input);
+  }
+
   // An arrow: types that wrap others call it on an object that inherits from this one.
   readonly created = (physicalId: string): void => {
     this.createdId = physicalId;
@@ -184,7 +191,8 @@ export class LiveThing implements Thing {
   }
 
   get nested(): NestedStacks {
-    return this.around.core.nestedStacks(this.around, this.record, this.physicalName);
+    this.within ??= this.around.core.nestedStacks(this.around, this.record, this.physicalName);
+    return this.within;
   }
 
   get configs(): Configs {

@@ -74,6 +74,9 @@ const places: Readonly<Record<Lookup, Place>> = {
 
 export const isLookup = (name: string): name is Lookup => Object.hasOwn(places, name);
 
+/** What a lookup costs of a budget: it takes one or two requests to a service. */
+export const lookupValues = 1_000;
+
 /** Remembers for the length of one look at a stack. */
 export class Lookups {
   private readonly ask: Ask;
@@ -124,6 +127,17 @@ export class Lookups {
 function notAnId(error: unknown): undefined {
   if (error instanceof Error && 'kind' in error && error.kind === 'invalid') return undefined;
   throw error;
+}
+
+/** The names that `withIds` would look up. */
+export function* namesIn(schema: Schema, properties: ValueMap): Generator<[Lookup, string]> {
+  for (const [name, value] of Object.entries(properties)) {
+    const { finds, item, fields } = (Object.hasOwn(schema, name) && schema[name]) || {};
+    if (finds !== undefined && typeof value === 'string') yield [finds, value];
+    else if (item !== undefined && isList(value))
+      for (const one of value) yield* namesIn({ item }, { item: one });
+    else if (fields !== undefined && isMap(value)) yield* namesIn(fields, value);
+  }
 }
 
 /** The same properties with ids in the place of names. */

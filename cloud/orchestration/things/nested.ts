@@ -2,13 +2,14 @@
 
 import { Failure } from '#common';
 import { isPassing } from '../failures.ts';
+import { compute } from '../jobs/compute.ts';
+import { weighJob } from '../jobs/define.ts';
 import { createStack, type Revision, revise } from '../stacks/change.ts';
-import { type Content, contentOf, emptied, lasting } from '../stacks/content.ts';
+import { type Content, contentOf, contentWithin, emptied, lasting } from '../stacks/content.ts';
 import { withFacade } from '../stacks/facade.ts';
 import { snapshotIdOf } from '../stacks/snapshots.ts';
 import { findStack, numbered, viewOf, wantedOf } from '../stacks/view.ts';
-import { editionOf } from '../template/edition.ts';
-import { registryWithin } from '../template/environment.ts';
+import { isLimit } from '../template/problem.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
 import { removalKey, type Surroundings } from './live-thing.ts';
@@ -23,13 +24,20 @@ export function nestedStacks(
 ): NestedStacks {
   const { core, stack, evaluation } = around;
   const { id } = record;
-  const values = async () => {
+  const open = async () => {
     const nested = await findStack(core, id);
     if (nested === undefined || nested.deleted_at_us !== null) throw gone();
     const view = await viewOf(core, nested);
     return { view, values: evaluation?.within(view) ?? new StackValues(view) };
   };
-  const change = async (revision: Revision) =>
+  // A group asks once for each member.
+  let opened: ReturnType<typeof open> | undefined;
+  const values = () => {
+    opened ??= open();
+    return opened;
+  };
+  const change = async (revision: Revision) => {
+    opened = undefined;
     await core.change(async (tx) => {
       const row = await tx
         .selectFrom('stack')
@@ -38,12 +46,14 @@ export function nestedStacks(
         .executeTakeFirstOrThrow();
       await revise(core, tx, numbered(row), revision);
     });
+  };
   const { delegation } = stack;
   const { rollback, defers = stack.rollback === 1 ? 'always' : 'while-room' } = around.content;
   const undoing = rollback === undefined ? {} : { rollback };
   return {
     ensure: async (wanted) => {
       const { action } = stack;
+      await compute(around, weighJob, wanted);
       const given = contentWithin(around.content, wanted, record.name, action);
       const nested = await findStack(core, id);
       const own = weaker(core, record.row.delegation, authorOf(around));
@@ -144,34 +154,11 @@ const gone = () =>
 
 /** An output that cannot be computed is null, as upstream has it. */
 function nullUnlessPassing(error: unknown): null {
-  if (isPassing(error)) throw error;
+  if (isPassing(error) || isLimit(error)) throw error;
   return null;
 }
 
 const plain = (content: Content): Value => JSON.parse(JSON.stringify(content)) as ValueMap;
-
-/**
- * Types, defaults and files are those of the stack around it; parameters are its own. So is what it is made of or goes back to, where the stack around
- * it is adopted or restored.
- */
-export function contentWithin(
-  { environment, files, ...around }: Content,
-  { template, parameters }: NestedStack,
-  resource: string,
-  action?: string,
-): Content {
-  const registry = registryWithin(environment.resource_registry, resource, editionOf(environment));
-  const known = at(around.adopt ?? {}, resource);
-  const adopt = action === 'ADOPT' && isMap(known) ? at(known, 'resources') : undefined;
-  const restore = action === 'RESTORE' ? at(around.restore ?? {}, resource) : undefined;
-  return {
-    ...{ template, files },
-    environment: { ...environment, parameters, resource_registry: registry },
-    ...(isMap(adopt) ? { adopt } : {}),
-    ...(isMap(restore) ? { restore } : {}),
-    ...(around.converge === true && action === 'UPDATE' ? { converge: true } : {}),
-  };
-}
 
 async function begin(
   { core, stack }: Surroundings,

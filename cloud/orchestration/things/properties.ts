@@ -1,21 +1,23 @@
 /** A resource's properties by now, in their types; or what of them can be known before anything is there. */
 import { isFailure } from '#common';
 import {
+  evaluateIn,
+  linedIn,
   nothingYet,
   type ResourceDefinition,
   type StackDefinition,
 } from '../template/definition.ts';
 import { Unknown } from '../template/language.ts';
-import { bareOf, lined, type Path, pathText, placed, problem } from '../template/problem.ts';
+import { bareOf, type Path, pathText, placed, problem } from '../template/problem.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 
 export const propertiesPath = (name: string): Path => ['resources', name, 'properties'];
 
-/** Fails with the place of what is wrong. */
+/** Fails with the place of what is wrong. For use within a job, as is `foresee`. */
 export function checked(
-  type: ResourceType,
+  type: Pick<ResourceType, 'properties' | 'anyProperty' | 'refuses' | 'afford'>,
   { name }: Pick<ResourceDefinition, 'name'>,
   given: ValueMap,
   unknown: ReadonlySet<string> = new Set(),
@@ -25,6 +27,11 @@ export function checked(
   const properties = readProperties(type.properties, given, path, unknown);
   const why = unknown.size === 0 ? type.refuses?.(properties) : undefined;
   if (why !== undefined) throw placed(problem(why), ['resources', name]);
+  try {
+    type.afford?.(properties);
+  } catch (error) {
+    throw placed(error, ['resources', name]);
+  }
   return properties;
 }
 
@@ -49,17 +56,18 @@ export function foresee(
   const known: Record<string, Value> = {};
   for (const [name, value] of Object.entries(resource.properties)) {
     try {
-      known[name] = definition.evaluate(value, resources, [...propertiesPath(resource.name), name]);
+      const path = [...propertiesPath(resource.name), name];
+      known[name] = evaluateIn(definition.inputs, value, resources, path);
     } catch (error) {
       if (isFailure(error) && error.code === 'parameter-missing')
         throw missingParameter(error, [...propertiesPath(resource.name), name]);
-      if (!(error instanceof Unknown)) throw error;
+      if (!(error instanceof Unknown)) throw linedIn(definition, error);
       unknown.add(name);
     }
   }
   try {
     return { properties: checked(type, resource, known, unknown), unknown };
   } catch (error) {
-    throw lined(error, definition.template.lineOf);
+    throw linedIn(definition, error);
   }
 }

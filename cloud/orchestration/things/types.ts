@@ -1,19 +1,60 @@
 /** The type that a resource of a stack has: one of ours, or a template of its files. */
-import { LRUCache } from 'lru-cache';
+import { isFailure } from '#common';
 import type { ResourceDefinition } from '../template/definition.ts';
-import { problem } from '../template/problem.ts';
+import { isLimit, type ProblemCode, problem } from '../template/problem.ts';
 import { resourceTypes } from '../types/all.ts';
-import { templateType } from '../types/heat/stacks.ts';
+import { interfaceOf, type TemplateInterface, templateType } from '../types/heat/stacks.ts';
 import type { ResourceType } from '../types/type.ts';
 
 type Files = Readonly<Record<string, string>>;
 
-/** Templates are read once for each text. */
-const read = new LRUCache<string, ResourceType>({
-  max: 100,
-  maxSize: 16_000_000,
-  sizeCalculation: (_, key) => key.length,
-});
+interface Unreadable {
+  readonly why: string;
+  readonly code: ProblemCode;
+  readonly path: string | undefined;
+}
+
+/** By the name of the file. */
+export type Interfaces = ReadonlyMap<string, TemplateInterface | Unreadable>;
+
+/** Templates are read by jobs, which leave here what `typeOf` needs of them. */
+const learnt = new WeakMap<Files, Map<string, TemplateInterface | Unreadable>>();
+
+function interfacesIn(files: Files) {
+  const known = learnt.get(files) ?? new Map<string, TemplateInterface | Unreadable>();
+  learnt.set(files, known);
+  return known;
+}
+
+export function learn(files: Files, interfaces: Interfaces): void {
+  for (const [name, one] of interfaces) interfacesIn(files).set(name, one);
+}
+
+const isFile = (files: Files, name: string) =>
+  !resourceTypes.has(name) && Object.hasOwn(files, name);
+
+/** The types among `names` that are files, and have not been read yet. */
+export const unlearnt = (files: Files, names: readonly string[]): string[] =>
+  [...new Set(names)].filter((name) => isFile(files, name) && !interfacesIn(files).has(name));
+
+export const interfacesOf = (files: Files, names: readonly string[]): Interfaces =>
+  new Map(names.filter((name) => isFile(files, name)).map((name) => [name, read(files, name)]));
+
+function read(files: Files, name: string): TemplateInterface | Unreadable {
+  const known = interfacesIn(files);
+  try {
+    return known.get(name) ?? remember(interfaceOf(files[name] ?? ''));
+  } catch (error) {
+    if (!isFailure(error, 'invalid') || isLimit(error)) throw error;
+    const path = error.facts.path?.toString();
+    return remember({ why: error.message, code: error.code as ProblemCode, path });
+  }
+
+  function remember(found: TemplateInterface | Unreadable) {
+    known.set(name, found);
+    return found;
+  }
+}
 
 export function typeOf(
   { type, standsFor }: Pick<ResourceDefinition, 'type' | 'standsFor'>,
@@ -28,8 +69,7 @@ export function typeOf(
         ? `Could not fetch remote template "${standsFor}": it is not among the files`
         : `The Resource Type (${type}) could not be found.`,
     );
-  const key = `${standsFor}\n${source}`;
-  const found = read.get(key) ?? templateType(type, source);
-  read.set(key, found);
-  return found;
+  const found = read(files, standsFor);
+  if ('why' in found) throw problem(found.why, found.code, found.path?.split('.'));
+  return templateType(type, source, found);
 }

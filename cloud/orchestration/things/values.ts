@@ -1,37 +1,32 @@
-/**
- * What templates ask of resources that are there. Functions are pure and cannot wait: where one needs an attribute that nobody has asked
- * for yet, it gives up, the attribute is asked for, and the value is made again.
- */
-
+/** What templates ask of resources that exist: it answers the questions of an evaluation (`jobs/evaluate.ts`), each of them once. */
+import { compute } from '../jobs/compute.ts';
+import { checkJob, evaluateJob, type Question } from '../jobs/evaluate.ts';
+import { withLine } from '../jobs/read-stack.ts';
 import { currentOf } from '../plan/order.ts';
 import type { StackView } from '../stacks/view.ts';
-import type { ResourceScope } from '../template/definition.ts';
+import type { ResourceDefinition } from '../template/definition.ts';
 import { select } from '../template/functions/lookup.ts';
 import { Unknown } from '../template/language.ts';
-import { type Path, problem } from '../template/problem.ts';
-import { isMap, jsonOf, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { isLimit, type Path, problem } from '../template/problem.ts';
+import { isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
+import { resourceTypes } from '../types/all.ts';
 import type { ResourceType } from '../types/type.ts';
 import { LiveThing } from './live-thing.ts';
 import { authorOf, tokenFor } from './rights.ts';
 import type { ThingRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
-class Needed extends Error {
-  readonly resource: string;
-  readonly path: readonly Value[];
-
-  constructor(resource: string, path: readonly Value[]) {
-    super('An attribute is needed');
-    this.resource = resource;
-    this.path = path;
-  }
+interface Live {
+  readonly thing: LiveThing;
+  readonly type: ResourceType;
 }
 
 export class StackValues {
   protected readonly view: StackView;
   protected readonly token: () => Promise<string>;
   private readonly current: ReadonlyMap<string, ThingRecord>;
-  private readonly attributes = new Map<string, Value>();
+  private readonly attributes = new Map<string, Promise<Value>>();
+  private readonly lives = new Map<string, Live>();
 
   private readonly willChange: (name: string, what: 'reference' | 'attribute') => boolean;
 
@@ -52,28 +47,52 @@ export class StackValues {
 
   /** Of another definition, where one is planned. */
   async resolve(value: Value, path: Path, definition = this.view.definition): Promise<Value> {
-    const scope: ResourceScope = {
-      reference: (name) => {
-        if (this.willChange(name, 'reference')) throw new Unknown(`The resource ${name}`);
-        return this.reference(name);
-      },
-      attribute: (name, wanted) => {
-        if (this.willChange(name, 'attribute')) throw new Unknown(`The resource ${name}`);
-        return this.known(name, wanted);
-      },
-    };
+    if (!isList(value) && !isMap(value)) return value;
+    const { inputs } = definition;
+    const answers = new Map<string, Value | undefined>();
+    const failures = new Map<string, unknown>();
     for (;;) {
-      try {
-        return definition.evaluate(value, scope, path);
-      } catch (error) {
-        if (!(error instanceof Needed)) throw error;
-        const { resource, path: wanted } = error;
-        this.attributes.set(keyOf(resource, wanted), await this.attribute(resource, wanted));
-      }
+      const found = await compute(this.view, evaluateJob, { inputs, value, path, answers }).catch(
+        async (error) => Promise.reject(await withLine(this.view, definition, error)),
+      );
+      if ('value' in found) return found.value;
+      if ('failed' in found) throw failures.get(found.failed);
+      for (const [key, question] of found.questions)
+        try {
+          answers.set(key, await this.answer(question));
+        } catch (error) {
+          if (isLimit(error)) throw error;
+          // It counts only if the evaluation reaches it.
+          answers.set(key, undefined);
+          failures.set(key, error);
+        }
     }
   }
 
-  liveOf(name: string): { readonly thing: LiveThing; readonly type: ResourceType } {
+  /** Properties in their types; fails with the place of what is wrong. */
+  async checked(
+    type: ResourceType,
+    { name, standsFor }: ResourceDefinition,
+    given: ValueMap,
+    unknown: ReadonlySet<string> = new Set(),
+  ): Promise<ValueMap> {
+    const known = resourceTypes.has(standsFor) ? standsFor : type.properties;
+    return await compute(this.view, checkJob, { type: known, name, given, unknown });
+  }
+
+  private async answer({ resource, path }: Question): Promise<Value> {
+    if (this.willChange(resource, path === null ? 'reference' : 'attribute'))
+      throw new Unknown(`The resource ${resource}`);
+    return path === null ? this.reference(resource) : await this.attribute(resource, path);
+  }
+
+  liveOf(name: string): Live {
+    const known = this.lives.get(name) ?? this.newLive(name);
+    this.lives.set(name, known);
+    return known;
+  }
+
+  private newLive(name: string): Live {
     const record = this.current.get(name);
     if (record === undefined) throw new Unknown(`The resource ${name}`);
     const around = {
@@ -102,21 +121,18 @@ export class StackValues {
     return type.reference === undefined ? (thing.physicalId ?? null) : type.reference(thing);
   }
 
-  private known(name: string, path: readonly Value[]): Value {
-    const found = this.attributes.get(keyOf(name, path));
-    if (found === undefined) throw new Needed(name, path);
-    return found;
-  }
-
   async attribute(name: string, path: readonly Value[]): Promise<Value> {
     const { type, thing } = this.liveOf(name);
     const [first, ...rest] = path;
-    if (first === undefined) return await allOf(type, thing);
-    return select(await one(type, thing, textOf(first), rest), rest, null);
+    // Only the types of groups look at the rest of the path.
+    const key = JSON.stringify([name, type.anyAttribute === true ? path : path.slice(0, 1)]);
+    const whole =
+      this.attributes.get(key) ??
+      (first === undefined ? allOf(type, thing) : one(type, thing, textOf(first), rest));
+    this.attributes.set(key, whole);
+    return select(await whole, rest, null);
   }
 }
-
-const keyOf = (name: string, path: readonly Value[]): string => `${name} ${jsonOf(path)}`;
 
 async function one(
   type: ResourceType,
@@ -140,7 +156,8 @@ export async function allOf(type: ResourceType, thing: LiveThing): Promise<Value
   const entries = Object.keys(type.attributes).map(async (name): Promise<[string, Value]> => {
     try {
       return [name, (await type.attribute?.(thing, name, [])) ?? null];
-    } catch {
+    } catch (error) {
+      if (isLimit(error)) throw error;
       return [name, null];
     }
   });

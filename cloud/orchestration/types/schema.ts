@@ -1,5 +1,7 @@
 /** What a type's properties may be. Whether a change is made in place or by a new resource is data, too. */
+
 import { type Constraint, constrain } from '../template/constraints.ts';
+import { spend, spendOn } from '../template/meter.ts';
 import { asBoolean, asNumber } from '../template/parameters.ts';
 import { type Path, placed, problem } from '../template/problem.ts';
 import {
@@ -91,6 +93,7 @@ export function readProperties(
   const odd = Object.keys(values).find((name) => !Object.hasOwn(schema, name));
   if (odd !== undefined) throw placed(problem(`Unknown Property ${odd}`), path);
   const read: Record<string, Value> = {};
+  spend(2 * Object.keys(schema).length);
   for (const [name, property] of Object.entries(schema)) {
     const isUnknown = [name, ...(property.formerly ?? [])].some((one) => unknown.has(one));
     if (isUnknown) continue;
@@ -162,7 +165,7 @@ function readList({ item }: Property, value: Value, path: Path): Value {
 }
 
 function readMap({ fields }: Property, value: Value, path: Path): Value {
-  const given = typeof value === 'string' ? parsedMap(value) : value;
+  const given = typeof value === 'string' ? spendOn(parsedMap(value)) : value;
   if (!isMap(given)) throw problem(`"${jsonOf(value)}" is not a map`);
   return fields === undefined ? given : readProperties(fields, given, path);
 }

@@ -1,4 +1,5 @@
 /** What a type of resource can do. All of it may be asked again after it has worked: a step creates or adopts. */
+import type { Job } from '../jobs/job.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import type { Schema } from './schema.ts';
 
@@ -64,6 +65,8 @@ export interface Thing {
   ask(request: ServiceRequest): Promise<ValueMap | undefined>;
   /** From the stack's files, or from where a request's `template_url` may point. */
   templateAt(url: string): Promise<string>;
+  /** For work that grows with what users send. */
+  compute<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output>;
   readonly nested: NestedStacks;
   readonly configs: Configs;
   readonly deployments: Deployments;
@@ -260,6 +263,8 @@ export interface ResourceType {
   withinAfter?(thing: Thing): Promise<NestedStack>;
   /** Fails when what it names is wrong, before anything is made. */
   examine?(properties: ValueMap, region: string): void;
+  /** Pays, within a job, for what its acts will build from these properties: the members of a group. */
+  afford?(properties: ValueMap): void;
   /** Takes over what is there; where it does not say how, looking at it is enough. */
   readonly adopt?: Act;
   /** What `update_policy` may say of it; the thing has it as `policy`. */

@@ -2,6 +2,7 @@
 
 import { Gate, isFailure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
+import { withBudget } from '../jobs/compute.ts';
 import { driftKey, unsureIn } from '../plan/judge.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
@@ -44,7 +45,7 @@ export async function actAll(view: StackView): Promise<Acted[]> {
       if (thing.status !== 'IN_PROGRESS') return { thing, changed: false, gone: false };
       await gate.enter();
       try {
-        return await act(view, thing, lookups);
+        return await withBudget(() => act(view, thing, lookups));
       } finally {
         gate.leave();
       }

@@ -18,6 +18,7 @@ import {
 import { roomOf } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
+import { withBudget } from '../jobs/compute.ts';
 import { startConverging } from '../stacks/change.ts';
 import { discardSnapshot, snapshotsOf } from '../stacks/snapshots.ts';
 import { findStack, numbered, viewOf } from '../stacks/view.ts';
@@ -88,7 +89,7 @@ async function advance(
   const view = await viewOf(core, stack);
   const acted = await actAll(view);
   const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
-  const decision = await decide({ ...view, things });
+  const decision = await withBudget(() => decide({ ...view, things }));
   const commit: StepResult['commit'] = (untyped) =>
     record(view, acted, decision, roomOf<StackTables>(untyped));
   // Nobody would find them after that.

@@ -13,7 +13,7 @@ import { Unknown } from '../template/language.ts';
 import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { nameKey, policyKey } from '../things/live-thing.ts';
-import { checked, propertiesPath } from '../things/properties.ts';
+import { propertiesPath } from '../things/properties.ts';
 import { authorOf, authorOfApplied, exceeds } from '../things/rights.ts';
 import {
   noState,
@@ -98,7 +98,7 @@ async function begin(
     const given: Record<string, ValueMap[string]> = {};
     for (const [property, value] of Object.entries(definition.properties))
       given[property] = await values.resolve(value, [...propertiesPath(name), property]);
-    const properties = external === null ? checked(type, definition, given) : given;
+    const properties = external === null ? await values.checked(type, definition, given) : given;
     const metadata = await values.resolve(definition.metadata, [...path, 'metadata']);
     const restore = keptOf(view, type, name);
     const policy = await policyOf(values, type, definition);

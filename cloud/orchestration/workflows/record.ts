@@ -9,6 +9,7 @@ import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { sealedRow, type ThingRecord } from '../things/state.ts';
 import type { Acted } from './act.ts';
+import { admitted } from './admit.ts';
 import type { Decision } from './decision.ts';
 import { startExpiry } from './expire.ts';
 import { hookOf, shownOf } from './hooks.ts';
@@ -26,7 +27,7 @@ const eventOf = (thing: ThingRecord, more: Partial<NewStackEvent> = {}): NewStac
 export async function record(
   view: StackView,
   acted: readonly Acted[],
-  decision: Decision,
+  decided: Decision,
   tx: Tx,
 ): Promise<void> {
   const { core } = view;
@@ -56,6 +57,8 @@ export async function record(
   // Somebody wants something else by now, or nothing any more: what was decided is of the past.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
     return await writeEvents(core, tx, events);
+  const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
+  const decision = await admitted({ ...view, things }, decided, tx);
   const known = new Set(view.things.map(({ id }) => id));
   const before = new Map(acted.map(({ thing }) => [thing.id, thing]));
   const fresh = decision.things.filter(({ id }) => !known.has(id));

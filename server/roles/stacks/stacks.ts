@@ -8,7 +8,7 @@ import {
   type LoadHistory,
   type Orchestration,
 } from '#cloud/orchestration';
-import { startWorker, systemClock, type Undo } from '#common';
+import { startWorker, systemClock, threadPool, type Undo } from '#common';
 import type { ObjectService } from '#objects';
 import type { Endpoints } from '../../cloud-types.ts';
 import type { RoleContext } from '../context.ts';
@@ -43,6 +43,7 @@ export function openStacks(
     hourlyPrice: billing.hourlyPrice,
     loadHistory: loadIn(readings),
     settings: context.settings.orchestration,
+    pool: threadPool,
     region: regionId,
     url: endpoints.orchestration,
     clock: systemClock,

@@ -1,6 +1,8 @@
 /** The arguments of intrinsic functions as they are written: none may be left over. Their values are checked when they are evaluated. */
+
 import { suggest } from '#common';
 import { functionIn } from '../language.ts';
+import { spend } from '../meter.ts';
 import { type Path, placed, problem } from '../problem.ts';
 import { at, isList, isMap, type Value } from '../value.ts';
 import type { LanguageVersion } from '../versions.ts';
@@ -35,7 +37,9 @@ function walk(
   if (path.length > 2 * depthMax)
     throw placed(problem('It is nested too deeply'), path.slice(0, 4));
   const entries: [string, Value][] = Object.entries(value);
+  spend(isList(value) ? entries.length : 3 * entries.length);
   for (const [key, item] of entries) {
+    if (entries.length > 1 && !isList(item) && !isMap(item)) continue;
     const where = [...path, key];
     try {
       if (entries.length === 1 && isMap(value)) visit(key, item, where);

@@ -1,5 +1,7 @@
 /** Functions over lists and maps, and those that conditions are made of. */
+
 import { holds, type TemplateFunction } from '../language.ts';
+import { limitExceeded, spend, spendOn } from '../meter.ts';
 import { problem } from '../problem.ts';
 import {
   at,
@@ -12,6 +14,8 @@ import {
   type Value,
   type ValueMap,
 } from '../value.ts';
+import { ValueSet } from '../value-set.ts';
+import { includes, replacedAll } from './text.ts';
 
 const itemsMax = 10_000;
 
@@ -36,15 +40,23 @@ export const repeat =
     });
     const template = resolve(given.template ?? null, 'template');
     const rows = nested ? product(lists) : sideBySide(lists, name);
+    spendOn(template, rows.length);
     return rows.map((row) => filled(template, keys, row));
   };
 
 function product(lists: readonly (readonly Value[])[]): Value[][] {
   const count = lists.reduce((total, list) => total * list.length, 1);
-  if (count > itemsMax) throw problem(`It repeats ${count} times; ${itemsMax} is the most`);
-  let rows: Value[][] = [[]];
-  for (const list of lists) rows = rows.flatMap((row) => list.map((item) => [...row, item]));
-  return rows;
+  if (lists.some((list) => list.length === 0)) return [];
+  if (count > itemsMax) throw limitExceeded(`It repeats ${count} times; ${itemsMax} is the most`);
+  spend(count * lists.length);
+  // The last list changes fastest.
+  return Array.from({ length: count }, (_, index) => {
+    let period = count;
+    return lists.map((list) => {
+      period /= list.length;
+      return list[Math.floor(index / period) % list.length] ?? null;
+    });
+  });
 }
 
 function sideBySide(lists: readonly (readonly Value[])[], name: string): Value[][] {
@@ -57,12 +69,13 @@ function sideBySide(lists: readonly (readonly Value[])[], name: string): Value[]
 function filled(template: Value, keys: readonly string[], values: readonly Value[]): Value {
   if (typeof template === 'string') {
     // A placeholder that is all there is stands for the value as it is; upstream needs text there, and refuses others.
+    spend(keys.length);
     const whole = keys.indexOf(template);
     const value = values[whole];
     if (value !== undefined && !isScalar(value)) return value;
     return keys.reduce(
       (text, key, index) =>
-        key === '' ? text : text.replaceAll(key, () => textOf(values[index] ?? null)),
+        key === '' ? text : replacedAll(text, key, () => textOf(values[index] ?? null)),
       template,
     );
   }
@@ -70,7 +83,7 @@ function filled(template: Value, keys: readonly string[], values: readonly Value
   if (!isMap(template)) return template;
   return Object.fromEntries(
     Object.entries(template).map(([name, item]) => [
-      textOf(filled(name, keys, values)),
+      textOf(spendOn(filled(name, keys, values))),
       filled(item, keys, values),
     ]),
   );
@@ -85,7 +98,9 @@ const mapOrEmpty = (value: Value | undefined, name: string): ValueMap => {
 export const mapMerge: TemplateFunction = ({ name, given, resolve }) => {
   const maps = resolve(given);
   if (!isList(maps)) throw problem(`Incorrect arguments to "${name}" should be a list of maps`);
-  return Object.assign({}, ...maps.map((map) => mapOrEmpty(map, name)));
+  const merged = {};
+  for (const map of maps) Object.assign(merged, mapOrEmpty(map, name));
+  return merged;
 };
 
 export const mapReplace: TemplateFunction = ({ name, given, resolve, scope }) => {
@@ -123,7 +138,8 @@ export const filter: TemplateFunction = ({ name, given, resolve }) => {
   if (!isList(list)) throw problem(`"${name}" only works with lists`);
   if (values === null || values === undefined) return list;
   if (!isList(values)) throw problem(`"${name}" filters a list of values`);
-  return list.filter((item) => !values.some((value) => isEqual(value, item)));
+  const unwanted = new ValueSet(values);
+  return list.filter((item) => !unwanted.has(item));
 };
 
 export const concat =
@@ -137,14 +153,15 @@ export const concat =
       throw problem(`Incorrect arguments: Items to concat must be lists, not ${jsonOf(list)}`);
     });
     if (!unique) return all;
-    return all.filter((item, index) => all.findIndex((one) => isEqual(one, item)) === index);
+    const seen = new ValueSet();
+    return all.filter((item) => seen.add(item));
   };
 
 export const contains: TemplateFunction = ({ name, given, resolve }) => {
   if (!isList(given) || given.length !== 2)
     throw problem(`Arguments to "${name}" must be of the form: [value1, [value1, value2]]`);
   const [value = null, within = null] = given.map((one, index) => resolve(one, index));
-  if (typeof within === 'string' && typeof value === 'string') return within.includes(value);
+  if (typeof within === 'string' && typeof value === 'string') return includes(within, value);
   if (isList(within)) return within.some((item) => isEqual(item, value));
   throw problem(`Second argument to "${name}" should be a sequence.`);
 };

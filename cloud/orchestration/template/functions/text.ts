@@ -1,14 +1,43 @@
 /** Functions that make or take apart text. */
+
 import { createHash, getHashes } from 'node:crypto';
 import type { Call, TemplateFunction } from '../language.ts';
+import { limitExceeded, spend, spendScan } from '../meter.ts';
 import { problem } from '../problem.ts';
 import { at, isList, isMap, isScalar, jsonOf, textOf, type Value } from '../value.ts';
 
 const textBytesMax = 4 * 2 ** 20;
 
-function bounded(text: string, name: string): string {
-  if (text.length > textBytesMax) throw problem(`The text that "${name}" makes is too long`);
-  return text;
+/** A search cannot be interrupted, and one for a long text may take the product of the lengths. */
+export function spendOnSearch(text: string, sought: string): void {
+  const starts = Math.max(0, text.length - sought.length);
+  spendScan(text.length + (starts * sought.length) / 16);
+}
+
+export function includes(text: string, sought: string): boolean {
+  spendOnSearch(text, sought);
+  return text.includes(sought);
+}
+
+/** `text.split(separator)`, paid for before the parts exist. */
+export function partsOf(text: string, separator: string): string[] {
+  spendOnSearch(text, separator);
+  let at = text.indexOf(separator);
+  if (at < 0) return [text];
+  for (; at >= 0; at = text.indexOf(separator, at + Math.max(1, separator.length))) {
+    spend(1);
+    if (at === text.length) break;
+  }
+  return text.split(separator);
+}
+
+/** `by` is asked only if `old` occurs. */
+export function replacedAll(text: string, old: string, by: () => string): string {
+  const parts = partsOf(text, old);
+  if (parts.length === 1) return text;
+  const value = by();
+  spend(0, text.length + (parts.length - 1) * value.length);
+  return parts.join(value);
 }
 
 interface Replacing {
@@ -18,6 +47,19 @@ interface Replacing {
   readonly strict?: boolean;
   /** So is what is empty. */
   readonly filled?: boolean;
+}
+
+interface Inserted {
+  readonly text: string;
+}
+
+function joinedWithin(texts: readonly string[], delimiter: string, name: string): string {
+  const length = texts.reduce((sum, text) => sum + text.length + delimiter.length, 0);
+  if (length - delimiter.length > textBytesMax)
+    throw limitExceeded(
+      `The text that "${name}" makes is too long: the most is ${textBytesMax} characters.`,
+    );
+  return texts.join(delimiter);
 }
 
 export const replace =
@@ -34,14 +76,24 @@ export const replace =
       .sort((one, other) => other.length - one.length);
     const left = new Set(keys);
     // Longer keys first, and never within what another has put there.
-    const replaced = (text: string, [key, ...others]: readonly string[]): string => {
-      if (key === undefined || text === '') return text;
-      const parts = key === '' ? [text] : text.split(key);
-      if (parts.length > 1) left.delete(key);
-      const value = worded(params[key] ?? null, key, name, how);
-      return bounded(parts.map((part) => replaced(part, others)).join(value), name);
-    };
-    const text = replaced(template, keys);
+    let pieces: (string | Inserted)[] = template === '' ? [] : [template];
+    for (const key of keys) {
+      if (!pieces.some((piece) => typeof piece === 'string')) break;
+      spend(pieces.length / 4);
+      const inserted = { text: worded(params[key] ?? null, key, name, how) };
+      const next: typeof pieces = [];
+      for (const piece of pieces) {
+        const parts = typeof piece === 'string' && key !== '' ? partsOf(piece, key) : [piece];
+        for (const [index, part] of parts.entries()) {
+          if (index > 0) next.push(inserted);
+          if (part !== '') next.push(part);
+        }
+        if (parts.length > 1) left.delete(key);
+      }
+      pieces = next;
+    }
+    const texts = pieces.map((piece) => (typeof piece === 'string' ? piece : piece.text));
+    const text = joinedWithin(texts, '', name);
     if (how.strict === true && left.size > 0)
       throw problem(
         `The following params were not found in the template: ${keys.filter((key) => left.has(key)).join(',')}`,
@@ -80,7 +132,8 @@ export const join =
       if (!isList(list)) throw problem(`"${name}" must operate on a list`);
       return list;
     });
-    return bounded(items.map((item) => joined(item, many)).join(delimiter), name);
+    const texts = items.map((item) => joined(item, many));
+    return joinedWithin(texts, delimiter, name);
   };
 
 function joined(item: Value, many: boolean): string {
@@ -104,7 +157,7 @@ export const split: TemplateFunction = ({ name, given, resolve }) => {
       `Incorrect arguments to "${name}" should be: "${name}" : [ ",", "apples,pears", <index>]`,
     );
   if (text === null) return null;
-  const parts = text.split(delimiter);
+  const parts = partsOf(text, delimiter);
   if (index === undefined) return parts;
   const found = /^-?\d+$/.test(String(index)) ? parts.at(Number(index)) : undefined;
   if (found === undefined)
@@ -119,6 +172,7 @@ export const digest: TemplateFunction = ({ name, given, resolve, scope }) => {
   const [algorithm, value, ...more] = args.map(String);
   if (algorithm === undefined || value === undefined || more.length > 0)
     throw problem(`Function "${name}" usage: ["<algorithm>", "<value>"]`);
+  spend(20);
   const known = getHashes().find((hash) => hash.toLowerCase() === algorithm.toLowerCase());
   if (known === undefined) throw problem(`Algorithm must be one of ${getHashes().join(', ')}`);
   if (scope.edition > 1 && /[\u0100-\uffff]/.test(value))
@@ -126,8 +180,9 @@ export const digest: TemplateFunction = ({ name, given, resolve, scope }) => {
   return createHash(known).update(value, 'latin1').digest('hex');
 };
 
-const quoted = (text: string, safe: RegExp): string =>
-  [...Buffer.from(text)]
+function quoted(text: string, safe: RegExp): string {
+  spend(Buffer.byteLength(text));
+  return [...Buffer.from(text)]
     .map((byte) => {
       const char = String.fromCharCode(byte);
       return byte < 128 && safe.test(char)
@@ -135,6 +190,7 @@ const quoted = (text: string, safe: RegExp): string =>
         : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
     })
     .join('');
+}
 
 const plain = /[\w.~-]/;
 const pathSafe = /[\w.~/-]/;

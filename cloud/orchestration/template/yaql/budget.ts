@@ -1,12 +1,16 @@
 /** Bounds the work and memory of one expression. Evaluation is synchronous and never nested, so one counter serves. */
-import { problem } from '../problem.ts';
+import { limitExceeded, requireThread, spend as spendValues } from '../meter.ts';
 
 /** A unit is about one item of a list, or eight characters of a string. */
 const unitsMax = 2_000_000;
 
+/** An expression also draws on the budget of its request. */
+const valuesPerUnit = 0.5;
+
 let left = 0;
 
 export function withBudget<T>(evaluate: () => T): T {
+  requireThread();
   left = unitsMax;
   return evaluate();
 }
@@ -14,7 +18,11 @@ export function withBudget<T>(evaluate: () => T): T {
 /** Called before work whose size is known, and otherwise as it goes. */
 export function spend(units: number): void {
   left -= Math.max(0, units);
-  if (left < 0) throw problem('The expression takes too many steps or too much memory');
+  if (left < 0)
+    throw limitExceeded(
+      `The expression takes too many steps or too much memory: the most is ${unitsMax} units.`,
+    );
+  spendValues(Math.max(0, units) * valuesPerUnit);
 }
 
 export const spendCharacters = (count: number): void => spend(count / 8);

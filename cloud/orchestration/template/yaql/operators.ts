@@ -1,4 +1,5 @@
 /** YAQL's operators on values; `and`, `or` and `->`, which do not evaluate both sides, are in `evaluate.ts`. */
+import { includes } from '../functions/text.ts';
 import { problem } from '../problem.ts';
 import { spend, spendCharacters } from './budget.ts';
 import { Regex } from './regex.ts';
@@ -57,7 +58,7 @@ function isOrdered(operator: string, left: Item, right: Item): boolean {
 function isIn(one: Item, other: Item): boolean | undefined {
   if (typeof one === 'string' && typeof other === 'string') {
     spendCharacters(other.length);
-    return other.includes(one);
+    return includes(other, one);
   }
   return itemsOf(other)?.map(keyOf).includes(keyOf(one));
 }

@@ -1,5 +1,7 @@
 /** YAQL's grammar. */
+
 import { type Edition, newestEdition } from '../edition.ts';
+import { spend } from '../meter.ts';
 import { problem } from '../problem.ts';
 
 export type Expression =
@@ -70,6 +72,7 @@ export function partsOf(expression: Expression): Expression[] {
 
 function tokensOf(text: string, edition: Edition): Token[] {
   if (text.length > charactersMax) throw problem('Bad expression: it is too long');
+  spend(text.length);
   const tokens: Token[] = [];
   const end = text.trimEnd().length;
   tokenPattern.lastIndex = 0;

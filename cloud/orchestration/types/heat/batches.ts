@@ -2,7 +2,9 @@
  * Members of a group changed a few at a time, so that enough of them serve meanwhile. Each batch is a template of the stack within; which members have
  * the new definition after how many batches follows from how the group was at first, so that a batch that is begun twice is the same.
  */
+
 import { isFailure } from '#common';
+import { resourcesMax } from '../../template/definition.ts';
 import {
   at,
   isEqual,
@@ -66,7 +68,7 @@ export function paceOf({ policy, before }: Thing, isOther: boolean): Pace | unde
 export function paceFrom(given: Value | undefined): Pace | undefined {
   if (!isMap(given)) return undefined;
   return {
-    batchMax: Number(at(given, 'max_batch_size') ?? 1),
+    batchMax: Math.min(Number(at(given, 'max_batch_size') ?? 1), resourcesMax),
     inServiceMin: Number(at(given, 'min_in_service') ?? 0),
     pauseMs: Number(at(given, 'pause_time') ?? 0) * 1_000,
   };
@@ -211,7 +213,10 @@ export const byPlace = (candidates: readonly string[], wanted: number): Successi
         const [left, right] = [rank(one, size), rank(other, size)];
         return left === right ? 0 : left < right ? -1 : 1;
       }),
-    next: (members) => candidates.find((name) => !members.includes(name)) ?? '',
+    next: (members) => {
+      const taken = new Set(members);
+      return candidates.find((name) => !taken.has(name)) ?? '';
+    },
   };
 };
 

@@ -1,6 +1,9 @@
 /** Texts that servers are set up with: scripts, cloud-config, several of them in one. */
+
 import { stringify } from 'yaml';
 import { Failure } from '#common';
+import type { Job } from '../../jobs/job.ts';
+import { limitExceeded, spendOn } from '../../template/meter.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { numeralTag } from '../../template/yaml.ts';
 import { anything, boolean, list, map, needed, oneOf, text } from '../schema.ts';
@@ -109,10 +112,19 @@ export const softwareComponent = configType(
   'component',
 );
 
+/** The YAML writer takes as long for a value as a job does for ten. */
+export const cloudConfigJob: Job<Value, string> = {
+  name: 'cloud-config',
+  run: (config) => {
+    spendOn(config, 10);
+    const options = { lineWidth: 0, version: '1.1' as const, customTags: [numeralTag] };
+    return spendOn(`#cloud-config\n${stringify(config, options)}`);
+  },
+};
+
 export const cloudConfig = configType(
   { name: 'OS::Heat::CloudConfig', properties: { cloud_config: map() } },
-  ({ properties }) =>
-    `#cloud-config\n${stringify(at(properties, 'cloud_config') ?? {}, { lineWidth: 0, version: '1.1', customTags: [numeralTag] })}`,
+  (thing) => thing.compute(cloudConfigJob, at(thing.properties, 'cloud_config') ?? {}),
 );
 
 const part = map({
@@ -122,18 +134,29 @@ const part = map({
   type: oneOf(['text', 'multipart'], { default: 'text' }),
 });
 
+const multipartLengthMax = 4 * 2 ** 20;
+
+/** Counted for each part, which also bounds how many are read. */
+const partLength = 1_024;
+
 export const multipartMime = configType(
   { name: 'OS::Heat::MultipartMime', properties: { group, parts: list(part, { default: [] }) } },
   async (thing) => {
     const given = at(thing.properties, 'parts');
     const parts = isList(given) ? given.filter(isMap) : [];
-    return mime((await Promise.all(parts.map((one) => partOf(thing, one)))).flat());
+    const texts: string[][] = [];
+    let length = 0;
+    for (const one of parts) {
+      const given = textOf(one.config ?? '');
+      const config = textOf((await thing.configs.find(given))?.config ?? given);
+      length += config.length + partLength;
+      if (length > multipartLengthMax)
+        throw limitExceeded(`The parts have more than ${multipartLengthMax} characters together.`);
+      texts.push(partsOf(config, one));
+    }
+    return mime(texts.flat());
   },
 );
 
-async function partOf(thing: Thing, one: ValueMap): Promise<string[]> {
-  const given = textOf(one.config ?? '');
-  const config = textOf((await thing.configs.find(given))?.config ?? given);
-  if (one.type === 'multipart') return partsWithin(config);
-  return [mimePart(config, one.subtype ?? 'plain', one.filename)];
-}
+const partsOf = (config: string, { type, subtype, filename }: ValueMap): string[] =>
+  type === 'multipart' ? partsWithin(config) : [mimePart(config, subtype ?? 'plain', filename)];

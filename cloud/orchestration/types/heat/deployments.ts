@@ -1,6 +1,9 @@
 /** Configurations on servers: the guest carries them out and says what came of it. */
+
 import { Failure } from '#common';
 import { forAction, noSignal } from '../../deployments/inputs.ts';
+import type { Job } from '../../jobs/job.ts';
+import { spendOn } from '../../template/meter.ts';
 import {
   at,
   isEqual,
@@ -70,7 +73,7 @@ async function configFor(thing: Thing, action: string): Promise<Config | undefin
 async function deploy(
   thing: Thing,
   action: string,
-  filled: (config: Config, thing: Thing) => Config,
+  filled: (config: Config, thing: Thing) => Config | Promise<Config>,
 ): Promise<Progress> {
   const physicalId = thing.id;
   if (at(thing.progress, 'asked') === undefined) {
@@ -83,7 +86,7 @@ async function deploy(
     } = thing.properties;
     await thing.deployments.ensure({
       ...{ serverId: textOf(server), transport: textOf(transport) },
-      ...{ inputs: isMap(inputs) ? inputs : {}, config: filled(config, thing) },
+      ...{ inputs: isMap(inputs) ? inputs : {}, config: await filled(config, thing) },
     });
     return waiting({ physicalId, progress: { asked: true } });
   }
@@ -149,7 +152,7 @@ async function inputsOf(
 function deploymentType(
   name: string,
   properties: Schema,
-  filled: (config: Config, thing: Thing) => Config = (config) => config,
+  filled: (config: Config, thing: Thing) => Config | Promise<Config> = (config) => config,
 ): ResourceType {
   return {
     ...{ name, attributes, anyAttribute: true, adopts: false, isDeployment: true },
@@ -171,7 +174,8 @@ export const softwareDeployment = deploymentType('OS::Heat::SoftwareDeployment',
 export const structuredDeployment = deploymentType(
   'OS::Heat::StructuredDeployment',
   structured,
-  (config, { properties }) => {
+  async (config, thing) => {
+    const { properties } = thing;
     const key = textOf(at(properties, 'input_key') ?? 'get_input');
     const given = at(properties, 'input_values');
     const values: Record<string, Value> = {};
@@ -179,9 +183,20 @@ export const structuredDeployment = deploymentType(
       values[textOf(at(input, 'name') ?? '')] = at(input, 'default') ?? null;
     Object.assign(values, isMap(given) ? given : {});
     const isStrict = at(properties, 'input_values_validate') === 'STRICT';
-    return { ...config, config: filledIn(mapIn(config.config), key, values, isStrict) };
+    const input = { config: config.config, key, values, isStrict };
+    return { ...config, config: await thing.compute(fillJob, input) };
   },
 );
+
+/** A value is repeated wherever it is asked for. The result is stored, and sent to the guest at each poll, so it counts several times. */
+export const fillJob: Job<
+  { readonly config: Value; readonly key: string; readonly values: ValueMap; isStrict: boolean },
+  Value
+> = {
+  name: 'fill',
+  run: ({ config, key, values, isStrict }) =>
+    spendOn(filledIn(spendOn(mapIn(config)), key, values, isStrict), 8),
+};
 
 /** Maps were kept as text once. */
 function mapIn(config: Value): Value {

@@ -1,5 +1,7 @@
 /** Groups that grow and shrink by signals. Members have numbers as names, and the oldest go first. */
+
 import { Cron } from 'croner';
+import { requireThread } from '../../template/meter.ts';
 import {
   at,
   isEqual,
@@ -178,8 +180,9 @@ export const autoScalingGroup: ResourceType = {
     // Who is still being made or about to go is not listed, so that nobody is led to it.
     const isList = !/^(current_size|resource\..*)$/.test(name);
     const there = Object.entries(await thing.nested.references(isList ? 'made' : undefined));
-    const wanted = membersIn(thing.data)?.names;
-    const listed = there.filter(([one]) => wanted?.includes(one) !== false);
+    const members = membersIn(thing.data);
+    const wanted = members && new Set(members.names);
+    const listed = there.filter(([one]) => wanted?.has(one) !== false);
     const references = Object.fromEntries(listed);
     const names = Object.keys(references).sort((one, other) => Number(one) - Number(other));
     if (name === 'current_size') return names.length;
@@ -259,6 +262,7 @@ export function scheduleOf(policy: ValueMap): Schedule | undefined {
 const farMs = Date.UTC(2100);
 
 function scheduleProblem(policy: ValueMap): string | undefined {
+  if (at(policy, 'schedule') !== undefined) requireThread();
   try {
     const schedule = scheduleOf(policy);
     // Its time zone is looked at only when a time is asked for; and to find none takes long each time.

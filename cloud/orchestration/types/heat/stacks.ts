@@ -1,6 +1,9 @@
 /** Resources that are stacks themselves: by a template's text, by a file of the environment, or the same thing several times. */
+
 import { isFailure } from '#common';
-import { bareOf, problem } from '../../template/problem.ts';
+import { resourcesMax } from '../../template/definition.ts';
+import { replacedAll } from '../../template/functions/text.ts';
+import { bareOf, isLimit, problem } from '../../template/problem.ts';
 import { readInterface, readTemplate, type Template } from '../../template/template.ts';
 import {
   at,
@@ -24,7 +27,7 @@ import {
 } from '../schema.ts';
 import type { NestedStack, Progress, ResourceType, Thing } from '../type.ts';
 import { byPlace, groupPolicies, type Pace, paceOf, settleInBatches } from './batches.ts';
-import { settle, stackActs } from './within.ts';
+import { settle, spendOnMembers, stackActs } from './within.ts';
 
 export const stack: ResourceType = {
   name: 'OS::Heat::Stack',
@@ -71,6 +74,7 @@ function examineStack({ context, template }: ValueMap, region: string): void {
   try {
     readTemplate(template);
   } catch (error) {
+    if (isLimit(error)) throw error;
     throw problem(
       `Failed validating stack template using Heat endpoint at region "${region}" due to "ERROR: ${bareOf(error)}"`,
       undefined,
@@ -96,28 +100,37 @@ const schemaTypes = {
   boolean: 'boolean',
 } as const;
 
-/** A type that a template is: its parameters are properties, its outputs attributes. */
-export function templateType(name: string, source: string): ResourceType {
+/** What a template offers to the stack that uses it. */
+export type TemplateInterface = Pick<ResourceType, 'properties' | 'attributes'>;
+
+/** Its parameters are properties, its outputs attributes. */
+export function interfaceOf(source: string): TemplateInterface {
   const template = readInterface(source);
+  const attributes = Object.entries(template.outputs).map(([output, given]) => [
+    output,
+    textOf((isMap(given) ? at(given, 'description') : undefined) ?? ''),
+  ]);
+  return { properties: schemaOf(template), attributes: Object.fromEntries(attributes) };
+}
+
+/** A type that a template is. */
+export function templateType(
+  name: string,
+  source: string,
+  offered: TemplateInterface,
+): ResourceType {
   const within = (properties: ValueMap): NestedStack => ({
     ...{ template: source, parameters: properties },
   });
   return {
-    name,
-    properties: schemaOf(template),
-    attributes: Object.fromEntries(
-      Object.entries(template.outputs).map(([output, given]) => [
-        output,
-        textOf((isMap(given) ? at(given, 'description') : undefined) ?? ''),
-      ]),
-    ),
+    ...{ name, ...offered },
     ...{ ...stackActs((thing) => settle(thing, within(thing.properties))), within },
     reference: ({ physicalId }) => physicalId ?? null,
     attribute: async (thing, attribute) => {
       try {
         return at(await thing.nested.outputs(attribute), attribute) ?? null;
       } catch (error) {
-        if (!isFailure(error, 'invalid')) throw error;
+        if (!isFailure(error, 'invalid') || isLimit(error)) throw error;
         throw problem(`Error in ${thing.name} output ${attribute}: ${bareOf(error)}`);
       }
     },
@@ -159,6 +172,9 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
   return {
     ...{ ...declared, ...stackActs(settled) },
     within: (properties) => templateWith(members(properties)),
+    afford: (properties) => {
+      for (const member of Object.values(members(properties))) spendOnMembers(member, 1);
+    },
     ...(isPaced === true ? { policies: groupPolicies } : {}),
     anyAttribute: true,
     attribute: async (thing, name) => {
@@ -175,24 +191,23 @@ const templateWith = (resources: ValueMap): NestedStack => ({
   parameters: {},
 });
 
-const membersMax = 1_000;
-
 /** Names of the members: as many as wanted, without those that were asked to go. */
 function memberNames(properties: ValueMap, removed: readonly string[]): string[] {
-  const count = Math.min(Number(at(properties, 'count')), membersMax);
+  const count = Math.min(Number(at(properties, 'count')), resourcesMax);
+  const gone = new Set(removed);
   const names: string[] = [];
   for (let index = 0; names.length < count; index++)
-    if (!removed.includes(String(index))) names.push(String(index));
+    if (!gone.has(String(index))) names.push(String(index));
   return names;
 }
 
 function filled(value: Value, marker: string, name: string): Value {
-  if (typeof value === 'string') return value.replaceAll(marker, () => name);
+  if (typeof value === 'string') return replacedAll(value, marker, () => name);
   if (isList(value)) return value.map((one) => filled(one, marker, name));
   if (!isMap(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([key, one]) => [
-      key.replaceAll(marker, () => name),
+      replacedAll(key, marker, () => name),
       filled(one, marker, name),
     ]),
   );
@@ -216,9 +231,10 @@ async function removedOf(thing: Thing): Promise<string[]> {
   const references = Object.entries(
     thing.physicalId === undefined ? {} : await thing.nested.references(),
   );
-  const found = named.map(
-    (one) => references.find(([, reference]) => reference === one)?.[0] ?? one,
+  const members = new Map(
+    references.map(([name, reference]) => [reference, name] as const).reverse(),
   );
+  const found = named.map((one) => members.get(one) ?? one);
   return [...new Set([...former, ...found])];
 }
 
@@ -238,6 +254,7 @@ async function settleGroup(thing: Thing): Promise<Progress> {
   const removed = isList(kept) ? kept.map(textOf) : await removedOf(thing);
   const member = memberOf(thing.properties);
   const names = memberNames(thing.properties, removed);
+  const wanted = () => groupWith(names, member);
   const [was, is] = [thing.before, thing.properties].map((one) => at(one, 'resource_def') ?? {});
   // Members that a rollback brings back are running already.
   const isReturning = thing.rollbackSinceMs !== undefined && thing.undo !== undefined;
@@ -247,7 +264,7 @@ async function settleGroup(thing: Thing): Promise<Progress> {
   const undo = isFirst ? { undo: { removed: former } } : {};
   const news =
     pace === undefined || (names.length === 0 && thing.physicalId === undefined)
-      ? await settle(thing, groupWith(names, member))
+      ? await settle(thing, wanted)
       : await inBatches(thing, { names, removed, pace, member });
   return { ...news, ...undo, progress: { ...news.progress, removed }, data: { removed } };
 }
@@ -291,6 +308,7 @@ export const resourceGroup: ResourceType = {
     removed_rsrc_list: 'A list of removed resource names.',
   },
   ...stackActs(settleGroup),
+  afford: ({ count, resource_def: member = {} }) => spendOnMembers(member, Number(count)),
   within: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
   withinAfter: async (thing) =>
     groupWith(memberNames(thing.properties, await removedOf(thing)), memberOf(thing.properties)),

@@ -1,6 +1,9 @@
 /** How a resource that is a stack itself is made, changed and removed: the stack within is asked for, and waited for. */
+
 import { Failure } from '#common';
-import { at } from '../../template/value.ts';
+import { resourcesMax } from '../../template/definition.ts';
+import { limitExceeded, spendOn } from '../../template/meter.ts';
+import { at, type Value } from '../../template/value.ts';
 import {
   done,
   type NestedStack,
@@ -11,14 +14,25 @@ import {
 } from '../type.ts';
 
 /** Creates or changes the stack within, and waits for it. `step` tells apart several changes of one action. */
-export async function settle(thing: Thing, wanted: NestedStack, step = 0): Promise<Progress> {
+export async function settle(
+  thing: Thing,
+  wanted: NestedStack | (() => NestedStack),
+  step = 0,
+): Promise<Progress> {
   // True is what one of an earlier release has asked for.
   const asked = at(thing.progress, 'asked');
   if (asked !== step && !(asked === true && step === 0)) {
-    await thing.nested.ensure(wanted);
+    await thing.nested.ensure(typeof wanted === 'function' ? wanted() : wanted);
     return waiting({ physicalId: thing.id, progress: { asked: step } });
   }
   return await settled(thing);
+}
+
+/** Pays for the template of a group before it is written. */
+export function spendOnMembers(member: Value, count: number): void {
+  if (count > resourcesMax)
+    throw limitExceeded(`Maximum resources per stack exceeded (${resourcesMax}).`);
+  spendOn(member, Math.max(1, count || 0));
 }
 
 export async function settled(thing: Thing): Promise<Progress> {

@@ -1,5 +1,8 @@
 /** YAQL for stacks of edition 1 (see `edition.ts`). Its results must not change, so it is not corrected or extended. */
+
+import { includes } from '../../functions/text.ts';
 import { withPlainNumbers } from '../../json.ts';
+import { limitExceeded, requireThread, spend, spendOn } from '../../meter.ts';
 import { problem } from '../../problem.ts';
 import { at, isEqual, isList, isMap, textOf, type Value } from '../../value.ts';
 import { type Expression, partsOf } from '../parse.ts';
@@ -16,6 +19,7 @@ export function evaluateEdition1(expression: Expression, data: Value): Value {
       (part.kind === 'unary' && part.operator === '+');
     if (isNewer) throw problem(`Bad expression Parse error: unexpected '${part.operator}'`);
   }
+  requireThread();
   return new Evaluation().of(expression, { data: withPlainNumbers(data) });
 }
 
@@ -23,7 +27,15 @@ class Evaluation {
   private steps = 0;
 
   of(expression: Expression, item: Value): Value {
-    if (++this.steps > stepsMax) throw problem('The expression takes too many steps');
+    if (++this.steps > stepsMax)
+      throw limitExceeded(`The expression takes too many steps: the most is ${stepsMax}.`);
+    spend(2);
+    const found = this.step(expression, item);
+    // Only these can make a value larger than their arguments.
+    return /^(?:list|map|call|binary)$/.test(expression.kind) ? spendOn(found) : found;
+  }
+
+  private step(expression: Expression, item: Value): Value {
     switch (expression.kind) {
       case 'value':
         return typeof expression.value === 'bigint' ? Number(expression.value) : expression.value;
@@ -104,7 +116,7 @@ class Evaluation {
         return !isEqual(left, right);
       case 'in':
         return typeof right === 'string'
-          ? right.includes(textOf(left))
+          ? includes(right, textOf(left))
           : listOf(right, 'in').some((value) => isEqual(value, left));
       case '<':
         return order(left, right) < 0;

@@ -1,4 +1,6 @@
 /** What YAQL expressions of edition 1 may call: `$` stands for each item where an argument is asked again and again. */
+import { includes, partsOf, spendOnSearch } from '../../functions/text.ts';
+import { spend, spendOn } from '../../meter.ts';
 import { problem } from '../../problem.ts';
 import {
   at,
@@ -110,7 +112,7 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
   select: (call) => list(call).map((item) => call.about(1, item)),
   selectMany: (call) =>
     list(call).flatMap((item) => {
-      const many = call.about(1, item);
+      const many = spendOn(call.about(1, item));
       return isList(many) ? many : [many];
     }),
   where: (call) => list(call).filter((item) => truth(call.about(1, item))),
@@ -131,14 +133,14 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
   list: (call) => Array.from({ length: call.count }, (_, index) => call.value(index)),
   concat: (call) => {
     const all = Array.from({ length: call.count }, (_, index) => call.value(index));
-    return all.every((one) => typeof one === 'string')
+    return spendOn(all).every((one) => typeof one === 'string')
       ? all.join('')
       : all.flatMap((one) => listOf(one, call.name));
   },
   contains: (call) => {
     const within = call.value(0);
     return typeof within === 'string'
-      ? within.includes(text(call, 1))
+      ? includes(within, text(call, 1))
       : listOf(within, call.name).some((item) => isEqual(item, call.value(1)));
   },
   indexOf: (call) => list(call).findIndex((item) => isEqual(item, call.value(1))),
@@ -148,6 +150,7 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
       listOf(call.value(index), call.name),
     );
     const shortest = Math.min(...lists.map((one) => one.length));
+    spend(shortest * lists.length);
     return Array.from({ length: shortest }, (_, index) => lists.map((one) => one[index] ?? null));
   },
   range: (call) => {
@@ -201,11 +204,15 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
         ),
   join: (call) => {
     const [items, between] = typeof call.value(0) === 'string' ? [1, 0] : [0, 1];
-    return listOf(call.value(items), call.name).map(textOf).join(text(call, between));
+    const parts = listOf(call.value(items), call.name).map(textOf);
+    return parts.join(spendOn(text(call, between), parts.length));
   },
   split: (call) =>
-    call.count > 1 ? text(call).split(text(call, 1)) : text(call).trim().split(/\s+/),
-  replace: (call) => text(call).replaceAll(text(call, 1), () => text(call, 2)),
+    call.count > 1 ? partsOf(text(call), text(call, 1)) : text(call).trim().split(/\s+/),
+  replace: (call) => {
+    spendOnSearch(text(call), text(call, 1));
+    return text(call).replaceAll(text(call, 1), () => spendOn(text(call, 2)));
+  },
   trim: (call) => text(call).trim(),
   toUpper: (call) => text(call).toUpperCase(),
   toLower: (call) => text(call).toLowerCase(),

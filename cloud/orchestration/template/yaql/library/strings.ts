@@ -1,4 +1,5 @@
 /** Functions of strings. Positions count code points, as Python's do. */
+import { partsOf, spendOnSearch } from '../../functions/text.ts';
 import { problem } from '../../problem.ts';
 import { spendCharacters } from '../budget.ts';
 import {
@@ -42,7 +43,7 @@ function split(text: string, separator: string | null, splitsMax: number): strin
     const first = words.slice(0, last && splitsMax).map(([word]) => word);
     return last === undefined ? first : [...first, text.slice(last.index)];
   }
-  const parts = text.split(separator);
+  const parts = partsOf(text, separator);
   if (splitsMax < 0 || parts.length <= splitsMax) return parts;
   return [...parts.slice(0, splitsMax), parts.slice(splitsMax).join(separator)];
 }
@@ -72,6 +73,7 @@ const finder = (name: 'indexOf' | 'lastIndexOf'): Overload =>
   method(name, { string, sub: string, start: optional(int, 0), length: optional(int, -1) }, (a) => {
     const size = [...a.string].length;
     const [from, text] = section(a.string, Math.max(a.start, -size), a.length);
+    spendOnSearch(text, a.sub);
     const at = from > size ? -1 : text[name](a.sub);
     return BigInt(at < 0 ? -1 : from + [...text.slice(0, at)].length);
   });

@@ -1,6 +1,10 @@
 /** The template, files and environment that a request gives a stack. */
+
 import { isFailure, suggest } from '#common';
-import { badRequest } from '../failures.ts';
+import { checkTemplates, isSameDocument, isTemplateText } from '../stacks/check-content.ts';
+import type { Content } from '../stacks/content.ts';
+import type { StackRequest } from '../stacks/request.ts';
+import { visitTemplates } from '../stacks/templates-within.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
 import { type Edition, editionOf, newestEdition } from '../template/edition.ts';
 import {
@@ -11,14 +15,12 @@ import {
 } from '../template/environment.ts';
 import { withPlainNumbers } from '../template/json.ts';
 import { mergeFiles } from '../template/merge-environments.ts';
+import { spendOn } from '../template/meter.ts';
 import type { ParameterType } from '../template/parameters.ts';
-import { inFile, problem } from '../template/problem.ts';
+import { badRequest, inFile, problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
 import { isEqual, type Value, type ValueMap } from '../template/value.ts';
-import { checkTemplates, isSameDocument, isTemplateText } from './check-content.ts';
-import type { Content } from './content.ts';
-import type { StackRequest } from './request.ts';
-import { visitTemplates } from './templates-within.ts';
+import { ValueSet } from '../template/value-set.ts';
 
 type Files = Content['files'];
 
@@ -36,11 +38,11 @@ export function patched(body: StackRequest, former: Content): Content {
   const sent = withEdition(templateFrom(body) ?? former.template, files, former);
   const environment = environmentFrom(body, sent, former);
   const declared = readTemplate(sent.template, sent.edition).parameters;
-  const cleared = body.clear_parameters ?? [];
+  const cleared = new Set(body.clear_parameters);
   const before = readTemplate(former.template, editionOf(former.environment)).parameters;
   const unknown = [
     ...Object.keys(environment.parameters),
-    ...cleared.filter((name) => !before.has(name)),
+    ...[...cleared].filter((name) => !before.has(name)),
   ].find((name) => !declared.has(name));
   if (unknown !== undefined)
     throw problem(
@@ -49,7 +51,7 @@ export function patched(body: StackRequest, former: Content): Content {
       [],
     );
   const kept = Object.entries(former.environment.parameters).filter(
-    ([name]) => declared.has(name) && !cleared.includes(name),
+    ([name]) => declared.has(name) && !cleared.has(name),
   );
   const base = { ...former.environment, parameters: Object.fromEntries(kept) };
   return checked({ ...sent, environment: mergeEnvironments(base, environment) }, sent.edition);
@@ -98,25 +100,30 @@ function environmentFrom(body: StackRequest, sent: Sent, former?: Content): Envi
       throw name !== undefined && isFailure(error, 'invalid') ? inFile(error, name) : error;
     }
   };
-  const files = (body.environment_files ?? []).map((name) => read(fileOf(sent.files, name), name));
+  const names = body.environment_files ?? [];
+  const byName = new Map(
+    [...new Set(names)].map((name) => [name, read(fileOf(sent.files, name), name)]),
+  );
+  const files = names.flatMap((name) => byName.get(name) ?? []);
   const inline = read(body.environment as Value | undefined).environment;
   let types: ReadonlyMap<string, ParameterType> | undefined;
   const merged = mergeFiles(files, (name) => {
     const all = [...(former ? [former.environment] : []), ...files.map((one) => one.environment)];
-    types ??= parameterTypes({ ...sent, environment: all.reduce(mergeEnvironments, inline) });
+    types ??= parameterTypes({ ...sent, environment: mergeEnvironments(inline, ...all) });
     return types.get(name);
   });
-  const parameters = (body.parameters ?? {}) as ValueMap;
-  return [merged, { ...noEnvironment, parameters }].reduce(mergeEnvironments, inline);
+  const parameters = spendOn((body.parameters ?? {}) as ValueMap);
+  return mergeEnvironments(inline, merged, { ...noEnvironment, parameters });
 }
 
 /** Without the sections that the stack has already: they do not stand in the way of an update. */
 function newIn(environment: Environment, former: Content | undefined): Environment {
   const { event_sinks: sinks, resource_registry: registry } = former?.environment ?? noEnvironment;
+  const known = new ValueSet(sinks);
   const isNew = ([name, value]: [string, Value]) => !isEqual(value, registry[name] ?? null);
   return {
     ...environment,
-    event_sinks: environment.event_sinks.filter((one) => !sinks.some((old) => isEqual(old, one))),
+    event_sinks: environment.event_sinks.filter((one) => !known.has(one)),
     resource_registry: Object.fromEntries(
       Object.entries(environment.resource_registry).filter(isNew),
     ),
@@ -137,4 +144,15 @@ function fileOf(files: Files, name: string): string {
   if (text !== undefined && text.trim() !== '') return text;
   const why = text === undefined ? 'is not among the files' : 'is empty';
   throw badRequest(`The environment file "${name}" ${why}`);
+}
+
+/** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */
+export function asStored(wanted: StackRequest, { files: stored }: Content): StackRequest {
+  const files = Object.entries(wanted.files ?? {}).map(([name, text]) => {
+    const own = Object.hasOwn(stored, name) ? stored[name] : undefined;
+    const isDocument = isTemplateText(text) || wanted.environment_files?.includes(name);
+    const isSame = own === `\ufeff${text}` || (isDocument && isSameDocument(text, own));
+    return [name, isSame ? own : text];
+  });
+  return { ...wanted, files: Object.fromEntries(files) };
 }

@@ -1,0 +1,125 @@
+/**
+ * Runs jobs, and keeps the one budget of a request or of an operation's step.
+ *
+ * A job starts on the main thread, where ordinary templates finish in a few milliseconds. When it passes a small allowance, or reaches work whose
+ * cost cannot be counted in advance (YAQL, backtracking patterns), it starts again in a worker thread, which has a heap limit and a deadline. Its
+ * result and the counts that it is charged are the same either way.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { setImmediate } from 'node:timers/promises';
+import { Budget, type Task, type Usage } from '#common';
+import type { StackCore } from '../core.ts';
+import { limitExceeded } from '../template/meter.ts';
+import {
+  type Attempt,
+  asRequestLimit,
+  attemptInline,
+  inlineMax,
+  outputOf,
+  type Terms,
+} from './attempt.ts';
+import type { Job } from './job.ts';
+import type { Order } from './thread.ts';
+import { packed, unpacked } from './transfer.ts';
+
+export interface Owner {
+  readonly core: StackCore;
+  /** Projects take turns at the threads. */
+  readonly stack: { readonly project_id: string };
+}
+
+class Account {
+  readonly budget: Budget;
+  /** Jobs run one after the other: each knows what is left, and a request holds at most one thread. */
+  turn: Promise<unknown> = Promise.resolve();
+  /** What had been used when the main thread last served others. */
+  yieldedAt: Usage;
+
+  constructor({ settings }: Pick<StackCore, 'settings'>, factor = 1) {
+    this.budget = new Budget({
+      ...{ subject: 'The template', remedy: 'Make it smaller.' },
+      valuesMax: factor * settings.requestValuesMax,
+      bytesMax: factor * settings.requestBytesMax,
+      processorMsMax: factor * settings.requestProcessorMs,
+    });
+    this.yieldedAt = this.budget.used;
+  }
+}
+
+/** Attributes of nested stacks are evaluated many calls below a handler, so the budget follows the calls instead of being passed. */
+const scopes = new AsyncLocalStorage<{ account?: Account }>();
+
+/** All jobs of `work` share one budget. A job outside of it has one of its own. */
+export const withBudget = <T>(work: () => Promise<T>): Promise<T> => scopes.run({}, work);
+
+function accountOf(core: StackCore): Account {
+  const scope = scopes.getStore() ?? {};
+  scope.account ??= new Account(core);
+  return scope.account;
+}
+
+/** Earlier versions stored stacks without a budget, and those must still open. */
+const storedFactor = 4;
+
+/** `stored` opens what is stored already, with a larger budget of its own. */
+export function compute<Input, Output>(
+  owner: Owner,
+  job: Job<Input, Output>,
+  input: Input,
+  origin?: 'stored',
+): Promise<Output> {
+  const isStored = origin === 'stored';
+  const account = isStored ? new Account(owner.core, storedFactor) : accountOf(owner.core);
+  const done = account.turn.then(async () => {
+    const terms = { budget: account.budget, isStored };
+    const attempt = attemptInline(job, input, terms) ?? (await inThread(owner, job, input, terms));
+    await letOthersRun(account);
+    return outputOf(attempt);
+  });
+  account.turn = Promise.allSettled([done]).then(() => undefined);
+  return done;
+}
+
+async function letOthersRun(account: Account): Promise<void> {
+  const { budget, yieldedAt } = account;
+  const { values, bytes } = budget.used;
+  if (values - yieldedAt.values < inlineMax.values && bytes - yieldedAt.bytes < inlineMax.bytes)
+    return;
+  account.yieldedAt = budget.used;
+  await setImmediate();
+}
+
+const task: Task<Order, Attempt<unknown>> = {
+  module: new URL('./thread.ts', import.meta.url),
+  name: 'runJob',
+};
+
+async function inThread<Input, Output>(
+  { core, stack }: Owner,
+  job: Job<Input, Output>,
+  input: Input,
+  { budget, isStored }: Terms,
+): Promise<Attempt<Output>> {
+  const order = { name: job.name, input: packed(job.narrow?.(input) ?? input), isStored };
+  try {
+    const attempt = await core.pool.run(task, order, { project: stack.project_id, budget });
+    return unpacked(attempt) as Attempt<Output>;
+  } catch (error) {
+    const refusal = asRequestLimit(error);
+    // A thread that was ended has not reported its time: the request gets no other.
+    if (refusal !== error)
+      budget.add({ values: 0, bytes: 0, processorMs: budget.limits.processorMsMax + 1 });
+    throw refusal;
+  }
+}
+
+/** Pays for a part of an answer that repeats for each of many stacks or resources. */
+export function forAnswer<T extends object>(core: StackCore, part: T): T {
+  const { budget } = accountOf(core);
+  budget.add({ values: 0, bytes: JSON.stringify(part).length, processorMs: 0 });
+  const { bytesMax } = budget.limits;
+  if (budget.used.bytes <= bytesMax) return part;
+  throw limitExceeded(
+    `The answer would have more than ${bytesMax} bytes (orchestration.requestBytesMax). Ask for fewer stacks or resources at a time.`,
+  );
+}

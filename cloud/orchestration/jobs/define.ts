@@ -1,0 +1,50 @@
+/** Jobs that read a stack's templates: its definition, the interfaces of its nested templates, and the line of a problem. */
+
+import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
+import type { StackDefinition } from '../template/definition.ts';
+import type { Edition } from '../template/edition.ts';
+import { spendOn } from '../template/meter.ts';
+import type { Path } from '../template/problem.ts';
+import { lineIn } from '../template/template.ts';
+import { type Interfaces, interfacesOf } from '../things/types.ts';
+import type { NestedStack } from '../types/type.ts';
+import type { Job } from './job.ts';
+
+export interface Defined {
+  readonly definition: StackDefinition;
+  readonly interfaces: Interfaces;
+}
+
+export const definedOf = (definition: StackDefinition, { files }: Content): Defined => ({
+  definition,
+  interfaces: interfacesOf(
+    files,
+    [...definition.resources.values()].map(({ standsFor }) => standsFor),
+  ),
+});
+
+export const defineJob: Job<
+  { readonly region: string; readonly stack: StackIdentity; readonly content: Content },
+  Defined
+> = {
+  name: 'define',
+  run: ({ region, stack, content }) => definedOf(definitionOf({ region }, stack, content), content),
+};
+
+export const interfacesJob: Job<
+  { readonly files: Content['files']; readonly names: readonly string[] },
+  Interfaces
+> = { name: 'interfaces', run: ({ files, names }) => interfacesOf(files, names) };
+
+export const lineJob: Job<
+  { readonly source: string; readonly edition: Edition; readonly path: Path },
+  number | undefined
+> = { name: 'line', run: ({ source, edition, path }) => lineIn(source, edition, path) };
+
+/** Fails if a nested stack is too large to be written: the template of a group repeats its member. */
+export const weighJob: Job<NestedStack, void> = {
+  name: 'weigh',
+  run: ({ template, parameters }) => {
+    spendOn([template, parameters]);
+  },
+};

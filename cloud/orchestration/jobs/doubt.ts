@@ -1,0 +1,86 @@
+/** The job that says why a stored stack would now be refused, or evaluated to other values. */
+import { isFailure } from '#common';
+import { checkTemplates } from '../stacks/check-content.ts';
+import { type Content, definitionOf } from '../stacks/content.ts';
+import type { StackRow } from '../tables.ts';
+import { checkEnvironment } from '../template/checks/check-environment.ts';
+import { evaluateIn, nothingYet, type StackDefinition } from '../template/definition.ts';
+import { editionOf, newestEdition } from '../template/edition.ts';
+import { Unknown } from '../template/language.ts';
+import { isLimit, type Path, pathText } from '../template/problem.ts';
+import { at, isEqual, isMap, type Value } from '../template/value.ts';
+import type { Job } from './job.ts';
+
+interface Stored {
+  readonly region: string;
+  readonly stack: StackRow;
+  readonly content: Content;
+}
+
+export const doubtJob: Job<Stored, string | undefined> = { name: 'doubt', run: doubtAbout };
+
+/** Quotes no value of a parameter: they may be secrets. */
+function doubtAbout({ stack, content, ...core }: Stored): string | undefined {
+  const newest = {
+    ...content,
+    environment: { ...content.environment, edition: newestEdition },
+  } as const;
+  const isEarlier = editionOf(content.environment) !== newestEdition;
+  // What a nested stack is made of is checked with its parent.
+  const refusal =
+    stack.parent_id !== null
+      ? undefined
+      : refusalOf(() => {
+          checkEnvironment(content.environment);
+          if (isEarlier) checkTemplates(newest);
+        });
+  if (refusal !== undefined) return `Part of it is ignored, and would now be refused: ${refusal}`;
+  if (!isEarlier) return undefined;
+  let place: Path | undefined;
+  const undefinable = refusalOf(() => {
+    place = firstDifference(definitionOf(core, stack, content), definitionOf(core, stack, newest));
+  });
+  if (undefinable !== undefined)
+    return 'Its parameters or conditions would now be refused; `pileus stack plan` with a changed template says why';
+  return place && `${pathText(place)} was evaluated to another value than Heat gives`;
+}
+
+function refusalOf(check: () => void): string | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    if (isFailure(error, 'invalid') && !isLimit(error)) return error.message;
+    throw error;
+  }
+}
+
+/** Among the values that do not depend on a resource. */
+function firstDifference(before: StackDefinition, after: StackDefinition): Path | undefined {
+  const differs = (path: Path, one: Value | undefined, other: Value | undefined) =>
+    !isEqual(outcomeOf(before, one, path), outcomeOf(after, other, path));
+  for (const name of new Set([...before.resources.keys(), ...after.resources.keys()])) {
+    const [one, other] = [before.resources.get(name), after.resources.get(name)];
+    if (one === undefined || one.standsFor !== other?.standsFor) return ['resources', name];
+    for (const [key, value] of Object.entries(one.properties)) {
+      const path = ['resources', name, 'properties', key];
+      // A string property has the same text from `2.0` as from "2.0".
+      const written = at(other.properties, key);
+      if (typeof value === 'string' && !isMap(written)) continue;
+      if (differs(path, value, written)) return path;
+    }
+  }
+  for (const [name, { value }] of before.outputs)
+    if (differs(['outputs', name], value, after.outputs.get(name)?.value)) return ['outputs', name];
+  return undefined;
+}
+
+function outcomeOf(definition: StackDefinition, value: Value | undefined, path: Path): Value {
+  try {
+    return { value: evaluateIn(definition.inputs, value ?? null, nothingYet, path) };
+  } catch (error) {
+    if (error instanceof Unknown) return 'unknown';
+    if (isFailure(error, 'invalid') && !isLimit(error)) return 'refused';
+    throw error;
+  }
+}

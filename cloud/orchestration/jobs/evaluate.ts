@@ -1,0 +1,179 @@
+/**
+ * Jobs for a resource of a stack that exists: evaluating a value, and checking properties.
+ *
+ * Functions cannot wait for a service. So an evaluation first returns every question about resources that it can foresee, and is run again with the
+ * answers. Only a `get_attr` within the arguments of another takes a further round.
+ */
+import { isFailure } from '#common';
+import {
+  evaluateIn,
+  type Inputs,
+  type ResourceDefinition,
+  type ResourceScope,
+  type StackDefinition,
+} from '../template/definition.ts';
+import { functionIn } from '../template/language.ts';
+import { spend, spendOn } from '../template/meter.ts';
+import { isLimit, type Path } from '../template/problem.ts';
+import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { languageNamed } from '../template/versions.ts';
+import { lookupValues, namesIn } from '../things/lookups.ts';
+import { checked, foresee } from '../things/properties.ts';
+import { typeOf } from '../things/types.ts';
+import { resourceTypes } from '../types/all.ts';
+import type { Schema } from '../types/schema.ts';
+import type { Job } from './job.ts';
+
+export interface Question {
+  readonly resource: string;
+  /** Of an attribute; null asks for the reference. */
+  readonly path: readonly Value[] | null;
+}
+
+export interface Evaluation {
+  readonly inputs: Inputs;
+  readonly value: Value;
+  readonly path: Path;
+  /** By the key of the question; undefined where asking failed. */
+  readonly answers: ReadonlyMap<string, Value | undefined>;
+}
+
+export type Evaluated =
+  | { readonly value: Value }
+  | { readonly questions: ReadonlyMap<string, Question> }
+  /** The key of a failed question that the value depends on. */
+  | { readonly failed: string };
+
+export const evaluateJob: Job<Evaluation, Evaluated> = {
+  name: 'evaluate',
+  run: evaluated,
+  narrow: (input) => ({ ...input, inputs: usedBy(input.value, input.inputs) }),
+};
+
+class Unanswered extends Error {
+  readonly key: string;
+
+  constructor(key: string) {
+    super('A question about a resource has no answer');
+    this.key = key;
+  }
+}
+
+function evaluated({ inputs, value, path, answers }: Evaluation): Evaluated {
+  const questions = new Map<string, Question>();
+  const answer = (question: Question): Value => {
+    const key = JSON.stringify([question.resource, question.path]);
+    const found = answers.get(key);
+    if (found !== undefined) return found;
+    spend(questionValues);
+    if (!answers.has(key)) questions.set(key, question);
+    throw new Unanswered(key);
+  };
+  const scope: ResourceScope = {
+    reference: (resource) => answer({ resource, path: null }),
+    attribute: (resource, path) => answer({ resource, path }),
+  };
+  const evaluate = (one: Value) => evaluateIn(inputs, one, scope, path);
+  if (answers.size === 0) askAll(value, inputs, evaluate);
+  if (questions.size > 0) return { questions };
+  try {
+    return { value: evaluate(value) };
+  } catch (error) {
+    if (!(error instanceof Unanswered)) throw error;
+    if (answers.has(error.key)) return { failed: error.key };
+    askAll(value, inputs, evaluate);
+    return { questions };
+  }
+}
+
+/** An answer may take a request to a service. */
+const questionValues = 40;
+
+/** Evaluates each lookup of a resource in the branches that hold. Mistakes are left for the evaluation of the whole, which names their place. */
+function askAll(root: Value, inputs: Inputs, evaluate: (value: Value) => Value): void {
+  const language = languageNamed(inputs.language);
+  const attempt = (value: Value): Value => {
+    try {
+      return evaluate(value);
+    } catch (error) {
+      const isMistake = isFailure(error, 'invalid') && !isLimit(error);
+      if (isMistake || error instanceof Unanswered) return null;
+      throw error;
+    }
+  };
+  const visit = (value: Value): void => {
+    if (!isList(value) && !isMap(value)) return;
+    const { name, given } = (isMap(value) && functionIn(value, language)) || {};
+    if (name === 'if' && isList(given)) {
+      const branch = attempt({ if: [given[0] ?? null, 1, 2] });
+      if (typeof branch === 'number') visit(given[branch] ?? null);
+      return;
+    }
+    const items = Object.values(value);
+    spend(1 + items.length / 4);
+    for (const item of items) visit(item);
+    if (name === 'get_attr' || name === 'get_resource') attempt(value);
+  };
+  visit(root);
+}
+
+/** The parameters and files that a value names; all of a kind if it computes a name. */
+function usedBy(root: Value, inputs: Inputs): Inputs {
+  const named = { get_param: new Set<Value>(), get_file: new Set<Value>() };
+  const containers = new Set([root]);
+  for (const value of containers) {
+    if (!isList(value) && !isMap(value)) continue;
+    for (const item of Object.values(value)) if (typeof item === 'object') containers.add(item);
+    for (const [lookup, names] of Object.entries(named)) {
+      const given = isMap(value) ? at(value, lookup) : undefined;
+      if (given !== undefined) names.add(isList(given) ? (given[0] ?? null) : given);
+    }
+  }
+  const only = <T>(all: Iterable<readonly [string, T]>, names: ReadonlySet<Value>) => {
+    const isKnown = [...names].every((name) => typeof name === 'string');
+    return [...all].filter(([name]) => !isKnown || names.has(name));
+  };
+  return {
+    ...inputs,
+    parameters: new Map(only(inputs.parameters, named.get_param)),
+    files: Object.fromEntries(only(Object.entries(inputs.files), named.get_file)),
+  };
+}
+
+export interface Check {
+  /** The name of a built-in type, or the properties of one that is a template. */
+  readonly type: string | Schema;
+  readonly name: string;
+  readonly given: ValueMap;
+  readonly unknown: ReadonlySet<string>;
+}
+
+export const checkJob: Job<Check, ValueMap> = {
+  name: 'check',
+  run: ({ type, name, given, unknown }) => {
+    const known = typeof type === 'string' ? resourceTypes.get(type) : { properties: type };
+    const properties = checked(known ?? { properties: {} }, { name }, spendOn(given), unknown);
+    const names = new Set([...namesIn(known?.properties ?? {}, properties)].map(String));
+    // A few are usual, and each resource of a stack may have them.
+    spend(lookupValues * Math.max(0, names.size - 20));
+    return properties;
+  },
+};
+
+/** Properties in which every resource stands for itself: that says whose group and whose alarm each is. */
+export const namedPropertiesJob: Job<
+  { readonly definition: StackDefinition; readonly resources: readonly ResourceDefinition[] },
+  ReadonlyMap<string, ValueMap>
+> = {
+  name: 'named-properties',
+  run: ({ definition, resources }) => {
+    const byName: ResourceScope = { reference: (name) => name, attribute: (name) => name };
+    const { files } = definition.inputs;
+    return new Map(
+      resources.map((one) => [
+        one.name,
+        foresee(definition, typeOf(one, files), one, byName).properties,
+      ]),
+    );
+  },
+};

@@ -1,0 +1,102 @@
+/** Checks a stack's types, and its properties as far as they are known, before anything is created. Pure. */
+
+import type { Content } from '../stacks/content.ts';
+import { spendOnNamedResources } from '../stacks/named-resources.ts';
+import {
+  evaluateIn,
+  linedIn,
+  nothingYet,
+  type ResourceDefinition,
+  type StackDefinition,
+} from '../template/definition.ts';
+import { Unknown } from '../template/language.ts';
+import { spend } from '../template/meter.ts';
+import { hinted, type Path, placed, problem } from '../template/problem.ts';
+import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { lookupValues, namesIn } from '../things/lookups.ts';
+import { type Foreseen, foresee, propertiesPath } from '../things/properties.ts';
+import { typeOf } from '../things/types.ts';
+import { type Lookup, readProperties } from '../types/schema.ts';
+import type { ResourceType } from '../types/type.ts';
+
+/** A name in a property that a service has to know. */
+export interface NamedProperty {
+  readonly lookup: Lookup;
+  readonly name: string;
+  readonly path: Path;
+}
+
+/** Fails with the place of the first thing that is wrong. */
+export function examineStack(
+  definition: StackDefinition,
+  content: Content,
+  { region }: { readonly region: string },
+): { readonly properties: ReadonlyMap<string, Foreseen>; readonly named: NamedProperty[] } {
+  const known = [...definition.resources.values()].map((resource) => {
+    try {
+      const type = typeOf(resource, content.files);
+      if (resource.deletionPolicy === 'Snapshot' && type.snapshot === undefined)
+        throw problem('"Snapshot" deletion policy not supported');
+      checkPolicy(definition, type, resource);
+      // What exists already needs no properties.
+      if (resource.externalId !== null)
+        return { resource, type, properties: {}, unknown: new Set<string>() };
+      const foreseen = foresee(definition, type, resource);
+      type.examine?.(foreseen.properties, region);
+      return { resource, type, ...foreseen };
+    } catch (error) {
+      const wrong = linedIn(definition, placed(error, ['resources', resource.name]));
+      throw hinted(wrong, definition.template.source);
+    }
+  });
+  const byName = new Map(known.map((one) => [one.resource.name, one]));
+  refuseUnanswered(definition, byName);
+  const named = new Map<string, NamedProperty>();
+  for (const { resource, type, properties } of known)
+    for (const [key, value] of Object.entries(properties))
+      for (const [lookup, name] of namesIn(type.properties, { [key]: value })) {
+        if (named.has(`${lookup} ${name}`)) continue;
+        spend(lookupValues);
+        const path = [...propertiesPath(resource.name), key];
+        named.set(`${lookup} ${name}`, { lookup, name, path });
+      }
+  spendOnNamedResources(definition);
+  return { properties: byName, named: [...named.values()] };
+}
+
+/** As far as it can be known: the rest is looked at when it counts. */
+function checkPolicy(
+  { inputs }: StackDefinition,
+  { policies }: ResourceType,
+  { name, updatePolicy }: ResourceDefinition,
+): void {
+  if (policies === undefined) return;
+  const path = ['resources', name, 'update_policy'];
+  try {
+    const given = evaluateIn(inputs, updatePolicy, nothingYet, path);
+    readProperties(policies, isMap(given) ? given : {}, path);
+  } catch (error) {
+    if (!(error instanceof Unknown)) throw error;
+  }
+}
+
+/** A server without agents would never answer. */
+function refuseUnanswered(
+  { resources }: StackDefinition,
+  known: ReadonlyMap<string, { readonly type: ResourceType; readonly properties: ValueMap }>,
+): void {
+  for (const { name, properties } of resources.values()) {
+    const server = known.get(name)?.type.isDeployment ? at(properties, 'server') : undefined;
+    const named = isMap(server) ? textOf(at(server, 'get_resource') ?? '') : '';
+    const found = known.get(named);
+    if (found?.type.name !== 'OS::Nova::Server') continue;
+    // What cannot be known yet is not said.
+    const format = at(found.properties, 'user_data_format') ?? 'SOFTWARE_CONFIG';
+    if (format !== 'SOFTWARE_CONFIG')
+      throw problem(
+        `Resource ${named}'s property user_data_format should be set to SOFTWARE_CONFIG since there are software deployments on it.`,
+        undefined,
+        ['resources', name],
+      );
+  }
+}

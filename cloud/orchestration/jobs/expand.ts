@@ -1,0 +1,141 @@
+/** A stack with all the stacks nested in it, as far as they can be known beforehand: their resources are counted from the root, and listed for a preview. Pure. */
+import { isFailure } from '#common';
+import { usersOf } from '../plan/order.ts';
+import {
+  type Content,
+  contentWithin,
+  definitionOf,
+  type StackIdentity,
+} from '../stacks/content.ts';
+import {
+  type ResourceDefinition,
+  type ResourceScope,
+  type StackDefinition,
+  tooManyResources,
+} from '../template/definition.ts';
+import { spendOn } from '../template/meter.ts';
+import { isLimit } from '../template/problem.ts';
+import { readInterface } from '../template/template.ts';
+import { at, type Value, type ValueMap } from '../template/value.ts';
+import { type Foreseen, foresee } from '../things/properties.ts';
+import { typeOf } from '../things/types.ts';
+import type { NestedStack, ResourceType } from '../types/type.ts';
+
+export interface Bounds {
+  readonly region: string;
+  readonly depthMax: number;
+  /** Of the root stack and all that are nested in it; -1 for any number. */
+  readonly resourcesMax: number;
+}
+
+export interface Level {
+  readonly stack: StackIdentity;
+  readonly definition: StackDefinition;
+  readonly content: Content;
+  /** Properties that have been evaluated already, by resource. */
+  readonly known?: ReadonlyMap<string, Foreseen> | undefined;
+  /** The resource that a nested stack is. */
+  readonly parent?: string;
+}
+
+export interface Expansion {
+  /** For a preview; a nested stack is the list of its resources. */
+  readonly resources: readonly Value[];
+}
+
+/** A preview is held as values, as JSON and as bytes. */
+const previewCopies = 2;
+
+/** Resources are called by their names as long as they do not exist. */
+const byName: ResourceScope = { reference: (name) => name, attribute: () => null };
+
+export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansion {
+  let count = 0;
+
+  const resourcesOf = (level: Level, depth: number): Value[] => {
+    const { definition, content, known } = level;
+    count += definition.resources.size;
+    if (bounds.resourcesMax >= 0 && count > bounds.resourcesMax)
+      throw tooManyResources(bounds.resourcesMax);
+    const users = isListed ? usersOf(definition.resources) : undefined;
+    return [...definition.resources.values()].map((resource) => {
+      const isExternal = resource.externalId !== null;
+      const type = typeOf(resource, content.files);
+      const foreseen =
+        known?.get(resource.name) ?? (isExternal ? undefined : foresee(definition, type, resource));
+      const mayNest = foreseen !== undefined && !isExternal && depth + 1 < bounds.depthMax;
+      const nested = mayNest
+        ? unlessWrong(() => {
+            const within = levelWithin(level, resource, type, foreseen, bounds);
+            return within && resourcesOf(within, depth + 1);
+          })
+        : undefined;
+      if (nested !== undefined || users === undefined) return nested ?? null;
+      const parts = { properties: foreseen?.properties ?? {}, users: users.get(resource.name) };
+      return spendOn(previewOf(level, resource, type, parts), previewCopies);
+    });
+  };
+
+  const resources = unlessWrong(() => resourcesOf(root, 0));
+  return { resources: isListed ? (resources ?? []) : [] };
+}
+
+/** A mistake may be due to a value that is not known yet; if not, the nested stack fails with it. */
+function unlessWrong<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (isFailure(error, 'invalid') && !isLimit(error)) return undefined;
+    throw error;
+  }
+}
+
+function levelWithin(
+  { stack, definition, content }: Level,
+  resource: ResourceDefinition,
+  type: ResourceType,
+  foreseen: Foreseen,
+  bounds: Bounds,
+): Level | undefined {
+  if (type.within === undefined) return undefined;
+  const { properties } =
+    foreseen.unknown.size === 0 ? foreseen : foresee(definition, type, resource, byName);
+  const within = contentWithin(content, withSamples(type.within(properties)), resource.name);
+  const nested = { ...stack, id: 'None', name: `${stack.name}-${resource.name}` };
+  return {
+    ...{ stack: nested, content: within, parent: resource.name },
+    definition: definitionOf(bounds, nested, within),
+  };
+}
+
+const samples = { string: '', number: 0, boolean: false, json: {}, comma_delimited_list: [] };
+
+/** Parameters that are not known before another resource exists get some value. */
+function withSamples(nested: NestedStack): NestedStack {
+  const unknown = [...readInterface(nested.template).parameters.values()].filter(
+    ({ name, default: preset }) =>
+      preset === undefined && (at(nested.parameters, name) ?? null) === null,
+  );
+  const filled = unknown.map(({ name, type }): [string, Value] => [name, samples[type]]);
+  return { ...nested, parameters: { ...nested.parameters, ...Object.fromEntries(filled) } };
+}
+
+function previewOf(
+  { stack, parent }: Level,
+  { name, type, description, metadata }: ResourceDefinition,
+  { attributes }: ResourceType,
+  { properties, users = [] }: { properties: ValueMap; users: readonly string[] | undefined },
+): ValueMap {
+  const identity = { stack_name: stack.name, stack_id: 'None', tenant: stack.project_id };
+  return {
+    ...{ resource_name: name, resource_type: type, stack_name: stack.name, properties },
+    ...{ resource_action: 'INIT', resource_status: 'COMPLETE', resource_status_reason: '' },
+    ...{ physical_resource_id: '', description, metadata },
+    ...{ creation_time: null, updated_time: null },
+    attributes: Object.fromEntries(Object.keys(attributes).map((key) => [key, null])),
+    required_by: users,
+    resource_identity: { ...identity, path: `/resources/${name}` },
+    stack_identity: { ...identity, path: '' },
+    ...(parent === undefined ? {} : { parent_resource: parent }),
+  };
+}

@@ -1,0 +1,76 @@
+/** The job that turns a request into a stack's content and definition, and checks them, with every template read once. */
+import { adoptedFrom, refuseUnadoptable } from '../stacks/adopt.ts';
+import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
+import type { StackRequest } from '../stacks/request.ts';
+import { parseJson } from '../template/json.ts';
+import { spendOn } from '../template/meter.ts';
+import { isMap, type Value } from '../template/value.ts';
+import { type Defined, definedOf } from './define.ts';
+import { examineStack, type NamedProperty } from './examine.ts';
+import { type Bounds, type Expansion, expand } from './expand.ts';
+import type { Job } from './job.ts';
+import { asStored, contentFrom, patched } from './request-content.ts';
+
+/** What a request is for. With `patch`, what it does not say stays; `plan` is a patch from files on a disk. */
+export type Intent =
+  | { readonly kind: 'create' | 'adopt' | 'preview' }
+  | { readonly kind: 'update' | 'patch' | 'plan'; readonly former: Content };
+
+export interface Preparation {
+  readonly intent: Intent;
+  readonly body: StackRequest;
+  readonly stack: StackIdentity;
+  readonly bounds: Bounds;
+}
+
+export interface Prepared extends Defined, Pick<Expansion, 'resources'> {
+  readonly stack: StackIdentity;
+  readonly content: Content;
+  /** What the services are yet to be asked about. */
+  readonly named: readonly NamedProperty[];
+}
+
+export const prepareJob: Job<Preparation, Prepared> = {
+  name: 'prepare',
+  run: ({ intent, body, stack, bounds }) => {
+    const content = contentFor(intent, body);
+    const definition = definitionOf(bounds, stack, content);
+    // A plan reports a wrong resource among its changes.
+    const known = intent.kind === 'plan' ? undefined : examineStack(definition, content, bounds);
+    if (intent.kind === 'adopt') refuseUnadoptable(definition, content);
+    const root = { stack, definition, content, known: known?.properties };
+    const { resources } = expand(root, bounds, intent.kind === 'preview');
+    return {
+      ...definedOf(definition, content),
+      stack,
+      content,
+      resources,
+      named: known?.named ?? [],
+    };
+  },
+};
+
+function contentFor(intent: Intent, body: StackRequest): Content {
+  switch (intent.kind) {
+    case 'adopt':
+      return adoptedFrom(body);
+    case 'update':
+      return contentFrom(body, intent.former);
+    case 'patch':
+      return patched(body, intent.former);
+    case 'plan':
+      return patched(asStored(body, intent.former), intent.former);
+    default:
+      return contentFrom(body);
+  }
+}
+
+/** The maps of a request body, read again from its text so that they keep their floats. */
+export const exactJob: Job<string, StackRequest> = {
+  name: 'exact',
+  run: (source) => {
+    const { template, environment, parameters, adopt_stack_data } = parseJson<StackRequest>(source);
+    const all = Object.entries({ template, environment, parameters, adopt_stack_data });
+    return spendOn(Object.fromEntries(all.filter(([, value]) => isMap(value))) as Value) as object;
+  },
+};

@@ -1,0 +1,88 @@
+/** Reads stacks by way of jobs: those that requests bring, and those that are stored. */
+import type { StackCore } from '../core.ts';
+import type { Content, StackIdentity } from '../stacks/content.ts';
+import type { StackRequest } from '../stacks/request.ts';
+import type { StackDefinition } from '../template/definition.ts';
+import { isLimit, lined, unlinedPlaceOf } from '../template/problem.ts';
+import { resourcesAllowed } from '../things/tree-size.ts';
+import { learn, unlearnt } from '../things/types.ts';
+import { compute, type Owner } from './compute.ts';
+import { type Defined, defineJob, interfacesJob, lineJob } from './define.ts';
+import { type Intent, type Prepared, prepareJob } from './prepare.ts';
+
+interface Subject extends Owner {
+  readonly stack: StackIdentity;
+}
+
+const identityOf = ({ id, name, project_id }: StackIdentity) => ({ id, name, project_id });
+
+/** Fails with the first thing that is wrong, as far as it can be known without asking a service. */
+export async function prepareStack(
+  core: StackCore,
+  stack: StackIdentity,
+  body: StackRequest,
+  intent: Intent,
+): Promise<Prepared> {
+  const { depthMax, resourcesPerStack } = core.settings;
+  const resourcesMax =
+    'former' in intent ? await resourcesAllowed(core, stack.id) : resourcesPerStack;
+  const bounds = { region: core.region, depthMax, resourcesMax };
+  const input = { intent, body, stack: identityOf(stack), bounds };
+  const prepared = await compute({ core, stack }, prepareJob, input);
+  return { ...prepared, definition: adopted(prepared, prepared.content) };
+}
+
+const inputOf = ({ core, stack }: Subject, content: Content) => ({
+  ...{ region: core.region, stack: identityOf(stack), content },
+});
+
+/** Within the budget of the request. */
+export const defined = async (subject: Subject, content: Content): Promise<StackDefinition> =>
+  adopted(await compute(subject, defineJob, inputOf(subject, content)), content);
+
+export const definedAsStored = async (
+  subject: Subject,
+  content: Content,
+): Promise<StackDefinition> =>
+  adopted(await compute(subject, defineJob, inputOf(subject, content), 'stored'), content);
+
+/** With the content's own texts in the place of the copies that came from a thread. */
+function adopted({ definition, interfaces }: Defined, content: Content): StackDefinition {
+  const { template, inputs } = definition;
+  learn(content.files, interfaces);
+  return {
+    ...definition,
+    template: { ...template, source: content.template },
+    inputs: { ...inputs, files: content.files },
+  };
+}
+
+/** Has `typeOf` know these types, which resources of earlier revisions may have. */
+export async function learnTypes(
+  owner: Owner,
+  all: Content['files'],
+  types: readonly string[],
+): Promise<void> {
+  const names = unlearnt(all, types);
+  if (names.length === 0) return;
+  const files = Object.fromEntries(names.map((name) => [name, all[name] ?? '']));
+  learn(all, await compute(owner, interfacesJob, { files, names }, 'stored'));
+}
+
+/** The error with the line of the place that it names. */
+export async function withLine(
+  owner: Owner,
+  { template: { source, edition } }: StackDefinition,
+  error: unknown,
+): Promise<unknown> {
+  const path = unlinedPlaceOf(error);
+  if (path === undefined || typeof source !== 'string') return error;
+  const line = await compute(owner, lineJob, { source, edition, path }).catch(noLineIfLimit);
+  return lined(error, () => line);
+}
+
+/** The problem is worth telling without its line. */
+function noLineIfLimit(error: unknown): undefined {
+  if (isLimit(error)) return undefined;
+  throw error;
+}

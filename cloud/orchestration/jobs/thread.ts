@@ -1,0 +1,33 @@
+/** What a worker thread loads to run jobs. It imports neither the API server nor the database. */
+import { Failure, type TaskContext } from '#common';
+import { cloudConfigJob } from '../types/heat/configs.ts';
+import { fillJob } from '../types/heat/deployments.ts';
+import { type Attempt, attemptInThread } from './attempt.ts';
+import { defineJob, interfacesJob, lineJob, weighJob } from './define.ts';
+import { doubtJob } from './doubt.ts';
+import { checkJob, evaluateJob, namedPropertiesJob } from './evaluate.ts';
+import type { Job } from './job.ts';
+import { exactJob, prepareJob } from './prepare.ts';
+import { packed, unpacked } from './transfer.ts';
+import { typeNamesJob, validateJob } from './validate.ts';
+
+const jobs: readonly Job<unknown, unknown>[] = [
+  ...[exactJob, prepareJob, validateJob, typeNamesJob, doubtJob],
+  ...[defineJob, interfacesJob, lineJob, weighJob],
+  ...[evaluateJob, checkJob, namedPropertiesJob, cloudConfigJob, fillJob],
+];
+
+export interface Order {
+  readonly name: string;
+  readonly input: unknown;
+  readonly isStored: boolean;
+}
+
+export function runJob(
+  { name, input, isStored }: Order,
+  { budget }: TaskContext,
+): Attempt<unknown> {
+  const job = jobs.find((one) => one.name === name);
+  if (job === undefined) throw new Failure('bug', 'unknown-job', `There is no job ${name}`);
+  return packed(attemptInThread(job, unpacked(input), { budget, isStored }));
+}

@@ -1,0 +1,48 @@
+/** Values between threads. A structured clone would turn a `Numeral` into a map, so it travels as a `String` object, which no value is. */
+import { depthMax, tooDeep } from '../template/meter.ts';
+import { Numeral } from '../template/value.ts';
+
+export const packed = <T>(data: T): T =>
+  converted(data, (one) => (one instanceof Numeral ? Object(one.text) : undefined));
+
+export const unpacked = <T>(data: T): T =>
+  converted(data, (one) => (one instanceof String ? new Numeral(String(one)) : undefined));
+
+/** For JSON that is stored or compared without passing through a job: everything that reads values is recursive. */
+export function refuseDeep(value: unknown, depth = 0): void {
+  if (typeof value !== 'object' || value === null) return;
+  if (depth > depthMax) throw tooDeep();
+  for (const item of Array.isArray(value) ? value : Object.values(value))
+    refuseDeep(item, depth + 1);
+}
+
+/** Jobs wrap values in a few levels of their own. */
+const levelsMax = depthMax + 20;
+
+/** Copies only the containers on the way to a replaced object; what was shared stays shared. */
+function converted<T>(data: T, replace: (one: object) => unknown): T {
+  const known = new Map<object, unknown>();
+  const visit = (one: unknown, depth: number): unknown => {
+    if (typeof one !== 'object' || one === null) return one;
+    if (depth > levelsMax) throw tooDeep();
+    const found = known.get(one) ?? replace(one) ?? within(one, depth + 1);
+    known.set(one, found);
+    return found;
+  };
+  const within = (one: object, depth: number): object => {
+    const items: unknown[] =
+      one instanceof Map ? [...one.values()] : Array.isArray(one) ? one : Object.values(one);
+    let copy: unknown[] | undefined;
+    for (let index = 0; index < items.length; index++) {
+      const item = visit(items[index], depth);
+      if (Object.is(item, items[index])) continue;
+      copy ??= [...items];
+      copy[index] = item;
+    }
+    if (copy === undefined || Array.isArray(one)) return copy ?? one;
+    const keys = one instanceof Map ? [...one.keys()] : Object.keys(one);
+    const entries = keys.map((key, index) => [key, copy[index]] as const);
+    return one instanceof Map ? new Map(entries) : Object.fromEntries(entries);
+  };
+  return visit(data, 0) as T;
+}

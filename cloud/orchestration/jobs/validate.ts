@@ -1,0 +1,147 @@
+/** The jobs of `template validate` and `resource type list`. */
+import type { Content } from '../stacks/content.ts';
+import type { StackRequest } from '../stacks/request.ts';
+import { type Environment, typeFor } from '../template/environment.ts';
+import { knownOf } from '../template/known.ts';
+import { spend, spendOn } from '../template/meter.ts';
+import type { Parameter } from '../template/parameters.ts';
+import { startingWith } from '../template/patterns.ts';
+import { problem } from '../template/problem.ts';
+import { readTemplate } from '../template/template.ts';
+import { at, isMap, type Value } from '../template/value.ts';
+import { typeOf } from '../things/types.ts';
+import { resourceTypes } from '../types/all.ts';
+import type { Job } from './job.ts';
+import { contentFrom } from './request-content.ts';
+
+/** Heat takes a pattern for the beginning of the name; a part of the name counts here too. */
+export const typeNamesJob: Job<string, string[]> = {
+  name: 'type-names',
+  run: (name) => {
+    const all = [...resourceTypes.keys()].sort();
+    const matching = new Set(startingWith(name, all));
+    return all.filter((one) => one.includes(name) || matching.has(one));
+  },
+};
+
+/** What a template asks for; nobody has to give its parameters for that. */
+export const validateJob: Job<
+  { readonly body: StackRequest; readonly showsNested: boolean },
+  { readonly view: object; readonly environment: Environment }
+> = {
+  name: 'validate',
+  run: ({ body, showsNested }) => {
+    const content = contentFrom(body);
+    const { environment } = content;
+    const within = nestedIn(content, showsNested);
+    const registered = Object.fromEntries(within.map(({ Type }) => [Type, Type]));
+    const registry = { ...registered, ...environment.resource_registry };
+    return {
+      view: { ...templateView(content), ...(showsNested && nestedView(within)) },
+      environment: { ...environment, resource_registry: registry },
+    };
+  },
+};
+
+interface NestedView {
+  readonly resource: string;
+  readonly Type: string;
+}
+
+const nestedMax = 5;
+
+const apiTypes = {
+  ...{ string: 'String', number: 'Number', boolean: 'Boolean' },
+  ...{ comma_delimited_list: 'CommaDelimitedList', json: 'Json' },
+} as const;
+
+function parameterView(parameter_: Parameter, given: unknown) {
+  const { constraints } = parameter_;
+  const bounds = constraints.flatMap(
+    ({
+      length,
+      range,
+      modulo,
+      allowed_values: values,
+      allowed_pattern: pattern,
+      custom_constraint: custom,
+    }) => [
+      ...(length === undefined ? [] : [{ MinLength: length.min, MaxLength: length.max }]),
+      ...(range === undefined ? [] : [{ MinValue: range.min, MaxValue: range.max }]),
+      ...(modulo === undefined ? [] : [{ Step: modulo.step, Offset: modulo.offset }]),
+      ...(values === undefined ? [] : [{ AllowedValues: values }]),
+      ...(pattern === undefined ? [] : [{ AllowedPattern: pattern }]),
+      ...(custom === undefined ? [] : [{ CustomConstraint: custom }]),
+    ],
+  );
+  const said = constraints.flatMap(({ description }) =>
+    description === undefined ? [] : [description],
+  );
+  return {
+    ...{ Type: apiTypes[parameter_.type], Description: parameter_.description },
+    ...{ NoEcho: String(parameter_.hidden), Label: parameter_.label },
+    ...(parameter_.default === undefined ? {} : { Default: parameter_.default }),
+    ...(given === undefined ? {} : { Value: given }),
+    ...(parameter_.tags.length === 0 ? {} : { Tags: parameter_.tags }),
+    ...Object.fromEntries(bounds.flatMap(Object.entries)),
+    ...(said.length === 0 ? {} : { ConstraintDescription: said.join(' ') }),
+  };
+}
+
+function templateView({ template: given, environment: { parameters } }: Content): object {
+  const template = readTemplate(given);
+  const view = {
+    Description: template.description,
+    Parameters: Object.fromEntries(
+      [...template.parameters.values()].map((one) => [
+        one.name,
+        parameterView(one, at(parameters, one.name)),
+      ]),
+    ),
+    ...(template.groups.length === 0 ? {} : { ParameterGroups: template.groups }),
+  };
+  spendOn(view as Value);
+  return view;
+}
+
+const nestedView = (within: readonly NestedView[]) =>
+  within.length === 0
+    ? {}
+    : {
+        NestedParameters: Object.fromEntries(
+          within.map(({ resource, ...view }) => [resource, view]),
+        ),
+      };
+
+function typeIn(
+  resource: Value,
+  name: string,
+  { resource_registry: registry }: Environment,
+  files: Content['files'],
+) {
+  const type = isMap(resource) ? at(resource, 'type') : undefined;
+  if (typeof type !== 'string')
+    throw problem('Each resource must contain a type key.', undefined, ['resources', name]);
+  const found = typeFor(registry, type, name);
+  typeOf({ type, standsFor: found }, files);
+  return found;
+}
+
+/** Resources that are templates themselves, with what those ask for, as deep as they go. */
+function nestedIn(around: Content, isShown: boolean, depth = 0): NestedView[] {
+  const { template: text, environment, files } = around;
+  if (depth > nestedMax) return [];
+  const template = readTemplate(text);
+  return Object.entries(template.resources).flatMap(([resource, given]) => {
+    spend(20);
+    const type = typeIn(given, resource, environment, files);
+    const source = Object.hasOwn(files, type) ? files[type] : undefined;
+    if (source === undefined) return [];
+    const properties = isMap(given) ? at(given, 'properties') : undefined;
+    const parameters = isMap(properties) ? knownOf(properties, template, environment, files) : {};
+    const content = { template: source, files, environment: { ...environment, parameters } };
+    const within = nestedIn(content, isShown, depth + 1);
+    const view = isShown && { ...templateView(content), ...nestedView(within) };
+    return [{ resource, Type: type, ...view }];
+  });
+}
