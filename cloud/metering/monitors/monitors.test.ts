@@ -152,3 +152,67 @@ it('measures that wait for deletion stay when a metric has their group', async (
   expect([await forgetOne(cloud.core), await forgetOne(cloud.core)]).toEqual([true, false]);
   expect(await cloud.get('reader', `${path}/metric/twice/measures?granularity=60`)).toHaveLength(1);
 });
+
+const takeId = async (token: string, more: object = {}) => {
+  const metrics = { 'volume.size': { archive_policy_name: 'medium' } };
+  const { body } = await cloud.call(token, 'POST', '/resource/generic', { id, metrics, ...more });
+  const metric = `/metric/${body.metrics['volume.size']}/measures`;
+  await cloud.call(token, 'POST', metric, [{ timestamp: 'now', value: 999 }]);
+  return () => cloud.get(token, `${metric}?granularity=60`);
+};
+const sizes = () => cloud.get('reader', `${path}/metric/volume.size/measures?granularity=60`);
+const only = (value: number) => [[expect.any(String), 60, value]];
+
+it.each(['other', 'member'])('a resource that %s created under its id moves aside', async (who) => {
+  const ownMeasures = await takeId(who);
+  await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs());
+  expect(await sizes()).toEqual(only(3));
+  expect((await cloud.call(who, 'DELETE', path)).status).toBe(who === 'other' ? 404 : 403);
+  const moved = (await cloud.get(who, '/resource/generic')).filter(
+    (one: { id: string }) => one.id !== id,
+  );
+  expect(moved).toMatchObject([
+    { original_resource_id: id, metrics: { 'volume.size': expect.any(String) } },
+  ]);
+  expect(await ownMeasures()).toEqual(only(999));
+});
+
+it("a stranger's resource that an earlier version filled is taken apart", async () => {
+  await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs() - 120_000_000);
+  const { db } = cloud.core;
+  const stranger = { creator_user_id: 'u', creator_project_id: projects.two };
+  await db.updateTable('metering_resource').set(stranger).execute();
+  const row = await db.selectFrom('metering_resource').selectAll().executeTakeFirstOrThrow();
+  const first = { ...row, revision: 1, project_id: null, revision_end_us: row.revision_start_us };
+  await db.insertInto('metering_resource').values(first).execute();
+  await new Recorder(cloud.core).record(sample(4), cloud.core.nowUs());
+  expect(await sizes()).toEqual([...only(3), ...only(4)]);
+  expect(await cloud.get('reader', '/resource/generic')).toMatchObject([{ id }]);
+  expect(await cloud.get('other', '/resource/generic')).toMatchObject([{ metrics: {} }]);
+  expect((await cloud.call('other', 'DELETE', path)).status).toBe(404);
+});
+
+it('a resource that an operator created for the project stays, and is measured', async () => {
+  const ownMeasures = await takeId('admin', { project_id: projects.one });
+  await new Recorder(cloud.core).record(sample(3), cloud.core.nowUs());
+  expect(await cloud.get('admin', '/resource/generic')).toMatchObject([{ id }]);
+  const { metrics } = await cloud.get('reader', `/resource/generic/${id}`);
+  const measured = await cloud.get(
+    'reader',
+    `/metric/${metrics['volume.size']}/measures?granularity=60`,
+  );
+  expect([measured, await ownMeasures()]).toEqual([only(3), only(999)]);
+});
+
+it('a sample that cannot be stored keeps no other resource from ending', async () => {
+  const look = (...samples: Sample[]) =>
+    sweep(cloud.core, new Recorder(cloud.core), monitorOf(...samples), going);
+  await look(sample(1), sample(1, { id: 'deleted' }));
+  await expect(look(sample(1, { meters: [{ name: 'a/b', unit: '', value: 1 }] }))).rejects.toThrow(
+    'not supported in metric name',
+  );
+  expect(await cloud.get('reader', '/resource/volume?sort=original_resource_id')).toMatchObject([
+    { id, ended_at: null },
+    { original_resource_id: 'deleted', ended_at: expect.any(String) },
+  ]);
+});

@@ -14,6 +14,7 @@ import { keepUsOf } from '../series/archive.ts';
 import type { Value } from '../store/varints.ts';
 import type { ResourceRow } from '../tables.ts';
 import type { Meter, Sample } from './monitor.ts';
+import { type Claim, isRightful, setAside } from './set-aside.ts';
 
 /** The cloud itself: nobody else may change what it keeps. */
 export const cloudItself: Creator = { userId: 'pileus', projectId: '' };
@@ -156,7 +157,7 @@ export class Recorder {
         ...{ user_id: userId, project_id: projectId, ended_at_us: null },
         attributes: JSON.stringify(attributes),
       };
-      const before = await presentResource(tx, id);
+      const before = await this.rightfulRow(tx, id, { creator, projectId });
       if (before === undefined)
         await this.insert(
           tx,
@@ -170,6 +171,17 @@ export class Recorder {
     const fresh = { facts, ...metrics };
     this.known.set(id, fresh);
     return fresh;
+  }
+
+  private async rightfulRow(tx: Tx, id: string, claim: Claim): Promise<ResourceRow | undefined> {
+    const row = await presentResource(tx, id);
+    if (row === undefined || (await isRightful(tx, row, claim))) return row;
+    const movedTo = await setAside(tx, row, claim);
+    this.core.log.warn(
+      { resource: id, movedTo, creatorProject: row.creator_project_id },
+      'moved a resource that held the id of a measured one',
+    );
+    return undefined;
   }
 
   private async insert(
@@ -200,6 +212,7 @@ export class Recorder {
       .selectFrom('metering_metric')
       .select(['name', 'series', 'series_group'])
       .where('resource_id', '=', resourceId)
+      .where('creator_project_id', '=', creator.projectId)
       .whereRef('series_group', '<>', 'id')
       .execute();
     // Never the group of a deleted resource, whose measures may still be waiting for their deletion.
@@ -209,9 +222,16 @@ export class Recorder {
         .filter((row) => row.series_group === group)
         .map((row) => [row.name ?? '', Number(row.series)]),
     );
-    let next = Math.max(-1, ...series.values()) + 1;
+    let next = [...series.values()].reduce((last, one) => Math.max(last, one), -1) + 1;
     for (const { name, unit } of meters) {
       if (series.has(name)) continue;
+      // A metric that was created by hand under this name keeps its id and its measures.
+      await tx
+        .updateTable('metering_metric')
+        .set({ resource_id: null })
+        .where('resource_id', '=', resourceId)
+        .where('name', '=', name)
+        .execute();
       await insertMetric(this.core, tx, creator, {
         ...{ name, unit, policy: policyName, resourceId },
         shared: { group, series: next },

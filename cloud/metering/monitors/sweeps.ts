@@ -2,8 +2,9 @@
 import { Failure, messageOf, type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from '../core.ts';
 import { RemoteWriter } from '../prometheus/remote-writer.ts';
-import type { Monitor } from './monitor.ts';
-import { Recorder } from './recorder.ts';
+import { resourceIdOf } from '../resources/resource-rows.ts';
+import type { Monitor, Sample } from './monitor.ts';
+import { cloudItself, Recorder } from './recorder.ts';
 
 const lookEveryMs = 1_000;
 const recordsAtOnce = 32;
@@ -78,22 +79,22 @@ export async function sweep(
   const present = new Set<string>();
   const writing = new Set<Promise<void>>();
   const failures: unknown[] = [];
+  const record = async (sample: Sample) => {
+    // A resource has not ended when its sample cannot be stored.
+    present.add(resourceIdOf(sample.id, cloudItself));
+    await recorder.record(sample, timeUs);
+  };
   for await (const sample of monitor.look(signal)) {
     if (signal.aborted) return;
-    const write = recorder
-      .record(sample, timeUs)
-      .then(
-        (id) => void present.add(id),
-        (error: unknown) => void failures.push(error),
-      )
+    const write = record(sample)
+      .catch((error: unknown) => void failures.push(error))
       .finally(() => writing.delete(write));
     writing.add(write);
     if (writing.size >= recordsAtOnce) await Promise.race(writing);
   }
   await Promise.all(writing);
-  // The others are kept; what is missing has not ended.
-  if (failures.length > 0) throw failures[0];
   for (const type of monitor.tellsAll) await recorder.end(type, present, timeUs);
+  if (failures.length > 0) throw failures[0];
 }
 
 /** A plug-in may never come back, and the cloud must be able to end. */

@@ -34,6 +34,10 @@ export function resourceIdOf(text: string, creator: Creator): string {
   if (text.includes('/')) throw invalid("'/' is not supported in resource id");
   if (text.length > nameMax)
     throw invalid(`transformable resource id >${nameMax} max allowed characters`);
+  return derivedIdOf(text, creator);
+}
+
+export function derivedIdOf(text: string, creator: Creator): string {
   const bytes = createHash('sha1')
     .update(namespace)
     .update(`${text}\0${creatorText(creator)}`)

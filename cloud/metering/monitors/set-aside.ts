@@ -1,0 +1,48 @@
+/** Users choose the ids of their resources, so one may hold an id that the recorder needs. */
+import type { Creator } from '../caller.ts';
+import type { Tx } from '../core.ts';
+import { creatorOfRow, derivedIdOf, presentResource } from '../resources/resource-rows.ts';
+import type { ResourceRow } from '../tables.ts';
+
+export interface Claim {
+  readonly creator: Creator;
+  /** The project whose resource it is. */
+  readonly projectId: string | null;
+}
+
+/** Whether the recorder may go on with this row: it is its own, or an operator created it for the same project. */
+export async function isRightful(tx: Tx, row: ResourceRow, claim: Claim): Promise<boolean> {
+  if (row.creator_project_id === claim.creator.projectId) return true;
+  if (claim.projectId === null || row.creator_project_id === claim.projectId) return false;
+  // Earlier versions wrote the project into any row that they found, so only the first revision tells.
+  const first = await tx
+    .selectFrom('metering_resource')
+    .select('project_id')
+    .where('id', '=', row.id)
+    .where('revision', '=', 1)
+    .executeTakeFirst();
+  return (first ?? row).project_id === claim.projectId;
+}
+
+/** Moves a resource with its history and its creator's metrics to another id, and returns that id. Nothing is deleted. */
+export async function setAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
+  let id = row.id;
+  do id = derivedIdOf(id, creatorOfRow(row));
+  while ((await presentResource(tx, id)) !== undefined);
+  await tx.updateTable('metering_resource').set({ id }).where('id', '=', row.id).execute();
+  if (claim.projectId !== null)
+    await tx
+      .updateTable('metering_resource')
+      .set({ project_id: null })
+      .where('id', '=', id)
+      .where('project_id', '=', claim.projectId)
+      .where('creator_project_id', '<>', claim.projectId)
+      .execute();
+  await tx
+    .updateTable('metering_metric')
+    .set({ resource_id: id })
+    .where('resource_id', '=', row.id)
+    .where('creator_project_id', '<>', claim.creator.projectId)
+    .execute();
+  return id;
+}
