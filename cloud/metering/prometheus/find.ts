@@ -1,16 +1,17 @@
 /** Metrics as Prometheus sees them: a name without dots, and what is known of the resource as labels. */
-import type { Asking } from '../caller.ts';
+import { type Asking, creatorOf } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import type { Find } from '../promql/evaluate.ts';
+import { merged } from '../promql/merge.ts';
 import { fitter } from '../promql/patterns.ts';
-import { type Labels, labelOf, nameLabel, type Series } from '../promql/series.ts';
+import { keyOf, type Labels, labelOf, nameLabel, type Series } from '../promql/series.ts';
 import type { Matcher } from '../promql/tree.ts';
 import { searched } from '../resources/list-resources.ts';
 import { attributesOf } from '../resources/resource-rows.ts';
 import { resourceTypeOf } from '../search/resource-types.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
-import { labelledType } from './labelled.ts';
+import { labelledType, ownedBy, parseLabels } from './labelled.ts';
 
 export interface LabelledMetric {
   readonly labels: Labels;
@@ -62,25 +63,35 @@ export async function metricsThatFit(
   const rows = await all
     .selectAll('metric')
     .select(['resource.type', 'resource.project_id', 'resource.original_id', 'resource.attributes'])
+    .select('resource.creator_project_id as resource_creator')
     .where('metric.name', 'in', names)
     .orderBy('metric.id')
     .limit(metricsPerAnswerMax * 10 + 1)
     .execute();
   const isFit = fits(matchers);
   const found = rows
-    .map((row) => ({ metric: row, labels: labelsOf(row) }))
+    .map((row) => ({ metric: row, labels: labelsOf(row, creatorOf(asking).projectId) }))
     .filter(({ labels }) => isFit(labels));
   if (found.length > metricsPerAnswerMax || rows.length > metricsPerAnswerMax * 10)
     throw invalid(`More than ${metricsPerAnswerMax} series: ask for fewer`);
   return found;
 }
 
-type Row = MetricRow & Pick<ResourceRow, 'type' | 'project_id' | 'original_id' | 'attributes'>;
+type Row = MetricRow &
+  Pick<ResourceRow, 'type' | 'project_id' | 'original_id' | 'attributes'> & {
+    readonly resource_creator: string;
+  };
 
-function labelsOf(row: Row): Labels {
-  const { labels: written } = row.type === labelledType ? attributesOf(row) : {};
-  if (typeof written === 'string')
-    return { ...(JSON.parse(written) as Labels), [nameLabel]: row.name ?? '' };
+function labelsOf(row: Row, readerProjectId: string): Labels {
+  const { labels: text } = row.type === labelledType ? attributesOf(row) : {};
+  // Earlier versions stored any text.
+  const written = typeof text === 'string' ? parseLabels(text) : undefined;
+  const owner = row.project_id ?? row.resource_creator;
+  if (written !== undefined)
+    return {
+      ...(owner === readerProjectId ? written : ownedBy(written, owner)),
+      [nameLabel]: row.name ?? '',
+    };
   return { ...resourceLabels(row, attributesOf(row)), [nameLabel]: promName(row.name ?? '') };
 }
 
@@ -97,7 +108,7 @@ export function resourceLabels(
   if (row.project_id !== null) labels.project_id = row.project_id;
   // Times change with each revision, and are no names of anything.
   for (const [name, value] of Object.entries(attributes))
-    if (typeof value === 'string' && value !== '') labels[plainName(name)] = value;
+    if (typeof value === 'string' && value !== '') labels[plainName(name)] ??= value;
   return labels;
 }
 
@@ -122,7 +133,7 @@ export function finder(
       const read = await Promise.all(some.map(([, group]) => seriesOf(core, group, span, count)));
       all.push(...read.flat());
     }
-    return all;
+    return [...Map.groupBy(all, ({ labels }) => keyOf(labels)).values()].map(merged);
   };
 }
 

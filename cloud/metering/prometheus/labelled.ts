@@ -1,2 +1,25 @@
-/** The type of resources that stand for labels, which they have as JSON. */
+/** Resources that stand for the labels of a series, which they hold as JSON. */
+import type { Labels } from '../promql/series.ts';
+
 export const labelledType = 'prometheus';
+
+/** Undefined unless the text is a JSON object of strings. */
+export function parseLabels(text: string): Labels | undefined {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return undefined;
+  const areStrings = Object.values(parsed).every((value) => typeof value === 'string');
+  return areStrings ? (parsed as Labels) : undefined;
+}
+
+/** Labels that another project wrote cannot name the owner. What they claim is kept as Prometheus keeps a conflicting label. */
+export function ownedBy(labels: Labels, projectId: string): Labels {
+  const { project_id: claimed = projectId } = labels;
+  const exported = claimed === projectId ? {} : { exported_project_id: claimed };
+  return { ...labels, ...exported, project_id: projectId };
+}

@@ -2,6 +2,7 @@
 import { type Creator, uuidOf } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, invalidInput } from '../failures.ts';
+import { labelledType, parseLabels } from '../prometheus/labelled.ts';
 import { type KeptValue, keptValue, type ResourceType } from '../search/resource-types.ts';
 import { timeOf } from '../series/times.ts';
 import type { ResourceRow } from '../tables.ts';
@@ -55,6 +56,9 @@ function changed(
     if (attribute === undefined) throw invalidInput('extra keys not allowed', name);
     attributes[name] = keptValue(name, attribute, value, nowUs);
   }
+  const { labels } = type.name === labelledType ? given : {};
+  if (typeof labels === 'string' && parseLabels(labels) === undefined)
+    throw invalidInput('expected a JSON object of strings', 'labels');
   const lacking = Object.entries(type.attributes).find(
     ([name, { required }]) => required && !Object.hasOwn(attributes, name),
   );

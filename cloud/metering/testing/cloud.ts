@@ -25,6 +25,12 @@ export interface MeteringCloud {
   /** The body of an answer that must be a success. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   get(token: string, path: string): Promise<any>;
+  /** A form sent to `/prometheus/api/v1/END`. */
+  prometheus(
+    token: string,
+    end: string,
+    form: Readonly<Record<string, string>>,
+  ): Promise<Pick<Answer, 'status' | 'body'>>;
   close(): Promise<void>;
 }
 
@@ -53,6 +59,13 @@ export async function startMeteringCloud(
   return {
     ...{ url: cloud.server.url, core: cloud.made.core, cluster, call, close: cloud.close },
     operations: cloud.operations,
+    prometheus: async (token, end, form) => {
+      const response = await fetch(`${cloud.server.url}/prometheus/api/v1/${end}`, {
+        ...{ method: 'POST', headers: { 'X-Auth-Token': token } },
+        body: new URLSearchParams(form),
+      });
+      return { status: response.status, body: await response.json() };
+    },
     get: async (token, path) => {
       const { status, body } = await call(token, 'GET', path);
       if (status !== 200) throw new Error(`GET ${path}: ${status} ${JSON.stringify(body)}`);
