@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { type AnyTransaction, roomOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
@@ -10,6 +11,7 @@ import {
   type Step,
   type Workflow,
 } from './index.ts';
+import type { OperationTables } from './record.ts';
 import { openSample, type SampleRoom } from './testing/sample.ts';
 
 let database: TestDatabase;
@@ -231,6 +233,20 @@ describe.each(engines)('operations on %s', (engine) => {
     await begun.promise;
     await room.operations.cancel(started.id);
     cancelled.resolve();
+    expect((await outcome(room, started)).state).toBe('cancelled');
+  });
+
+  it('are cancelled between two steps, of which the second wants to wait', async () => {
+    const cancels = async () => ({
+      commit: async (tx: AnyTransaction) => {
+        const asked = { cancel_asked: 1, due_at_us: 1 };
+        await roomOf<OperationTables>(tx).updateTable('operation').set(asked).execute();
+      },
+    });
+    const waits = async () => ({ againAfterMs: 3_600_000 });
+    const steps = [step('cancels', cancels), step('waits', waits)];
+    const room = await open({ workflows: [workflow('waits', steps)] });
+    const started = await room.operations.start({ workflow: 'waits', input: {} });
     expect((await outcome(room, started)).state).toBe('cancelled');
   });
 

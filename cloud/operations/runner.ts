@@ -119,11 +119,14 @@ export class Runner {
   /** One step forward or back. */
   private async advance(): Promise<Pause | undefined> {
     if (this.row.undoing === 1) return this.undoNext();
-    const cancel = this.row.cancel_asked === 1 || this.stopping === 'cancelled';
-    if (cancel && this.mayUndo()) return this.turnBack(undefined);
+    if (this.mustTurnBack()) return this.turnBack(undefined);
     const step = this.workflow.steps[this.row.step];
     if (step === undefined) return this.end('succeeded');
     return this.runStep(step);
+  }
+
+  private mustTurnBack(): boolean {
+    return (this.row.cancel_asked === 1 || this.stopping === 'cancelled') && this.mayUndo();
   }
 
   private mayUndo(): boolean {
@@ -148,7 +151,9 @@ export class Runner {
       this.account(step, startedMs, true);
       reportSuccess(this.parts.log, this.asWork());
       this.parts.reached(`${step.name}:recorded`);
-      return result.againAfterMs === undefined ? undefined : { waitMs: result.againAfterMs };
+      // `begin` erased the wake-up of a cancellation that arrived just before it.
+      if (result.againAfterMs === undefined || this.mustTurnBack()) return undefined;
+      return { waitMs: result.againAfterMs };
     } catch (error) {
       if (this.isEndOfLease(error)) return undefined;
       this.account(step, startedMs, false);
