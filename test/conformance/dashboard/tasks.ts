@@ -219,9 +219,10 @@ export const operatorTasks: readonly Task[] = [
     run: async (person) => {
       const id = await person.page.evaluate(async () => {
         const headers = { 'X-Pileus-Dashboard': 'idle' };
-        const answer = await fetch('/api/control/v1/operations?limit=1', { headers });
+        const answer = await fetch('/api/control/v1/operations', { headers });
         const { operations } = (await answer.json()) as { operations: { request_id: string }[] };
-        return operations[0]?.request_id ?? '';
+        // Operations that the cloud starts by itself have no request.
+        return operations.find((one) => one.request_id !== null)?.request_id ?? 'none listed';
       });
       await person.click(person.button(/^Search/));
       await person.fill(person.page.getByRole('combobox', { name: 'Search' }), id);
