@@ -112,13 +112,14 @@ describe.each(releases)('a data folder of %s', (release) => {
   test('a settings file with everything that the release had to set is taken', async () => {
     const page = fs.readFileSync(join(program.folder, 'docs/settings.md'), 'utf8');
     const sections = new Map<string, Record<string, unknown>>();
-    for (const part of page.split('\n## ').slice(1)) {
-      const rows = [...part.matchAll(/^\| `(\w+)` \| `(.*?)` \|/gm)];
-      const values = rows.map(([, name = '', value = '']) => [
-        name,
-        /^(true|false|-?[\d.]+)$/.test(value) ? JSON.parse(value) : value,
-      ]);
-      sections.set(part.slice(0, part.indexOf('\n')), Object.fromEntries(values));
+    for (const part of page.split(/\n##+ /).slice(1)) {
+      const heading = part.slice(0, part.indexOf('\n'));
+      // A row names its section itself, or stands under the section's heading.
+      const rows = part.matchAll(/^\| `(?:(\w+)\.)?(\w+)` \| `(.*?)` \|/gm);
+      for (const [, section = heading, name = '', text = ''] of rows) {
+        const value = /^(true|false|-?[\d.]+)$/.test(text) ? JSON.parse(text) : text;
+        sections.set(section, { ...sections.get(section), [name]: value });
+      }
     }
     expect(sections.size).toBeGreaterThan(15);
     const folder = join(scratch, 'all-settings');
