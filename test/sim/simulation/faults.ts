@@ -55,8 +55,7 @@ export class Faults {
       machine.disk.syncMs = 1;
       machine.makeRoom();
       await machine.start();
-      // As an operator does: a device that lost files stays out of service until it is restarted.
-      if ((await machine.store?.status())?.state === 'failed') await machine.restart();
+      await machine.restartIfFailed();
     }
   }
 

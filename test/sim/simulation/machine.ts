@@ -125,6 +125,16 @@ export class Machine implements Callee {
     await this.start();
   }
 
+  /** As an operator does: a device that lost files stays out of service until it is restarted. */
+  async restartIfFailed(): Promise<void> {
+    try {
+      await this.store?.status();
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'device-files-lost') throw error;
+      await this.restart();
+    }
+  }
+
   /** It must be off. An empty disk stands where this one was. */
   replaceDisk(): void {
     this.losses += 1;
