@@ -58,7 +58,7 @@ describe.each(engines)('after a restore on %s', (engine) => {
     effects = [];
     operations = createOperations({
       state: await database.open([operationMigrations]),
-      settings: { ...defaultsOf(operationSettings), pollMs: 20 },
+      settings: { ...defaultsOf(operationSettings), pollMs: 20, retryMsMax: 20 },
       ...{ owner: 'one', needsCheck: true, clock: systemClock, random: systemRandom },
       ...{ log: silentLogger, metrics: createMetrics() },
     });
@@ -72,6 +72,28 @@ describe.each(engines)('after a restore on %s', (engine) => {
   afterEach(async () => {
     await operations.close();
     await database.remove();
+  });
+
+  it('a held operation is not cancelled while its workflow is withdrawn', async () => {
+    const id = await start('make');
+    operations.remove(['make']);
+    await restore();
+    await expect(operations.cancel(id)).rejects.toMatchObject({ code: 'service-not-running' });
+    operations.add([workflow('make')]);
+    await operations.cancel(id);
+    expect(effects).toEqual(['cancelled make']);
+  });
+
+  it('a step that needs a service which is not running waits without using retries', async () => {
+    let tries = 0;
+    const run = async () => {
+      if (++tries < 4) throw new Failure('busy', 'service-not-running', 'It failed to start');
+      return undefined;
+    };
+    const steps = [{ name: 'work', timeoutMs: 5_000, retriesMax: 0, run }];
+    operations.add([workflow('patient', { steps })]);
+    await restore();
+    expect([await outcome(await start('patient')), tries]).toEqual(['succeeded', 4]);
   });
 
   it('only operations that are declared harmless, and new ones, run until the others are released', async () => {

@@ -57,6 +57,9 @@ export interface Operations {
   readonly restore: RestoreState;
   /** Makes workflows known; every service does so before `open`. */
   add(workflows: readonly Workflow[]): void;
+  workflowNames(): string[];
+  /** Withdraws the workflows of a service that failed to start, before `open`. Their operations stay stored and do not run. */
+  remove(names: readonly string[]): void;
   /**
    * Writes down what is to be done; it begins once the transaction has committed. Within `transaction` the operation and
    * the resource it is about come into being together.
@@ -144,6 +147,14 @@ class OperationRoom implements Operations {
         });
       this.workflows.set(workflow.name, workflow);
     }
+  }
+
+  workflowNames(): string[] {
+    return [...this.workflows.keys()];
+  }
+
+  remove(names: readonly string[]): void {
+    for (const name of names) this.workflows.delete(name);
   }
 
   async start(operation: NewOperation, transaction?: AnyTransaction): Promise<Operation> {
@@ -248,6 +259,11 @@ class OperationRoom implements Operations {
       const found = await getRow(tx, id);
       if (found.held === holds.held) {
         const { store, workflows } = this;
+        // Only the workflow knows how to release the operation's resource.
+        if (!workflows.has(found.workflow)) {
+          const why = `Operation ${id} cannot be cancelled while the service of ${found.workflow} is not running`;
+          throw new Failure('busy', 'service-not-running', why, { facts: { why }, worded: true });
+        }
         const { observe = async () => {} } = this.options;
         return await dropHeld({ store, workflows, observe, tx, untyped, nowUs }, found);
       }

@@ -57,6 +57,7 @@ const startsMax = 5;
 const memoryCharactersMax = 65_536;
 /** A step that was told to stop gets so long to do so. */
 const graceMs = 10_000;
+const serviceWaitMs = 10_000;
 
 export class Runner {
   private readonly parts: RunnerParts;
@@ -306,11 +307,16 @@ export class Runner {
 
   private async failed(step: Step<unknown>, error: unknown): Promise<Pause | undefined> {
     const described = describe(step, error);
+    const cancelled = this.stopping === 'cancelled' || this.row.cancel_asked === 1;
+    // The service stays down until the operator restarts the cloud, so waiting for it uses no retries.
+    if (!cancelled && isFailure(error) && error.code === 'service-not-running') {
+      const set = { attempts: this.row.attempts, error: JSON.stringify(described) };
+      return { waitMs: Math.min(serviceWaitMs, this.parts.settings.retryMsMax), set };
+    }
     this.parts.log.warn(
       { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
       'operation step failed',
     );
-    const cancelled = this.stopping === 'cancelled' || this.row.cancel_asked === 1;
     const goesOn = !cancelled && isCurable(error) && this.row.attempts < step.retriesMax;
     if (this.mayUndo() && !goesOn) return this.turnBack(cancelled ? undefined : described);
     if (!this.mayUndo()) this.reportStuck(error);
