@@ -25,7 +25,7 @@ beforeAll(async () => {
   const endpoints = endpointsAt({ host: '127.0.0.1', portBase: 8080 }, false);
   access = new AdminAccess({
     ...{ folder, identity: cloud.identity, admin: cloud.admin, log: silentLogger },
-    cloud: { endpoints, data: folder.root, pid: 1 },
+    cloud: { only: 'all', endpoints, data: folder.root, pid: 1 },
   });
   await access.write();
 });
@@ -47,13 +47,15 @@ function passwords(): { shell: string; client: unknown } {
 test('a password that the API changed is shown nowhere, and the way back in is', async () => {
   const { password } = cloud.admin;
   expect(passwords()).toEqual({ shell: password, client: password });
-  expect(renderWelcome(await access.info(), [], { secrets: true })).toContain(password);
+  expect(
+    renderWelcome(await access.info(), { lacks: [], services: [] }, { secrets: true }),
+  ).toContain(password);
 
   const stop = access.follow();
   await cloud.identity.setPassword('admin', 'by the API');
   await stop();
   expect(passwords()).toEqual({ shell: '', client: undefined });
-  const words = renderWelcome(await access.info(), [], { secrets: true });
+  const words = renderWelcome(await access.info(), { lacks: [], services: [] }, { secrets: true });
   expect(words).not.toContain(password);
   expect(words).toContain('./pileus user password admin');
 });

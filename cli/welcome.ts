@@ -1,32 +1,36 @@
 /** What `pileus up` prints for a person. */
-import type { CloudInfo, Lack } from '#server/cloud-types';
+import type { CloudInfo, CloudStatus, Lack } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { catalogAt } from '#server/roles/endpoints';
+import { downServices, outageText } from '#server/services/outages';
 
 export interface WelcomeOptions {
   /** Whether a person reads it: what goes to a file or a journal is read by others too. */
   readonly secrets: boolean;
 }
 
-export function renderWelcome(
-  info: CloudInfo,
-  lacks: readonly Lack[],
-  { secrets }: WelcomeOptions,
-): string {
-  const hasServers = lacks.every(({ coming }) => coming);
+type Facts = Pick<CloudStatus, 'lacks' | 'services'>;
+
+export function renderWelcome(info: CloudInfo, status: Facts, { secrets }: WelcomeOptions): string {
+  const { lacks } = status;
   const { endpoints, admin, s3, data } = info;
+  const isStorage = info.only === 'storage';
+  const outages = renderOutages(status);
+  const line = (label: string, url: string | undefined) =>
+    url === undefined ? [] : [`  ${label.padEnd(12)}${url}`];
   return [
-    'Pileus is up.',
+    `Pileus is up${isStorage ? ' (storage only)' : ''}${outages.length > 0 ? ', but not every service has started' : ''}.`,
+    ...outages,
     '',
     `  Dashboard   ${endpoints.dashboard}   (in a browser)`,
     '',
     `  S3          ${endpoints.s3}`,
     `  Swift v1    ${endpoints.swift_auth_v1}   (user ${admin.project}:${admin.username})`,
     `  Keystone    ${endpoints.identity}`,
-    `  Nova        ${endpoints.compute}`,
-    `  Neutron     ${endpoints.network}`,
+    ...line('Nova', endpoints.compute),
+    ...line('Neutron', endpoints.network),
     `  Cinder      ${endpoints.volume}`,
-    `  Glance      ${endpoints.image}`,
+    ...line('Glance', endpoints.image),
     `  Barbican    ${endpoints.key_manager}`,
     `  all APIs    ${endpoints.api}   (${paths(info)})`,
     `  NBD         ${endpoints.nbd}`,
@@ -44,14 +48,27 @@ export function renderWelcome(
     `  . ${data}/openrc`,
     `  swift upload first README.md && aws --endpoint-url ${endpoints.s3} s3 ls s3://first`,
     `  ${self} volume create --name disk --size 1GiB --export --data ${data}`,
-    hasServers
-      ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
-      : '  openstack image create --disk-format raw --container-format bare --file README.md first',
+    ...(isStorage ? [] : [firstInCloud(lacks)]),
     '',
     ...(lacks.length === 0 ? [] : [...renderLacks(lacks), '']),
+    ...(isStorage
+      ? [
+          `To add servers, networks and the other services: ${self} down --data ${data} && ${self} up --only all --data ${data}`,
+          '',
+        ]
+      : []),
     `Configuration for clients: ${data}/openrc (shell), ${data}/clouds.yaml (openstack). Stop: ${self} down --data ${data}`,
   ].join('\n');
 }
+
+const firstInCloud = (lacks: readonly Lack[]): string =>
+  lacks.every(({ coming }) => coming)
+    ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
+    : '  openstack image create --disk-format raw --container-format bare --file README.md first';
+
+/** A running cloud of an older release reports no services. */
+export const renderOutages = ({ services = [] }: Partial<Facts>): string[] =>
+  downServices(services).map((line) => `  ! ${outageText(line)}`);
 
 /** What is not known here any more, and the way back in. */
 function renderReplaced({ admin, s3, data }: CloudInfo): string[] {

@@ -1,15 +1,37 @@
 /** What belongs to a host: the disks of the servers that are there, or are on their way there or from there. */
-import type { ComputeCore } from './core.ts';
+import type { Kysely } from 'kysely';
+import type { State } from '#cloud/state';
+import type { ComputeTables } from './tables.ts';
+
+/** Read from the database alone, so the answers are there also while the compute service is not running. */
+export interface ServerDisks {
+  /** Whether a host may open the disk. */
+  isAt(host: string, disk: Disk): Promise<boolean>;
+  /** Whether a server has this volume as a disk. */
+  hasVolume(volumeId: string): Promise<boolean>;
+}
+
+interface Disk {
+  readonly volume: string;
+  readonly attachment: string;
+}
+
+export function serverDisksOf(state: State): ServerDisks {
+  const db = state.db.$extendTables<ComputeTables>();
+  return {
+    isAt: (host, disk) => isDiskAt(db, host, disk),
+    hasVolume: async (volumeId) => {
+      const disks = db.selectFrom('compute_disk').select('id').where('volume_id', '=', volumeId);
+      return (await disks.executeTakeFirst()) !== undefined;
+    },
+  };
+}
 
 /** Of a move that has not ended. */
 const underWay = ['running', 'migrating', 'pre-migrating'];
 
-export async function isDiskAt(
-  core: ComputeCore,
-  host: string,
-  disk: { readonly volume: string; readonly attachment: string },
-): Promise<boolean> {
-  const server = await core.db
+async function isDiskAt(db: Kysely<ComputeTables>, host: string, disk: Disk): Promise<boolean> {
+  const server = await db
     .selectFrom('compute_disk')
     .innerJoin('compute_server', 'compute_server.id', 'compute_disk.server_id')
     .select(['compute_server.id', 'compute_server.host'])
@@ -29,7 +51,7 @@ export async function isDiskAt(
     .executeTakeFirst();
   if (server === undefined) return false;
   if (server.host === host) return true;
-  const move = await core.db
+  const move = await db
     .selectFrom('compute_migration')
     .select('id')
     .where('server_id', '=', server.id)

@@ -1,4 +1,5 @@
 /** Servers: the compute API, the scheduler, and the drivers that run guests. */
+export { type ServerDisks, serverDisksOf } from './belonging.ts';
 export type { ComputeCaller } from './caller.ts';
 export type { ComputeHost } from './core.ts';
 export type { Hypervisor } from './drivers/driver.ts';

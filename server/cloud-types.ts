@@ -30,8 +30,34 @@ export interface Endpoints {
   readonly health: string;
 }
 
+/** Which services a data folder runs. */
+export type Only = 'all' | 'storage';
+
+/** The endpoints that `--only storage` leaves out. */
+export type BeyondStorage =
+  | 'image'
+  | 'network'
+  | 'compute'
+  | 'placement'
+  | 'orchestration'
+  | 'metric'
+  | 'rating'
+  | 'alarming';
+
+export type PublishedEndpoints = Omit<Endpoints, BeyondStorage> & Partial<Endpoints>;
+
+export interface ServiceLine {
+  readonly name: string;
+  /** `waiting`: a service that it needs has failed. `disabled`: `--only storage` leaves it out. */
+  readonly state: 'running' | 'failed' | 'waiting' | 'disabled';
+  readonly waitsFor?: string;
+  readonly cause?: string;
+  readonly remedy?: string;
+}
+
 export interface CloudInfo {
-  readonly endpoints: Endpoints;
+  readonly only: Only;
+  readonly endpoints: PublishedEndpoints;
   /** The password is empty when another is in force, set by the API: nobody here knows it. So are S3 keys that were deleted. */
   readonly admin: { username: string; password: string; project: string; domain: string };
   readonly s3: { access_key: string; secret_key: string };
@@ -138,7 +164,9 @@ export interface CloudStatus {
   /** Whose rows are being spread over another number of shards. */
   readonly containers: readonly ShardState[];
   readonly lacks: readonly Lack[];
-  readonly endpoints: Endpoints;
+  /** Each that failed or waits is among `problems` too. */
+  readonly services: readonly ServiceLine[];
+  readonly endpoints: PublishedEndpoints;
 }
 
 export interface NetworkStatus {

@@ -15,14 +15,14 @@ import { deviceName } from '#membership/device-ids';
 import { keepFiles, startKeeping } from '#membership/kept-files';
 import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
-import type { CloudInfo, CloudStatus } from './cloud-types.ts';
+import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
 import type { RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
 import { openFront } from './roles/front.ts';
 import { nodeConnections } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
-import { type Place, placeOf, type StartChoice } from './start-check.ts';
+import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';
 
 export interface RunningCloud {
   readonly info: CloudInfo;
@@ -53,9 +53,10 @@ export async function openCloud(
   try {
     const found = findCluster(folder);
     const place = placeOf(found, choice);
+    const only = onlyOf(found, choice);
     const cluster = found ?? newCluster(components.random, place);
     // Before anything else is made: a first start that dies half-way is continued by the next one.
-    remember(folder, cluster, found ?? place);
+    remember(folder, cluster, found ?? place, only);
     const context: RoleContext = {
       clusterId: cluster.clusterId,
       name: 'pileus',
@@ -91,11 +92,11 @@ export async function openCloud(
       return device;
     };
     onStep('opening the services');
-    const parts = { folder, place, membership, openDevice, salt, soleCoordinator: true };
+    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: true };
     const front = await openFront({ ...parts, preparesMachine: true }, context, opened);
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
-    remember(folder, cluster, place);
+    remember(folder, cluster, place, only);
     log.info({ cluster: cluster.clusterId, place }, 'up');
     return {
       info: await front.info(),
@@ -113,13 +114,14 @@ export async function openCloud(
   }
 }
 
-function remember(folder: DataFolder, cluster: ClusterFile, place: Place): void {
+function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
   const formatVersion = dataFormatVersion;
   const file: ClusterFile = {
-    ...cluster,
     formatVersion,
+    clusterId: cluster.clusterId,
     portBase: place.portBase,
     host: place.host,
+    ...(only === 'all' ? {} : { only }),
   };
   const path = folder.path('pileus.json');
   const text = `${JSON.stringify(file, null, 2)}\n`;

@@ -19,6 +19,8 @@ const ClusterFile = Type.Object({
   clusterId: Type.String({ minLength: 8, maxLength: 64 }),
   portBase: Type.Integer({ minimum: 1024, maximum: 65_000 }),
   host: Type.String(),
+  /** Absent when all services run. */
+  only: Type.Optional(Type.Literal('storage')),
 });
 export type ClusterFile = Static<typeof ClusterFile>;
 

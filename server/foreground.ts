@@ -2,7 +2,7 @@
 import { systemClock, systemRandom } from '#common';
 import { claimRunning, type DataFolder, releaseRunning } from '#membership/data-folder';
 import { openCloud } from './cloud.ts';
-import type { CloudInfo, Lack } from './cloud-types.ts';
+import type { CloudInfo, CloudStatus } from './cloud-types.ts';
 import { firstSignal } from './first-signal.ts';
 import { watchIdleMemory } from './idle-memory.ts';
 import type { StartChoice } from './start-check.ts';
@@ -14,13 +14,13 @@ const closeMsMax = 30_000;
 export async function runCloud(
   folder: DataFolder,
   choice: StartChoice,
-  ready: (info: CloudInfo, lacks: readonly Lack[]) => void,
+  ready: (info: CloudInfo, status: CloudStatus) => void,
 ): Promise<void> {
   claimRunning(folder);
   const stopped = firstSignal();
   try {
     const cloud = await openCloud(folder, choice, { random: systemRandom, onStep: sayStep });
-    ready(cloud.info, (await cloud.status()).lacks);
+    ready(cloud.info, await cloud.status());
     tellReady();
     const idleMemory = watchIdleMemory(systemClock);
     await stopped;

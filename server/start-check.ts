@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import { ensureFree, Failure, isFailure, systemCodeOf, systemDisk, systemNet } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
+import type { Only } from './cloud-types.ts';
 import { type ClusterFile, findCluster } from './cluster-file.ts';
 import { portBaseDefault, portOf, type Service } from './ports.ts';
 import { renderBytes } from './progress.ts';
@@ -15,6 +16,7 @@ import { renderBytes } from './progress.ts';
 export interface StartChoice {
   readonly portBase?: number;
   readonly host?: string;
+  readonly only?: Only;
 }
 
 export interface Place {
@@ -27,9 +29,9 @@ const newFreeBytesMin = 512 * 1024 * 1024;
 /** For logs, indexes and the state. A cloud whose devices are full must start: only a running one can delete. */
 const againFreeBytesMin = 32 * 1024 * 1024;
 
-const listening: readonly Service[] = [
-  ...(['swift', 's3', 'identity', 'dashboard', 'nbd', 'hosts', 'admin'] as const),
-];
+const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
+/** Without one of these a cloud starts and reports the failed service. They are checked only when the ports are being chosen. */
+const optional: readonly Service[] = ['dashboard', 'hosts'];
 
 export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
   return {
@@ -38,9 +40,22 @@ export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): 
   };
 }
 
+/** A folder can grow from `storage` to `all`. The way back is refused: servers would go on running with nobody to manage them. */
+export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): Only {
+  if (cluster === undefined) return choice.only ?? 'all';
+  if (cluster.only !== undefined) return choice.only ?? cluster.only;
+  if (choice.only !== 'storage') return 'all';
+  throw new Failure(
+    'conflict',
+    'cannot-shrink',
+    'This data folder runs all services and cannot go back to --only storage: leave the option out, or name a new folder with --data',
+  );
+}
+
 export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<void> {
   keepFiles(folder);
   const cluster = findCluster(folder);
+  onlyOf(cluster, choice);
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
   const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
@@ -50,7 +65,8 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
     throw new Failure('busy', 'disk-full', message, { facts });
   }
   const place = placeOf(cluster, choice);
-  for (const service of listening)
+  const isChosen = place.portBase !== cluster?.portBase;
+  for (const service of isChosen ? [...essential, ...optional] : essential)
     await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
 }
 

@@ -11,15 +11,16 @@ import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
-import type { CloudStatus, CopiesLine, DeviceLine, Endpoints } from './cloud-types.ts';
+import type { CloudStatus, CopiesLine, DeviceLine, PublishedEndpoints } from './cloud-types.ts';
 import { workProblem } from './failing-work.ts';
 import type { ControlStatus } from './roles/plane-interfaces.ts';
+import { downServices, outageText } from './services/outages.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'map' | 'view' | 'devices' | 'nodeOf'>;
   ring(): RingProgress;
   readonly cluster: Cluster;
-  readonly endpoints: Endpoints;
+  readonly endpoints: PublishedEndpoints;
   readonly replicator: Replicator;
   readonly shards: Pick<ContainerShards, 'moving'>;
   readonly links: Pick<Links, 'problems'>;
@@ -63,13 +64,21 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       .failingWork()
       .toSorted((one, other) => rankOf(one) - rankOf(other))
       .slice(0, failingWorkShown);
+    const outages = downServices(control.services).map(outageText);
     const isImpaired =
-      narrow.length > 0 || failingWork.some((work) => work.dependsOnProject !== true);
+      narrow.length + outages.length > 0 ||
+      failingWork.some((work) => work.dependsOnProject !== true);
     return {
       healthy: problems.length === 0 && !isImpaired,
       degraded: problems.length === 0 && isImpaired,
       // One project's network says nothing about the health of the whole.
-      problems: [...problems, ...narrow, ...failingWork.map(workProblem), ...control.problems],
+      problems: [
+        ...problems,
+        ...outages,
+        ...narrow,
+        ...failingWork.map(workProblem),
+        ...control.problems,
+      ],
       failingWork,
       replicas: membership.map.ring.replicaCount,
       mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...control.mended],
@@ -82,6 +91,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       ring: parts.ring(),
       containers,
       lacks: control.lacks,
+      services: control.services,
       endpoints: parts.endpoints,
     };
   };

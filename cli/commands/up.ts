@@ -12,7 +12,7 @@ import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { type DataFolder, findRunning } from '#membership/data-folder';
-import type { CloudInfo, CloudStatus, Lack } from '#server/cloud-types';
+import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { portBaseDefault, portBaseMax } from '#server/ports';
@@ -20,7 +20,7 @@ import { progressLine } from '#server/progress';
 import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
-import { renderWelcome } from '../welcome.ts';
+import { renderOutages, renderWelcome } from '../welcome.ts';
 import {
   type DataOptions,
   dataOption,
@@ -44,6 +44,7 @@ if (process.versions.v8.startsWith('13.6.'))
 interface UpOptions extends DataOptions {
   readonly portBase?: number;
   readonly host?: string;
+  readonly only?: Only;
   readonly foreground?: boolean;
   readonly json?: boolean;
 }
@@ -53,7 +54,7 @@ const portArgument = integerArgument(1024, portBaseMax);
 export function upCommand(): Command {
   return (
     new Command('up')
-      .description('start the whole cloud on this machine, and print how to use it')
+      .description('start the cloud on this machine, and print how to use it')
       .addOption(dataOption())
       .option(
         '--port-base <n>',
@@ -63,6 +64,12 @@ export function upCommand(): Command {
       .option(
         '--host <address>',
         'address to listen on (default 127.0.0.1, or what the data folder remembers)',
+      )
+      .addOption(
+        new Option(
+          '--only <services>',
+          'storage: objects, volumes and identity, without root; all: every service (default all, or what the data folder remembers)',
+        ).choices(['storage', 'all']),
       )
       // What other tools call it, and the beginning of the long name.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
@@ -74,6 +81,7 @@ export function upCommand(): Command {
         const choice = {
           ...(options.portBase === undefined ? {} : { portBase: options.portBase }),
           ...(options.host === undefined ? {} : { host: options.host }),
+          ...(options.only === undefined ? {} : { only: options.only }),
         };
         if (findRunning(folder) === undefined) {
           const { checkStart } = await import('#server/start-check');
@@ -89,19 +97,30 @@ export function upCommand(): Command {
           // A service that finds another one's cloud here has nothing to do, and has not failed.
           tellReady();
         }
-        const { lacks } = (await call(folder, 'status')) as CloudStatus;
-        show(options)((await call(folder, 'info')) as CloudInfo, lacks);
+        const info = (await call(folder, 'info')) as CloudInfo;
+        refuseOtherServices(info, options.only);
+        show(options)(info, (await call(folder, 'status')) as CloudStatus);
       })
   );
 }
 
-function show(options: UpOptions): (info: CloudInfo, lacks: readonly Lack[]) => void {
-  return (info, lacks) =>
-    print(
-      options.json === true
-        ? info
-        : renderWelcome(info, lacks, { secrets: process.stdout.isTTY === true }),
-    );
+/** A cloud that was running already keeps its services. A release without the option has all of them. */
+function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | undefined): void {
+  if (wanted === undefined || wanted === only) return;
+  const remedy =
+    wanted === 'all'
+      ? `stop it first with ${self} down --data ${data}`
+      : 'it cannot go back to --only storage: name a new folder with --data';
+  throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
+}
+
+function show(options: UpOptions): (info: CloudInfo, status: CloudStatus) => void {
+  return (info, status) => {
+    if (options.json !== true)
+      return print(renderWelcome(info, status, { secrets: process.stdout.isTTY === true }));
+    print(info);
+    for (const line of renderOutages(status)) process.stderr.write(`${line}\n`);
+  };
 }
 
 async function startDetached(folder: DataFolder, options: UpOptions): Promise<void> {
@@ -113,6 +132,7 @@ async function startDetached(folder: DataFolder, options: UpOptions): Promise<vo
   const args = ['up', '--foreground', '--data', folder.root];
   if (options.portBase !== undefined) args.push('--port-base', String(options.portBase));
   if (options.host !== undefined) args.push('--host', options.host);
+  if (options.only !== undefined) args.push('--only', options.only);
   // Last, the operator's own: of two values of one flag the later counts.
   const flags = [...memoryFlags, ...process.execArgv];
   const child = runDetached([...flags, process.argv[1] ?? '', ...args], output);

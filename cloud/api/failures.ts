@@ -98,6 +98,8 @@ const common = {
   },
   'limit-exceeded': stated('invalid', 400),
   overloaded: stated('busy', 503),
+  'service-not-running': stated('busy', 503),
+  'service-not-enabled': stated('invalid', 400),
   'over-quota': {
     kind: 'conflict',
     status: 413,

@@ -27,3 +27,4 @@ export * from './routes.ts';
 export * from './schema.ts';
 export * from './server.ts';
 export { type ApiSettings, apiSettings } from './settings.ts';
+export type { UnavailableService } from './unavailable.ts';

@@ -50,6 +50,7 @@ import { RateLimiter } from './rate-limit.ts';
 import type { Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, bodyCheckOf } from './schema.ts';
 import { type ApiSettings, apiSettings } from './settings.ts';
+import { mountUnavailable, type UnavailableServices } from './unavailable.ts';
 
 export interface Operation {
   readonly method: Method;
@@ -82,6 +83,7 @@ export type UpgradeDoor = (request: IncomingMessage, socket: Duplex, head: Buffe
 export interface ApiServerOptions {
   /** Prefix (`` or `/identity`) → service. */
   readonly services: Readonly<Record<string, MountableService>>;
+  readonly unavailable?: UnavailableServices;
   /** Prefix → what answers requests below it by itself, such as the doors of the object store. */
   readonly doors?: Readonly<Record<string, Door>>;
   /** Prefix → what speaks other protocols below it; elsewhere such wishes are ignored, as HTTP allows. */
@@ -215,10 +217,8 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   });
   allowOrigins(app, settings.corsOrigins === '' ? [] : settings.corsOrigins.split(','));
   limitBodyTime(app, options.clock, bounds.requestTimeoutMs);
-  for (const name of Object.keys(parts.policies)) {
-    if (!Object.values(options.services).some((service) => service.name === name))
-      throw new Failure('invalid', 'bad-policy', `There is no service ${name} with policy rules`);
-  }
+  refuseUnknownPolicies(options);
+  if (options.unavailable !== undefined) mountUnavailable(app, options.unavailable);
   for (const [prefix, service] of Object.entries(options.services))
     refusals.push({ prefix, refuse: service.mount(app, prefix, parts) });
   acceptEmptyJson(app);
@@ -247,6 +247,16 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     },
     close: () => closeServer(app, options.clock),
   };
+}
+
+function refuseUnknownPolicies({ policies = {}, services, unavailable }: ApiServerOptions): void {
+  const known = [
+    ...Object.values(services).map(({ name }) => name),
+    ...Object.values(unavailable?.byPrefix ?? {}).flatMap((service) => service.policies),
+  ];
+  const unknown = Object.keys(policies).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Failure('invalid', 'bad-policy', `There is no service ${unknown} with policy rules`);
 }
 
 /** Node closes the connections that are idle at the moment; those that become so while others finish need asking again. */

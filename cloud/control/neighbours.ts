@@ -44,6 +44,9 @@ const refusals: Readonly<Record<number, readonly [FailureKind, string]>> = {
   403: ['denied', 'operator-denied'],
   404: ['missing', 'operator-missing'],
   409: ['conflict', 'operator-conflict'],
+  // The service is not enabled.
+  501: ['missing', 'operator-missing'],
+  503: ['busy', 'operator-busy'],
 };
 
 /** Every service has a `message` somewhere below the root of a refusal. */

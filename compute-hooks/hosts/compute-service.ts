@@ -2,7 +2,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
-import { isDiskAt } from '../belonging.ts';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
 import { diskGrown } from '../guests/grown-disks.ts';
@@ -36,11 +35,6 @@ export interface Compute {
   answerGuest(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void>;
   /** A volume has grown: guests that have it see its new size. */
   diskGrown(volumeId: string, sizeGib: number): Promise<void>;
-  /** Whether an attachment of a volume is of a server at this host. */
-  isDiskAt(
-    host: string,
-    disk: { readonly volume: string; readonly attachment: string },
-  ): Promise<boolean>;
   /** A host in another process; returns how it leaves. */
   join(host: ComputeHost): Promise<() => void>;
   /** Brings all servers of a host to others; `plan` says what that would do. */
@@ -80,7 +74,6 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     service: computeService(core, options.authenticate.compute),
     placement: placementService(core, options.authenticate.placement),
     diskGrown: (volumeId, sizeGib) => diskGrown(core, volumeId, sizeGib),
-    isDiskAt: (host, disk) => isDiskAt(core, host, disk),
     join: (host) => keeper.join(host),
     emptying: {
       plan: (host) => planEmptying(core, host),

@@ -11,6 +11,7 @@ import {
 } from '../../cloud/api/testing/service-cloud.ts';
 import type { EngineName } from '../../cloud/state/testing/engines.ts';
 import { checkUsage } from '../../cloud/usage/testing/check-usage.ts';
+import { serverDisksOf } from '../belonging.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
 import { type Compute, createCompute } from '../hosts/compute-service.ts';
 import type { GuestSignal } from '../metadata/signals.ts';
@@ -138,7 +139,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
     ...{ emptying: compute.emptying, answerGuest: compute.answerGuest, settled, close },
     compare: compute.compare,
     reconcile: () => compute.reconcile(),
-    isDiskAt: (host, volume, attachment) => compute.isDiskAt(host, { volume, attachment }),
+    isDiskAt: (host, volume, attachment) => serverDisksOf(state).isAt(host, { volume, attachment }),
     call: async (token, method, path, body, version) => {
       const headers =
         version === undefined ? {} : { 'OpenStack-API-Version': `compute ${version}` };

@@ -10,19 +10,19 @@ import { issueCertificate } from '#wire';
 import type { HostAdded, HostLine } from '../cloud-types.ts';
 import { parseArguments } from '../control/arguments.ts';
 import type { ControlHandler } from '../control/protocol.ts';
-import { hostNames } from '../roles/compute.ts';
 import type { Gateway } from '../roles/gateway.ts';
 import type { HostsListener } from './listener.ts';
-import { freeTunnel, tunnelAddress, uplinkOf } from './registry.ts';
+import { freeTunnel, hostNames, tunnelAddress, uplinkOf } from './registry.ts';
 
 const Name = Type.Object({ name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) });
 
 export interface HostCallsParts {
   readonly folder: DataFolder;
-  readonly members: Members;
+  /** Fails while the service is not running, as does `networks`. */
+  members(): Members;
   readonly clusterId: string;
   readonly random: Random;
-  readonly networks: Networks;
+  networks(): Networks;
   readonly door: HostsListener;
   /** Where hosts come in, as they reach it. */
   readonly address: { readonly host: string; readonly port: number };
@@ -38,7 +38,7 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
   return {
     'host-add': async (args) => add(parts, parseArguments(Name, args).name),
     'host-list': async (): Promise<HostLine[]> =>
-      (await members.list()).map(({ name, tunnel }) => {
+      (await members().list()).map(({ name, tunnel }) => {
         const since = door.sinceUs(name);
         return {
           ...{ name, tunnel, joined: since !== undefined },
@@ -47,7 +47,7 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
       }),
     'host-remove': async (args) => {
       const { name } = parseArguments(Name, args);
-      if (!(await members.remove(name)))
+      if (!(await members().remove(name)))
         throw new Failure('missing', 'no-such-host', `There is no compute host ${name}`);
       door.dismiss(name);
       return {};
@@ -56,7 +56,8 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
 }
 
 async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
-  const { folder, members, gateway, clusterId, random, networks, played } = parts;
+  const { folder, gateway, clusterId, random, played } = parts;
+  const [members, networks] = [parts.members(), parts.networks()];
   const { tunnelRange, tunnelCard } = parts;
   if (played > 1)
     throw new Failure(

@@ -18,13 +18,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
 import { type Address, Failure, messageOf, systemClock, systemNet } from '#common';
-import {
-  type Compute,
-  type ComputeHost,
-  type Member,
-  type Members,
-  RemoteHypervisor,
-} from '#compute-hooks';
+import type { Compute, ComputeHost, Member, Members } from '#compute-hooks';
 import { fingerprintOf } from '#membership/certificates';
 import { nodeAlpn } from '#membership/links';
 import type { PeerWork } from '#membership/peer-work';
@@ -37,9 +31,10 @@ export interface DoorParts {
   readonly context: RoleContext;
   readonly certificates: CertificateAndKey & { readonly authority: string };
   readonly gateway: Pick<Gateway, 'socketOf' | 'admit'>;
-  readonly members: Members;
-  readonly networks: Networks;
-  readonly compute: Compute;
+  /** These three fail while their service is not running. Storage nodes need none of them, and a guest's disk only the first. */
+  members(): Members;
+  networks(): Networks;
+  compute(): Compute;
   readonly space: ComputeHost['space'];
   readonly work: Pick<PeerWork, 'follow'>;
   /** Nodes of the cluster, and machines that want to be. */
@@ -82,13 +77,13 @@ export class HostsListener {
       ].map(String);
       const host = this.sockets.get(request.socket) ?? '';
       request.url = (request.url ?? '').slice(metadataPath.length);
-      parts.networks.metadata
-        .answer({ networkId: network, address, host }, request, response)
-        .catch((error: unknown) => {
-          parts.context.log.warn({ err: error }, `metadata: ${messageOf(error)}`);
-          if (!response.headersSent) response.writeHead(500);
-          response.end();
-        });
+      const answer = async () =>
+        parts.networks().metadata.answer({ networkId: network, address, host }, request, response);
+      answer().catch((error: unknown) => {
+        parts.context.log.warn({ err: error }, `metadata: ${messageOf(error)}`);
+        if (!response.headersSent) response.writeHead(500);
+        response.end();
+      });
     });
   }
 
@@ -158,7 +153,7 @@ export class HostsListener {
         await gateway.admit(host.name);
         return pass(socket, connectSocket({ path: gateway.socketOf(host.name), ...bothWays }));
       case alpn.ovn:
-        return pass(socket, await networks.hosts.southAs(hostTag(context.clusterId, host.name)));
+        return pass(socket, await networks().hosts.southAs(hostTag(context.clusterId, host.name)));
       case alpn.http:
         this.metadata.emit('connection', socket);
         return;
@@ -170,11 +165,14 @@ export class HostsListener {
   /** The host whose certificate this is, as long as it is the one it was given last. */
   private async whose(socket: TLSSocket): Promise<Member | undefined> {
     const { raw } = socket.getPeerCertificate();
-    return raw === undefined ? undefined : await this.parts.members.find(fingerprintOf(raw));
+    return raw === undefined ? undefined : await this.parts.members().find(fingerprintOf(raw));
   }
 
   private async welcome({ name, tunnel }: Member, socket: TLSSocket): Promise<void> {
-    const { networks, compute, context, space } = this.parts;
+    const { context, space } = this.parts;
+    const [networks, compute] = [this.parts.networks(), this.parts.compute()];
+    // Not at the top: this listener also runs with `--only storage`.
+    const { RemoteHypervisor } = await import('#compute-hooks');
     // One that comes again before it was noticed that it had gone takes its own place.
     this.joined.get(name)?.leave();
     const asking = new Asking(socket, { clock: systemClock });

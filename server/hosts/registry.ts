@@ -1,6 +1,7 @@
 /** The compute hosts that may join: their certificates, their addresses among themselves, their devices. */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
+import { hostname } from 'node:os';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemClock } from '#common';
@@ -26,6 +27,10 @@ export async function takeOverList(folder: DataFolder, members: Members): Promis
   for (const host of document.hosts) await members.put(systemClock.nowUs(), () => host);
   fs.rmSync(path);
 }
+
+/** The machine, and what else it plays. */
+export const hostNames = (count: number): string[] =>
+  Array.from({ length: count }, (_, at) => hostname() + (at === 0 ? '' : `-${at + 1}`));
 
 /** The address at this place of the range, with its prefix length. */
 export function tunnelAddress(range: string, place: number): string {

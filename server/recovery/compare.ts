@@ -5,6 +5,7 @@ import { type Differences, type Operations, orUnchecked, unlessMissing } from '#
 import type { Secrets } from '#cloud/secret';
 import type { VolumeRecovery } from '#cloud/volume';
 import type { Tables } from '#cluster';
+import { isFailure } from '#common';
 import type { Compute } from '#compute-hooks';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy';
@@ -14,20 +15,45 @@ import { serviceProject } from '../roles/service-project.ts';
 import { backupCatalog } from './backup-catalog.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
-export interface CompareParts {
+export interface CompareSources {
   readonly identity: Identity;
   readonly operations: Operations;
   readonly gateway: Gateway;
   readonly objects: ObjectService;
   readonly tables: Tables;
-  readonly secrets: Secrets;
-  readonly keyCopies: StoredKeys;
-  readonly images: Pick<Images, 'compare'>;
-  readonly volumes: VolumeRecovery;
-  readonly compute: Pick<Compute, 'compare' | 'isServerDisk'>;
+  /** Fails while one of them is enabled and not running. */
+  services(): ComparedServices;
 }
 
-export async function* compareAll(parts: CompareParts, projectIds: readonly string[]): Differences {
+interface ComparedServices {
+  readonly secrets: Secrets;
+  readonly keyCopies: StoredKeys;
+  readonly volumes: VolumeRecovery;
+  /** Undefined with `--only storage`, as is `compute`. */
+  readonly images: Pick<Images, 'compare'> | undefined;
+  readonly compute: Pick<Compute, 'compare' | 'isServerDisk'> | undefined;
+}
+
+type CompareParts = CompareSources & ComparedServices;
+
+export async function* compareAll(
+  sources: CompareSources,
+  projectIds: readonly string[],
+): Differences {
+  let services: ComparedServices;
+  try {
+    services = sources.services();
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    // Without one service's records, its data would look like nobody's.
+    const detail = `could not be compared: ${error.message}`;
+    yield { resource: 'database', id: 'all', kind: 'unchecked', atRisk: true, detail };
+    return;
+  }
+  yield* compareWith({ ...sources, ...services }, projectIds);
+}
+
+async function* compareWith(parts: CompareParts, projectIds: readonly string[]): Differences {
   const { identity, gateway, images, volumes, compute } = parts;
   const store = gateway.volumes;
   const service = await serviceProject(identity);
@@ -37,21 +63,23 @@ export async function* compareAll(parts: CompareParts, projectIds: readonly stri
   yield* all('key', gateway.keys.compare());
   yield* all('volume', volumes.compare({ store, keys: parts.secrets.forVolumes, inUse }));
   const attached = new Map<string, Promise<Map<string, string>>>();
-  yield* all(
-    'server',
-    compute.compare({
-      getVolume: (id) => store.get(id),
-      hasAttachment: (id) => volumes.hasAttachment(id),
-      foundAttachments: (server) => volumes.foundAttachments(server),
-      findAttached: async (projectId, attachmentId) => {
-        const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
-        attached.set(projectId, index);
-        return (await index).get(attachmentId);
-      },
-    }),
-  );
+  if (compute !== undefined)
+    yield* all(
+      'server',
+      compute.compare({
+        getVolume: (id) => store.get(id),
+        hasAttachment: (id) => volumes.hasAttachment(id),
+        foundAttachments: (server) => volumes.foundAttachments(server),
+        findAttached: async (projectId, attachmentId) => {
+          const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
+          attached.set(projectId, index);
+          return (await index).get(attachmentId);
+        },
+      }),
+    );
   const defaultOwner = (await identity.projectId('admin')) ?? null;
-  yield* all('image', images.compare({ storedIds: imageData(parts, service), defaultOwner }));
+  const storedIds = imageData(parts, service);
+  yield* all('image', images?.compare({ storedIds, defaultOwner }) ?? withoutService(storedIds));
   const projects = [...new Set([...projectIds, ...(await identity.projectIds())])];
   for (const id of projects)
     yield* orUnchecked(
@@ -59,6 +87,15 @@ export async function* compareAll(parts: CompareParts, projectIds: readonly stri
       unknownVolumes(parts, { id, service }),
     );
   yield* orUnchecked({ resource: 'key', id: 'unused' }, unusedKeys(parts, projects));
+}
+
+/** A backup from the time of `--only storage` was restored over a store that has images. */
+async function* withoutService(imageIds: AsyncIterable<string>): Differences {
+  for await (const id of imageIds)
+    yield {
+      ...{ resource: 'image', id, kind: 'unchecked', atRisk: true },
+      detail: 'is in the store, and the image service is not enabled: start with --only all',
+    };
 }
 
 /** Copies of keys that are no secret and that no volume or catalogued backup uses. */
@@ -90,7 +127,7 @@ async function* unknownVolumes(
   for await (const stored of volumesOf(gateway, project.id)) {
     if (
       (stored.sealed && project.id === project.service) ||
-      (await compute.isServerDisk(stored.id))
+      (await compute?.isServerDisk(stored.id))
     )
       continue;
     inUse ??= await parts.operations.restore.idsInUse();

@@ -1,18 +1,20 @@
 /** Checks at the start whether the database was restored, repairs what is safe, and from then on keeps the generation moving. */
-import { isFailure, startWorker, systemClock, type Undo } from '#common';
+import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { RoleContext } from '../roles/context.ts';
 import type { Controller } from '../roles/controller.ts';
-import { type CompareParts, compareAll } from './compare.ts';
+import { type CompareSources, compareAll } from './compare.ts';
 import { Generation } from './generation.ts';
 import { markerPathIn } from './marker.ts';
 import { Recovery } from './recovery.ts';
 import { StoredProjects } from './stored-projects.ts';
 
 export interface OpenRecoveryParts
-  extends CompareParts,
+  extends CompareSources,
     Pick<Controller, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
   readonly folder: DataFolder;
+  /** The key manager's work; undefined while it is not running. */
+  readonly copying: BackgroundWork | undefined;
 }
 
 const lookEveryMs = 1_000;
@@ -100,8 +102,9 @@ export async function openRecovery(
   });
   await first.promise;
   deadline.cancel();
+  if (parts.copying === undefined) return recovery;
   // Started here, so that the first start after an upgrade copies the existing keys at once.
-  const copying = startWorker(parts.secrets.copying, {
+  const copying = startWorker(parts.copying, {
     clock: systemClock,
     log,
     restRatio: 1,

@@ -5,6 +5,7 @@ import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { type Address, listenFailure, type Metrics } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
 import { workProblem } from '../failing-work.ts';
+import { downServices, outageText, publicOutageText } from '../services/outages.ts';
 
 export interface AdminListener {
   close(): Promise<void>;
@@ -43,19 +44,20 @@ export function adminRoutes({ metrics, status, metricsToken }: AdminParts): Fast
   app.get('/health', async (request, reply) => {
     const now = await status();
     const { healthy, degraded } = now;
-    const problems = isTrusted(request) ? now.problems : withoutWorkErrors(now);
+    const problems = isTrusted(request) ? now.problems : withoutDetails(now);
     // A load balancer must keep a node whose requests succeed.
     return reply.code(healthy || degraded ? 200 : 503).send({ healthy, degraded, problems });
   });
   return app;
 }
 
-/** Errors of background work can name users' buckets and objects. */
-function withoutWorkErrors({ problems, failingWork }: CloudStatus): string[] {
+/** Errors of background work can name users' buckets and objects, and the errors of services can name files. */
+function withoutDetails({ problems, failingWork, services }: CloudStatus): string[] {
   const lastError = 'see `pileus status`';
   const hidden = new Map(
     failingWork.map((work) => [workProblem(work), workProblem({ ...work, lastError })]),
   );
+  for (const line of downServices(services)) hidden.set(outageText(line), publicOutageText(line));
   return problems.map((problem) => hidden.get(problem) ?? problem);
 }
 

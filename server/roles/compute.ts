@@ -1,6 +1,5 @@
 /** The compute service, and the hypervisor of this machine. */
 
-import * as os from 'node:os';
 import { authenticatorFor } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Networks } from '#cloud/network';
@@ -17,6 +16,7 @@ import {
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/data-folder';
 import type { CloudStatus } from '../cloud-types.ts';
+import { hostNames } from '../hosts/registry.ts';
 import { usableSpace } from '../status.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
@@ -25,7 +25,7 @@ import type { Gateway } from './gateway.ts';
 export interface ComputeParts
   extends Pick<
     Controller,
-    'state' | 'operations' | 'quotas' | 'identity' | 'members' | 'takeSignal' | 'deploymentsFor'
+    'state' | 'operations' | 'quotas' | 'identity' | 'takeSignal' | 'deploymentsFor'
   > {
   readonly folder: DataFolder;
   readonly gateway: Gateway;
@@ -83,17 +83,8 @@ export async function openCompute(
     projects: { exists: (id) => identity.hasProject(id) },
   });
   opened.add(() => compute.close());
-  const members = await parts.members.list();
-  for (const { name } of [...hosts, ...members]) await gateway.admit(name);
-  networks.metadata.serve((request, response, who) => {
-    void compute.answerGuest(request, response, who);
-  });
   return compute;
 }
-
-/** The machine, and what else it plays. */
-export const hostNames = (count: number): string[] =>
-  Array.from({ length: count }, (_, at) => os.hostname() + (at === 0 ? '' : `-${at + 1}`));
 
 export async function openHypervisor(
   folder: string,

@@ -3,10 +3,11 @@ import { systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { doubtfulS3Documents } from '#proxy';
 import { AdminAccess } from '../admin-access.ts';
-import type { CloudInfo } from '../cloud-types.ts';
+import type { CloudInfo, Only } from '../cloud-types.ts';
 import { handedOn } from '../control/handed-on.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import { addressOf } from '../ports.ts';
+import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
 import type { Place } from '../start-check.ts';
 import { adaptIdentity } from './authenticator.ts';
@@ -16,8 +17,7 @@ import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import type { RoleContext } from './context.ts';
 import { openController } from './controller.ts';
-import { dashboardOf } from './dashboard.ts';
-import { catalogAt } from './endpoints.ts';
+import { catalogAt, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
 import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
@@ -28,6 +28,7 @@ export interface ControlPlaneParts {
   readonly folder: DataFolder;
   readonly place: Place;
   readonly salt: Buffer;
+  readonly only: Only;
   /** It was started by `pileus up`: it installs what servers need, and keeps `openrc` and `clouds.yaml` current. */
   readonly preparesMachine: boolean;
 }
@@ -50,20 +51,21 @@ export async function openControlPlane(
   context: RoleContext,
   opened: Undo,
 ): Promise<OpenedControlPlane> {
-  const { folder, place, salt } = parts;
+  const { folder, place, only } = parts;
   const { settings, log } = context;
   const { endpoints, objects, tls } = data;
-  const controller = await openController(folder, context, catalogAt(endpoints), opened);
+  const published = publishedEndpoints(endpoints, only);
+  const controller = await openController(folder, context, catalogAt(published), opened);
   const { identity, state } = controller;
   const common = { state, clock: systemClock, log };
   followStoredBytes({ ...common, identity, objects }, opened);
-  const isMeasured = settings.metering.sweepSeconds > 0;
+  const isMeasured = isEnabled('metric', only) && settings.metering.sweepSeconds > 0;
   const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
   traffic.follow(opened);
   const access = new AdminAccess({
     ...{ folder, log, identity, admin: controller.admin },
     cloud: {
-      ...{ endpoints, data: folder.root, pid: process.pid },
+      ...{ endpoints: published, only, data: folder.root, pid: process.pid },
       ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
     },
   });
@@ -72,9 +74,13 @@ export async function openControlPlane(
     info: () => access.info(),
     ...userCalls(identity, access),
     ...operationCalls(controller),
+    ...services.calls(),
   };
-  // Nobody follows before the dashboard listens.
-  let hearStored = (_account: string): void => {};
+  // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.
+  controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));
+  controller.onDeploymentsAsked(async (guest) =>
+    services.find('orchestration')?.deploymentsFor(guest),
+  );
   const secure = tls === undefined ? {} : { tls: tls.tls };
   return {
     control: {
@@ -83,8 +89,8 @@ export async function openControlPlane(
       findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
       serviceProject: () => serviceProject(identity),
       isDiskAt: async (host, disk) =>
-        (await services.find('compute')?.isDiskAt(host, disk)) === true,
-      stored: (account) => hearStored(account),
+        (await services.find('host-registry')?.disks.isAt(host, disk)) === true,
+      stored: (account) => services.find('dashboard')?.stored(account),
       status: () => services.status(),
     },
     info: () => access.info(),
@@ -95,34 +101,34 @@ export async function openControlPlane(
         'S3 policies and lifecycle rules': (signal: AbortSignal) =>
           doubtfulS3Documents(objects, () => identity.projectIds(), signal),
       };
-      Object.assign(calls, services.joined('calls'), doctorCalls(doubtful, systemClock));
+      Object.assign(calls, doctorCalls(doubtful, systemClock));
       // Before commands hear that the cloud is there: the next thing that people type reads them.
       await access.write();
       if (parts.preparesMachine) opened.add(access.follow());
     },
     listen: async () => {
-      await services.listen();
+      await services.listen('beforeApi');
       const api = await controller.listen({
         ...{ ...addressOf(place, 'identity'), ...secure },
         services: services.joined('apis'),
+        unavailable: {
+          byPrefix: services.unavailable(),
+          isValidToken: async (token) => (await controller.authenticate(token)) !== undefined,
+        },
         // The object store answers at its own ports, and here too: one address serves the whole cloud.
         doors: { '/object-store': data.swift, '/s3': data.s3, ...services.joined('doors') },
         upgrades: services.joined('upgrades'),
         ofControl: {
           call: handedOn({ ...calls, ...data.calls }),
-          emptying: services.get('compute').emptying,
+          emptying: {
+            plan: async (host) => services.get('compute').emptying.plan(host),
+            begin: async (host, asker) => services.get('compute').emptying.begin(host, asker),
+          },
           findContainers: containerFinder({ identity, objects, swift: settings.swift }),
         },
       });
       opened.add(() => api.close());
-      const dashboard = await dashboardOf(controller, context, {
-        ...{ address: addressOf(place, 'dashboard'), ...secure, salt },
-        signOnsPath: folder.path('single-sign-on.yaml'),
-        followStores: (hear) => {
-          hearStored = hear;
-        },
-      });
-      opened.add(() => dashboard.close());
+      await services.listen('afterApi');
     },
     startWork: () => services.startWork(),
   };

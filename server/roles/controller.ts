@@ -1,6 +1,6 @@
 /** The controller: the control plane's state, identity, and its HTTP API. */
 
-import { alarmMigrations } from '#cloud/alarm';
+import { alarmMigrations } from '#cloud/alarm/migrations';
 import {
   type AskNeighbour,
   type AuditRecord,
@@ -10,7 +10,7 @@ import {
   type Policy,
   type PolicyRules,
 } from '#cloud/api';
-import { billingMigrations } from '#cloud/billing';
+import { billingMigrations } from '#cloud/billing/migrations';
 import { type ControlParts, controlService } from '#cloud/control';
 import {
   type AdminCredentials,
@@ -26,10 +26,10 @@ import {
   Sealer,
   startApiServer,
 } from '#cloud/identity';
-import { imageMigrations } from '#cloud/image';
+import { imageMigrations } from '#cloud/image/migrations';
 import { AuditTrail, Events, journalMigrations, keepJournal, type NewEvent } from '#cloud/journal';
-import { meteringMigrations } from '#cloud/metering';
-import { networkMigrations } from '#cloud/network';
+import { meteringMigrations } from '#cloud/metering/migrations';
+import { networkMigrations } from '#cloud/network/migrations';
 import {
   createOperations,
   loadWaker,
@@ -38,25 +38,23 @@ import {
   operationMigrations,
   type Waker,
 } from '#cloud/operations';
-import { orchestrationMigrations } from '#cloud/orchestration';
+import { orchestrationMigrations } from '#cloud/orchestration/migrations';
 import { createQuotas, type Quotas, quotaMigrations } from '#cloud/quotas';
-import { secretMigrations } from '#cloud/secret';
+import { secretMigrations } from '#cloud/secret/migrations';
 import { openState, type State } from '#cloud/state';
 import { listUsage, usageMigrations, withLabels } from '#cloud/usage';
-import { volumeMigrations } from '#cloud/volume';
+import { volumeMigrations } from '#cloud/volume/migrations';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
 import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
-import { computeMigrations, type Members, membersOf } from '#compute-hooks';
+import { computeMigrations } from '#compute-hooks/migrations';
 import type { DataFolder } from '#membership/data-folder';
-import { takeOverList } from '../hosts/registry.ts';
 import { readPolicies } from '../policy-file.ts';
 import type { RoleContext } from './context.ts';
 import { type SignalTaker, signalsOf } from './hosts/signals.ts';
-import { beginAllUsage } from './metering/usage.ts';
 
 export type ListenOptions = Pick<
   ApiServerOptions,
-  'host' | 'port' | 'tls' | 'services' | 'doors' | 'upgrades'
+  'host' | 'port' | 'tls' | 'services' | 'unavailable' | 'doors' | 'upgrades'
 > & {
   /** What the control service has of other rooms. */
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
@@ -73,8 +71,6 @@ export interface Controller {
   /** The caller behind a token, as every service but identity knows callers. */
   authenticate(token: string): Promise<Caller | undefined>;
   readonly identity: Identity;
-  /** The hosts in other processes that may join. */
-  readonly members: Members;
   readonly admin: AdminCredentials;
   /** What the operator's file puts in place of policy rules, by service. */
   readonly policies: Readonly<Record<string, PolicyRules>>;
@@ -110,6 +106,7 @@ export async function openController(
   const state = await openState({
     path,
     settings: settings.state,
+    // The schema is the same whichever services run.
     migrations: [
       identityMigrations,
       imageMigrations,
@@ -130,9 +127,6 @@ export async function openController(
     ...common,
   });
   opened.add(() => state.close());
-  await beginAllUsage(state, systemClock);
-  const members = membersOf(state);
-  await takeOverList(folder, members);
   const sealingKey = await ensureSealingKey(
     systemDisk,
     folder.path('secrets', 'sealing.key'),
@@ -215,7 +209,6 @@ export async function openController(
     sealer,
     authenticate,
     identity,
-    members,
     admin,
     policies,
     listen: async ({ services, ofControl, ...at }) => {

@@ -17,6 +17,7 @@ import { RingChange } from '#membership/ring-change';
 import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
 import { createS3Server, createSwiftServer, Fronts, frontsMax, TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
+import type { Only } from '../cloud-types.ts';
 import { serveControl } from '../control/server.ts';
 import { addressOf } from '../ports.ts';
 import { StoredKeys } from '../recovery/stored-keys.ts';
@@ -29,7 +30,7 @@ import { keyCalls } from './calls/key-calls.ts';
 import { admit, nodeCalls } from './calls/node-calls.ts';
 import { ringCalls } from './calls/ring-calls.ts';
 import type { RoleContext } from './context.ts';
-import { endpointsAt } from './endpoints.ts';
+import { endpointsAt, publishedEndpoints } from './endpoints.ts';
 import { openGateway } from './gateway.ts';
 import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
 import { openPublicTls, type PublicTls } from './public-tls.ts';
@@ -39,6 +40,7 @@ import { blobHolds } from './volumes/blob-holds.ts';
 export interface DataPlaneParts {
   readonly folder: DataFolder;
   readonly place: Place;
+  readonly only: Only;
   readonly membership: Membership;
   /** Opens one more device of this process, where it keeps any. */
   readonly openDevice?: (id: number) => Promise<DeviceService>;
@@ -108,7 +110,8 @@ export async function openDataPlane(
   ];
   meterWork(failingWork, metrics, systemClock);
   const status = watchStatus({
-    ...{ policies, failingWork, membership, cluster, endpoints, replicator, links },
+    ...{ policies, failingWork, membership, cluster, replicator, links },
+    endpoints: publishedEndpoints(endpoints, parts.only),
     ring: () => change.progress(),
     restored: () => restoredFiles(folder),
     shards: objects.shards,

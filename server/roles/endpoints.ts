@@ -1,6 +1,6 @@
 /** Where everything is: ports of their own for the object store, and one address under which the whole cloud answers. */
 import type { CatalogEntry } from '#cloud/identity';
-import type { Endpoints } from '../cloud-types.ts';
+import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '../cloud-types.ts';
 import { portOf, type Service } from '../ports.ts';
 import type { Place } from '../start-check.ts';
 
@@ -34,8 +34,32 @@ export function endpointsAt(place: Place, secure: boolean): Endpoints {
   };
 }
 
-/** What clients find by logging in: everything at the one address. */
-export function catalogAt({ api }: Endpoints): readonly CatalogEntry[] {
+/** Those that the catalog has under the same name, as a type. */
+const beyondStorage: readonly string[] = [
+  'image',
+  'network',
+  'compute',
+  'placement',
+  'orchestration',
+  'metric',
+  'rating',
+  'alarming',
+] satisfies BeyondStorage[];
+
+/** The endpoints of the enabled services. */
+export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedEndpoints {
+  if (only === 'all') return endpoints;
+  const kept = Object.entries(endpoints).filter(([name]) => !beyondStorage.includes(name));
+  return Object.fromEntries(kept) as PublishedEndpoints;
+}
+
+/** What clients find by logging in: the enabled services, all at the one address. */
+export const catalogAt = (endpoints: PublishedEndpoints): readonly CatalogEntry[] =>
+  fullCatalog(endpoints.api).filter(
+    ({ type }) => !beyondStorage.includes(type) || type in endpoints,
+  );
+
+function fullCatalog(api: string): readonly CatalogEntry[] {
   return [
     { type: 'identity', name: 'keystone', description: 'Identity', url: `${api}/identity/v3` },
     {

@@ -12,18 +12,19 @@ import {
   physicalNetworksOf,
 } from '#cloud/network';
 import { Failure, systemClock, systemNet, type Undo } from '#common';
+import type { Members } from '#compute-hooks';
 import type { DataFolder } from '#membership/data-folder';
-import { playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
+import { hostNames, playedTag, tunnelAddress, uplinkOf } from '../hosts/registry.ts';
 import { portOf } from '../ports.ts';
 import type { Place } from '../start-check.ts';
 import { meterNetworks } from './calls/network-calls.ts';
-import { hostNames } from './compute.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
 import { networkBar, prepareNetworkHost } from './hosts/network-host.ts';
 import { claimRange } from './hosts/range-claims.ts';
 
-export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events' | 'members'> {
+export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events'> {
+  readonly members: Members;
   readonly folder: DataFolder;
   readonly identity: Identity;
   readonly place: Place;

@@ -6,7 +6,7 @@ import type { Tables } from '#cluster';
 import type { PeerWork } from '#membership/peer-work';
 import type { ObjectService } from '#objects';
 import type { Authenticator, TrafficByContainer } from '#proxy';
-import type { CloudStatus, Endpoints, Lack } from '../cloud-types.ts';
+import type { CloudStatus, Endpoints, Lack, ServiceLine } from '../cloud-types.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import type { Gateway } from './gateway.ts';
 import type { ListenersTls } from './public-tls.ts';
@@ -61,6 +61,7 @@ export interface ControlStatus {
   readonly mended: readonly string[];
   readonly notes: readonly string[];
   readonly lacks: readonly Lack[];
+  readonly services: readonly ServiceLine[];
 }
 
 /** Joins the parts that several services report. */
@@ -71,5 +72,6 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     mended: parts.flatMap((part) => part.mended ?? []),
     notes: parts.flatMap((part) => part.notes ?? []),
     lacks: parts.flatMap((part) => part.lacks ?? []),
+    services: parts.flatMap((part) => part.services ?? []),
   };
 }

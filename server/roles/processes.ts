@@ -174,6 +174,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
         salt,
         soleCoordinator: false,
         preparesMachine: false,
+        only: 'all',
         controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls: tlsOf(config),
       },

@@ -1,4 +1,7 @@
 /** The compute service (Nova and Placement), with the consoles of servers. */
+import { beginUsage } from '#cloud/usage';
+import { systemClock } from '#common';
+import { serversNow } from '#compute-hooks';
 import { openCompute } from '../roles/compute.ts';
 import { prepareHost } from '../roles/hosts/host-packages.ts';
 import { lacksOf, notesOf } from '../roles/hosts/server-requirements.ts';
@@ -13,6 +16,7 @@ export const open: OpenService<'compute'> = async (parts) => {
   const images = services.get('image');
   const volumes = services.get('volume');
   const { networks } = services.get('network');
+  await beginUsage(controller.state, 'server', systemClock.nowUs(), serversNow);
   const compute = await openCompute(
     {
       ...{ ...controller, folder, gateway, images, networks, status, api: endpoints.api },
@@ -22,12 +26,17 @@ export const open: OpenService<'compute'> = async (parts) => {
     context,
     opened,
   );
-  volumes.onGrown((volumeId, sizeGib) => compute.diskGrown(volumeId, sizeGib));
   return {
     provides: compute,
     apis: { '/compute': compute.service, '/placement': compute.placement },
     doors: { '/compute-console': compute.consoles.serve },
     upgrades: { '/compute-console': compute.consoles.upgrade },
+    listen: {
+      beforeApi: async () =>
+        networks.metadata.serve((request, response, who) => {
+          void compute.answerGuest(request, response, who);
+        }),
+    },
     status: async () => ({
       lacks: await lacksOf({ settings, networks, images: images.local, operations }),
       notes: await notesOf(controller.state),

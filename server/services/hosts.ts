@@ -7,14 +7,17 @@ import { usableSpace } from '../status.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'hosts'> = async (parts) => {
-  const { controller, data, folder, services, context, opened } = parts;
+  const { data, folder, services, context } = parts;
   const { settings, random, clusterId } = context;
-  const { networks } = services.get('network');
-  const shared = { networks, gateway: data.gateway, members: controller.members };
+  const shared = {
+    gateway: data.gateway,
+    networks: () => services.get('network').networks,
+    members: () => services.get('host-registry').members,
+  };
   const address = addressOf(parts.place, 'hosts');
   const door = new HostsListener({
     ...{ ...shared, context, nodes: data.nodes, work: data.peerWork },
-    compute: services.get('compute'),
+    compute: () => services.get('compute'),
     certificates: await nbdCertificates(folder, random, clusterId),
     space: async () => usableSpace(await data.status()),
   });
@@ -25,9 +28,11 @@ export const open: OpenService<'hosts'> = async (parts) => {
       ...{ ...shared, folder, random, door, clusterId, address, tunnelRange, tunnelCard },
       played: settings.compute.hosts,
     }),
-    listen: async () => {
-      const listener = await door.listen(address);
-      opened.add(() => listener.close());
+    listen: {
+      beforeApi: async (opened) => {
+        const listener = await door.listen(address);
+        opened.add(() => listener.close());
+      },
     },
   };
 };

@@ -1,4 +1,7 @@
 /** The image service (Glance), with the guest image that a new cloud starts with. */
+import { imagesNow } from '#cloud/image';
+import { beginUsage } from '#cloud/usage';
+import { systemClock } from '#common';
 import { imageCalls } from '../roles/calls/image-calls.ts';
 import { registerGuest } from '../roles/images/guest-image.ts';
 import { openImages } from '../roles/images/image.ts';
@@ -8,6 +11,7 @@ export const open: OpenService<'image'> = async (parts) => {
   const { controller, data, folder, context, opened } = parts;
   const { objects, gateway, endpoints } = data;
   const stores = { folder, objects, gateway, endpoints };
+  await beginUsage(controller.state, 'image', systemClock.nowUs(), imagesNow);
   const images = await openImages({ ...controller, ...stores }, context, opened);
   return {
     provides: images,

@@ -1,4 +1,6 @@
 /** The network service (Neutron). */
+import { floatingNow } from '#cloud/network';
+import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { networkCalls, networkMends, networkProblems } from '../roles/calls/network-calls.ts';
 import { networkBar } from '../roles/hosts/network-host.ts';
@@ -10,7 +12,9 @@ import type { OpenService } from './service.ts';
 export const open: OpenService<'network'> = async (parts) => {
   const { controller, folder, place, context, opened } = parts;
   const { settings, log } = context;
-  const networks = await openNetworks({ ...controller, folder, place }, context, opened);
+  const { members } = parts.services.get('host-registry');
+  await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
+  const networks = await openNetworks({ ...controller, folder, place, members }, context, opened);
   const outside = new OutsideWatch({
     ...{ state: controller.state, clock: systemClock, log, networks },
     isMeasured: settings.metering.sweepSeconds > 0,

@@ -8,17 +8,15 @@ export const open: OpenService<'orchestration'> = async (parts) => {
   const stacks = openStacks(
     {
       ...{ ...controller, objects: data.objects, swiftDoor: data.swift },
-      billing: services.get('rating'),
+      billing: { hourlyPrice: async (ids) => services.get('rating').hourlyPrice(ids) },
       readings: services.get('metric').readings,
     },
     context,
     data.endpoints,
     opened,
   );
-  controller.onSignal((signal) => stacks.takeSignal(signal));
-  controller.onDeploymentsAsked((guest) => stacks.deploymentsFor(guest));
   return {
-    provides: undefined,
+    provides: stacks,
     apis: { '/orchestration': stacks.service },
     calls: stackCalls(stacks.operators),
     doubtful: { stacks: stacks.doubtfulStacks },

@@ -6,14 +6,18 @@ import type { OpenService } from './service.ts';
 export const open: OpenService<'recovery'> = async (parts) => {
   const { controller, data, folder, services, context, opened } = parts;
   const { gateway, objects, tables } = data;
-  const secrets = services.get('key-manager');
   const recovery = await openRecovery(
     {
-      ...{ ...controller, folder, gateway, objects, tables, secrets },
-      keyCopies: secrets.keyCopies,
-      images: services.get('image'),
-      compute: services.get('compute'),
-      volumes: services.get('volume').recovery,
+      ...{ ...controller, folder, gateway, objects, tables },
+      copying: services.find('key-manager')?.copying,
+      services: () => {
+        const secrets = services.get('key-manager');
+        return {
+          ...{ secrets, keyCopies: secrets.keyCopies, volumes: services.get('volume').recovery },
+          images: services.isEnabled('image') ? services.get('image') : undefined,
+          compute: services.isEnabled('compute') ? services.get('compute') : undefined,
+        };
+      },
     },
     context,
     opened,

@@ -1,12 +1,13 @@
 /** What the function that opens a service gets, and what it returns. */
 import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
 import type { Images } from '#cloud/image';
-import type { Metering } from '#cloud/metering';
+import type { Metering, Monitor } from '#cloud/metering';
 import type { Networks } from '#cloud/network';
+import type { Orchestration } from '#cloud/orchestration';
 import type { Secrets } from '#cloud/secret';
 import type { BlockStorage } from '#cloud/volume';
 import type { DoubtfulSource, Undo } from '#common';
-import type { Compute } from '#compute-hooks';
+import type { Compute, Members, ServerDisks } from '#compute-hooks';
 import type { StoredKeys } from '../recovery/stored-keys.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlaneParts } from '../roles/control-plane.ts';
@@ -20,22 +21,27 @@ import type { ControlCalls, ControlStatus, DataPlane } from '../roles/plane-inte
 export interface Provided {
   readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
   readonly image: Images;
+  readonly 'host-registry': { readonly members: Members; readonly disks: ServerDisks };
   readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
   readonly volume: BlockStorage;
   readonly compute: Compute;
   readonly hosts: undefined;
+  readonly monitors: readonly Monitor[];
   readonly metric: Metering;
   readonly rating: Billing;
-  readonly orchestration: undefined;
+  readonly orchestration: Pick<Orchestration, 'takeSignal' | 'deploymentsFor'>;
   readonly alarming: undefined;
   readonly recovery: undefined;
+  readonly dashboard: { stored(account: string): void };
 }
 
 export type ServiceName = keyof Provided;
 
 export interface OtherServices {
+  /** False for those that `--only storage` leaves out. */
+  isEnabled(name: ServiceName): boolean;
   find<Name extends ServiceName>(name: Name): Provided[Name] | undefined;
-  /** Fails when the service is not running. */
+  /** Fails with the cause and the remedy when the service is not running. */
   get<Name extends ServiceName>(name: Name): Provided[Name];
 }
 
@@ -58,8 +64,11 @@ export interface OpenedService<Name extends ServiceName> {
   /** What `doctor` scans. */
   readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;
   status?(): Promise<Partial<ControlStatus>>;
-  /** Opens its own port, before operations continue. */
-  listen?(): Promise<void>;
+  /** Opens its own port: before operations continue and the API listens, or after that. */
+  readonly listen?: {
+    readonly beforeApi?: (opened: Undo) => Promise<void>;
+    readonly afterApi?: (opened: Undo) => Promise<void>;
+  };
   /** Called when the API listens. */
   startWork?(): Promise<void>;
 }

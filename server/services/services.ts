@@ -1,51 +1,118 @@
-/** Opens the control plane's services in order. A service's module is loaded only when it is opened. */
-import { Failure, type Undo } from '#common';
-import { type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+/**
+ * Opens the control plane's services in order. A service's module is loaded only when it is opened.
+ *
+ * A service that fails to start is closed again, and its workflows are withdrawn, so its stored operations stay as they are.
+ * Services that need it are not opened. All others start as usual.
+ */
+import assert from 'node:assert/strict';
+import type { UnavailableService } from '#cloud/api';
+import { Failure, messageOf, Undo } from '#common';
+import type { ServiceLine } from '../cloud-types.ts';
+import { type ControlCalls, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import {
+  disabledOutage,
+  failedOutage,
+  type Outage,
+  outageFailure,
+  outageText,
+  publicOutageText,
+  waitingOutage,
+} from './outages.ts';
 import type {
   OpenedService,
-  OpenService,
   OtherServices,
   Provided,
   ServiceName,
   ServiceParts,
 } from './service.ts';
+import { isEnabled, serviceNames, serviceTable } from './service-table.ts';
 
-/** Each may use those above it. */
-const modules: { readonly [Name in ServiceName]: () => Promise<{ open: OpenService<Name> }> } = {
-  'key-manager': () => import('./key-manager.ts'),
-  image: () => import('./image.ts'),
-  network: () => import('./network.ts'),
-  volume: () => import('./volume.ts'),
-  compute: () => import('./compute.ts'),
-  hosts: () => import('./hosts.ts'),
-  metric: () => import('./metric.ts'),
-  rating: () => import('./rating.ts'),
-  orchestration: () => import('./orchestration.ts'),
-  alarming: () => import('./alarming.ts'),
-  recovery: () => import('./recovery.ts'),
-};
-
-type Joined = 'apis' | 'doors' | 'upgrades' | 'calls' | 'doubtful';
+type Joined = 'apis' | 'doors' | 'upgrades' | 'doubtful';
 
 export class Services implements OtherServices {
-  private readonly parts: ServiceParts;
+  private readonly parts: Omit<ServiceParts, 'opened'>;
+  private readonly opened: Undo;
   private readonly running = new Map<ServiceName, OpenedService<ServiceName>>();
+  private readonly outages = new Map<ServiceName, Outage>();
+  private readonly workFaults: string[] = [];
 
   constructor(parts: Omit<ServiceParts, 'services' | 'opened'>, opened: Undo) {
-    this.parts = { ...parts, services: this, opened };
+    this.parts = { ...parts, services: this };
+    this.opened = opened;
+    for (const name of serviceNames)
+      if (!isEnabled(name, parts.only)) this.outages.set(name, disabledOutage(name));
   }
 
   async open(): Promise<void> {
-    for (const name of Object.keys(modules) as ServiceName[])
-      this.running.set(name, await (await modules[name]()).open(this.parts));
+    for (const name of serviceNames) {
+      if (this.outages.has(name)) continue;
+      const [needed] = (serviceTable[name].needs ?? []).flatMap(
+        (one) => this.outages.get(one) ?? [],
+      );
+      if (needed === undefined) await this.attempt(name, (own) => this.openOne(name, own));
+      else this.outages.set(name, waitingOutage(name, needed));
+    }
   }
 
-  async listen(): Promise<void> {
-    for (const service of this.running.values()) await service.listen?.();
+  private async openOne(name: ServiceName, own: Undo): Promise<void> {
+    const { operations, policies } = this.parts.controller;
+    const entry = serviceTable[name];
+    const before = operations.workflowNames();
+    try {
+      const service = await (await entry.load()).open({ ...this.parts, opened: own });
+      for (const api of Object.values(service.apis ?? {}))
+        api.policy.with(policies[api.name] ?? {});
+      for (const call of Object.keys(service.calls ?? {}))
+        assert(entry.calls?.includes(call), `the call ${call} is missing in service-table.ts`);
+      this.running.set(name, service);
+    } catch (error) {
+      operations.remove(operations.workflowNames().filter((one) => !before.includes(one)));
+      throw error;
+    }
   }
 
+  /** Opens the services' own ports. Invariant: no service needs one that has a port, since it can still fail here. */
+  async listen(when: 'beforeApi' | 'afterApi'): Promise<void> {
+    for (const [name, { listen }] of this.running) {
+      const step = listen?.[when];
+      if (step !== undefined) await this.attempt(name, step);
+    }
+  }
+
+  private async attempt(name: ServiceName, step: (own: Undo) => Promise<void>): Promise<void> {
+    const { log } = this.parts.context;
+    const own = new Undo();
+    this.opened.add(() => own.run());
+    try {
+      await step(own);
+    } catch (error) {
+      const outage = failedOutage(name, error);
+      this.running.delete(name);
+      this.outages.set(name, outage);
+      log.error({ err: error, service: name }, outageText(outage));
+      await own.run().catch((closing: unknown) => {
+        log.error({ err: closing, service: name }, 'a failed service could not be closed');
+      });
+    }
+  }
+
+  /** A service whose background work fails to start keeps its API. */
   async startWork(): Promise<void> {
-    for (const service of this.running.values()) await service.startWork?.();
+    for (const [name, service] of this.running) {
+      try {
+        await service.startWork?.();
+      } catch (error) {
+        const { cause, remedy } = failedOutage(name, error);
+        this.parts.context.log.error({ err: error, service: name }, messageOf(error));
+        this.workFaults.push(
+          `the background work of service ${name} failed to start: ${cause}. Remedy: ${remedy}`,
+        );
+      }
+    }
+  }
+
+  isEnabled(name: ServiceName): boolean {
+    return isEnabled(name, this.parts.only);
   }
 
   find<Name extends ServiceName>(name: Name): Provided[Name] | undefined {
@@ -53,8 +120,14 @@ export class Services implements OtherServices {
   }
 
   get<Name extends ServiceName>(name: Name): Provided[Name] {
-    const found = this.find(name);
-    if (found !== undefined) return found;
+    return this.runningOne(name).provides as Provided[Name];
+  }
+
+  private runningOne(name: ServiceName): OpenedService<ServiceName> {
+    const service = this.running.get(name);
+    if (service !== undefined) return service;
+    const outage = this.outages.get(name);
+    if (outage !== undefined) throw outageFailure(outage);
     throw new Failure('busy', 'services-starting', 'The services are still starting');
   }
 
@@ -63,8 +136,41 @@ export class Services implements OtherServices {
     return Object.assign({}, ...[...this.running.values()].map((service) => service[key]));
   }
 
+  /** The calls of all services. Those of a service that is not running fail with the reason. */
+  calls(): ControlCalls {
+    const calls: Record<string, ControlCalls[string]> = {};
+    for (const name of serviceNames)
+      for (const call of serviceTable[name].calls ?? [])
+        calls[call] = async (args, report) => {
+          const handler = this.runningOne(name).calls?.[call];
+          assert(handler !== undefined, `the service ${name} has no call ${call}`);
+          return await handler(args, report);
+        };
+    return calls;
+  }
+
+  /** What the API port answers for the services that are not running, by path prefix. */
+  unavailable(): Record<string, UnavailableService> {
+    const all: Record<string, UnavailableService> = {};
+    for (const [name, outage] of this.outages)
+      for (const path of serviceTable[name].paths ?? [])
+        all[path] = {
+          // Not 404: a client would conclude that its resources have been deleted.
+          status: outage.state === 'disabled' ? 501 : 503,
+          message: `The ${outageText(outage)}`,
+          publicMessage: `The ${publicOutageText(outage)}`,
+          policies: serviceTable[name].policies ?? [],
+        };
+    return all;
+  }
+
+  lines(): ServiceLine[] {
+    return serviceNames.map((name) => this.outages.get(name) ?? { name, state: 'running' });
+  }
+
   async status(): Promise<ControlStatus> {
     const all = [...this.running.values()].map(async (service) => (await service.status?.()) ?? {});
-    return joinStatus(await Promise.all(all));
+    const own = { services: this.lines(), faults: this.workFaults };
+    return joinStatus([own, ...(await Promise.all(all))]);
   }
 }

@@ -51,7 +51,7 @@ export async function projectOf(parts: VolumeCallParts): Promise<string> {
 
 export interface VolumeCallParts {
   readonly gateway: Gateway;
-  readonly images: LocalImages;
+  readonly images: Pick<LocalImages, 'volumeOf'>;
   readonly objects: ObjectService;
   readonly identity: Identity;
   readonly admin: AdminCredentials;

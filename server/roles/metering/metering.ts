@@ -1,15 +1,13 @@
 /** The metering service: its measures lie in the cluster's rows, beside objects. */
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
-import { createMetering, type Metering } from '#cloud/metering';
+import { createMetering, type Metering, type Monitor } from '#cloud/metering';
 import type { Tables } from '#cluster';
 import { systemClock, type Undo } from '#common';
-import type { DataFolder } from '#membership/data-folder';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import { tokensByCredential } from './log-in.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
-import { plugInMonitors } from './plug-ins.ts';
 
 export interface MeteringParts
   extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api' | 'operations'> {
@@ -39,18 +37,15 @@ export function openMetering(parts: MeteringParts, context: RoleContext, opened:
 
 export interface MeasuringParts extends Omit<MonitorParts, 'clock' | 'seconds'> {
   readonly metering: Metering;
-  readonly identity: Identity;
-  readonly folder: DataFolder;
+  readonly added: readonly Monitor[];
 }
 
 /** The cloud's own monitors, and those that operators have added. */
-export async function startMeasuring(
-  { metering, folder, ...parts }: MeasuringParts,
+export function startMeasuring(
+  { metering, added, ...parts }: MeasuringParts,
   { settings }: RoleContext,
-): Promise<void> {
+): void {
   const seconds = settings.metering.sweepSeconds;
-  const admin = (await parts.identity.projectId('admin')) ?? null;
-  const added = await plugInMonitors(folder.path('monitors'), admin);
   const own = seconds === 0 ? [] : cloudMonitors({ ...parts, clock: systemClock, seconds });
   metering.monitor([...own, ...added]);
 }

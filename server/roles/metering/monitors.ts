@@ -13,10 +13,11 @@ import { type ObjectTraffic, sumOf } from './traffic.ts';
 export interface MonitorParts {
   readonly state: State;
   readonly identity: Pick<Identity, 'projectIds'>;
-  readonly compute: Pick<Compute, 'measured'>;
+  /** Undefined while the service is not running, as is `outside`. */
+  readonly compute: Pick<Compute, 'measured'> | undefined;
   readonly objects: { readonly accounts: Pick<ObjectService['accounts'], 'listContainers'> };
   readonly traffic: Pick<ObjectTraffic, 'take'>;
-  readonly outside: Pick<OutsideWatch, 'take'>;
+  readonly outside: Pick<OutsideWatch, 'take'> | undefined;
   readonly clock: Clock;
   /** Between two looks at servers. */
   readonly seconds: number;
@@ -33,13 +34,23 @@ export function cloudMonitors(parts: MonitorParts): Monitor[] {
       for await (const span of present(parts, kind)) yield samples(span);
     },
   });
-  return [
-    {
+  const { compute, outside } = parts;
+  // A monitor that reported nothing would end the resources of its types, so it is left out instead.
+  const ofOthers: Monitor[] = [];
+  if (compute !== undefined)
+    ofOthers.push({
       name: 'servers',
       everySeconds: parts.seconds,
       tellsAll: ['instance', 'instance_disk', 'instance_network_interface'],
-      look: serversSeen(parts),
-    },
+      look: serversSeen(compute, parts.clock),
+    });
+  if (outside !== undefined)
+    ofOthers.push({
+      ...{ name: 'network', ...slowly, tellsAll: ['network'] },
+      look: () => leading(parts, outside),
+    });
+  return [
+    ...ofOthers,
     ofUsage('volume', 'volume', ({ facts, ...span }) => ({
       ...{ type: 'volume', id: span.resourceId, projectId: span.projectId },
       attributes: typeof facts.type === 'string' ? { volume_type: facts.type } : {},
@@ -49,7 +60,6 @@ export function cloudMonitors(parts: MonitorParts): Monitor[] {
       ...{ type: 'image', id: resourceId, projectId },
       meters: [meter('image.size', 'B', facts.size_bytes)],
     })),
-    { name: 'network', ...slowly, tellsAll: ['network'], look: () => leading(parts) },
     { name: 'object store', ...slowly, tellsAll: ['swift_account'], look: () => stored(parts) },
   ];
 }
@@ -75,7 +85,7 @@ async function* present({ state, clock }: MonitorParts, kind: UsageKind): AsyncI
 }
 
 /** Remembers each server's processor time, for the percentage since the last look. */
-function serversSeen({ compute, clock }: MonitorParts): Monitor['look'] {
+function serversSeen(compute: Pick<Compute, 'measured'>, clock: Clock): Monitor['look'] {
   let before = new Map<string, { readonly cpuNs: number; readonly atUs: number }>();
   return async function* () {
     const seen: typeof before = new Map();
@@ -150,8 +160,11 @@ function* partsOf({ id, projectId, userId, load, ports }: MeasuredServer): Itera
 }
 
 /** Floating addresses and routers, with what went through them. */
-async function* leading(parts: MonitorParts): AsyncIterable<Sample> {
-  const crossed = new Map(parts.outside.take());
+async function* leading(
+  parts: MonitorParts,
+  outside: Pick<OutsideWatch, 'take'>,
+): AsyncIterable<Sample> {
+  const crossed = new Map(outside.take());
   const meters = (id: string): Meter[] => {
     const sums = crossed.get(id);
     crossed.delete(id);

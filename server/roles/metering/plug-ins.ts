@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Monitor, Sample } from '#cloud/metering';
-import { Failure } from '#common';
+import { Failure, messageOf } from '#common';
 
 const Shape = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),
@@ -26,7 +26,12 @@ export async function plugInMonitors(folder: string, projectId: string | null): 
 }
 
 async function monitorOf(path: string, projectId: string | null): Promise<Monitor> {
-  const module = (await import(pathToFileURL(path).href)) as { readonly default?: unknown };
+  const module: { readonly default?: unknown } = await import(pathToFileURL(path).href).catch(
+    (cause: unknown) => {
+      const why = `${path} cannot be loaded: ${messageOf(cause)}`;
+      throw new Failure('invalid', 'bad-monitor', why, { cause });
+    },
+  );
   const given = module.default;
   const read: unknown =
     typeof given === 'object' && given !== null ? Reflect.get(given, 'read') : undefined;

@@ -1,34 +1,10 @@
-/** What the services say of their usage when it is first written down, and the hourly totals of the object store. */
+/** The hourly totals of the object store, as usage. */
 import type { Identity } from '#cloud/identity';
-import { imagesNow } from '#cloud/image';
-import { floatingNow } from '#cloud/network';
 import type { State } from '#cloud/state';
-import {
-  beginUsage,
-  endUsage,
-  listUsage,
-  type PageOfUsed,
-  setUsage,
-  type UsageKind,
-} from '#cloud/usage';
-import { volumesNow } from '#cloud/volume';
+import { endUsage, listUsage, setUsage } from '#cloud/usage';
 import { type Clock, type Logger, startWorker, type Undo } from '#common';
-import { serversNow } from '#compute-hooks';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy';
-
-const present: readonly (readonly [UsageKind, PageOfUsed])[] = [
-  ['server', serversNow],
-  ['volume', volumesNow('volume')],
-  ['snapshot', volumesNow('snapshot')],
-  ['backup', volumesNow('backup')],
-  ['image', imagesNow],
-  ['floating-ip', floatingNow],
-];
-
-export async function beginAllUsage(state: State, clock: Clock): Promise<void> {
-  for (const [kind, page] of present) await beginUsage(state, kind, clock.nowUs(), page);
-}
 
 export interface StoredBytesParts {
   readonly state: State;

@@ -1,0 +1,36 @@
+/** The answer to every request for a service that is not running. */
+import { STATUS_CODES } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+
+export interface UnavailableService {
+  readonly status: 501 | 503;
+  /** The cause and the remedy: for clients on this machine and those with a valid token. */
+  readonly message: string;
+  /** For all others. */
+  readonly publicMessage: string;
+  /** The names under which the operator may have replaced its policy rules. */
+  readonly policies: readonly string[];
+}
+
+export interface UnavailableServices {
+  readonly byPrefix: Readonly<Record<string, UnavailableService>>;
+  isValidToken(token: string): Promise<boolean>;
+}
+
+const loopback = /^(::ffff:)?127\.|^::1$/;
+
+export function mountUnavailable(app: FastifyInstance, services: UnavailableServices): void {
+  const isTrusted = async ({ ip, headers }: FastifyRequest) => {
+    const token = headers['x-auth-token'];
+    return loopback.test(ip) || (typeof token === 'string' && (await services.isValidToken(token)));
+  };
+  for (const [prefix, service] of Object.entries(services.byPrefix)) {
+    const refuse = async (request: FastifyRequest, reply: FastifyReply) => {
+      const { status: code } = service;
+      const message = (await isTrusted(request)) ? service.message : service.publicMessage;
+      return reply.code(code).send({ error: { code, title: STATUS_CODES[code], message } });
+    };
+    // As a hook it answers before a body is parsed, whatever the body's type and size.
+    for (const path of [prefix, `${prefix}/*`]) app.all(path, { onRequest: refuse }, refuse);
+  }
+}

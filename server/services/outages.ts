@@ -1,0 +1,61 @@
+/** Why a service is not running, in the words of `status`, the API and the commands. */
+
+import { printable } from '#common/documents/printable';
+import { Failure, isFailure, messageOf } from '#common/failure';
+import type { ServiceLine } from '../cloud-types.ts';
+import { self } from '../command-name.ts';
+
+export type Outage = ServiceLine & { readonly cause: string; readonly remedy: string };
+
+const remedies: Readonly<Record<string, string>> = {
+  'address-in-use': 'stop that program or choose other ports with --port-base',
+  'bad-policy': 'correct policy.yaml',
+  'bad-backup-targets': 'correct backup-targets.yaml',
+  'bad-sign-ons': 'correct single-sign-on.yaml',
+  'bad-monitor': 'correct or remove that file',
+};
+
+export function failedOutage(name: string, error: unknown): Outage {
+  const known = isFailure(error) ? remedies[error.code] : undefined;
+  const first = known ?? 'remove the cause (log/pileus.log has the details)';
+  const remedy = `${first}, then run ${self} down and ${self} up`;
+  return { name, state: 'failed', cause: printable(messageOf(error)), remedy };
+}
+
+/** It has the cause and the remedy of the service that failed. */
+export const waitingOutage = (name: string, needed: Outage): Outage => ({
+  ...{ ...needed, name, state: 'waiting' },
+  waitsFor: needed.waitsFor ?? needed.name,
+});
+
+export const disabledOutage = (name: string): Outage => ({
+  ...{ name, state: 'disabled' },
+  cause: 'this cloud was started with --only storage',
+  remedy: `run ${self} down and ${self} up --only all`,
+});
+
+function summaryOf({ name, state, waitsFor }: ServiceLine): string {
+  if (state === 'disabled') return `service ${name} is not enabled`;
+  if (state === 'waiting') return `service ${name} waits for ${waitsFor}, which failed to start`;
+  return `service ${name} failed to start`;
+}
+
+export const outageText = (line: ServiceLine): string =>
+  `${summaryOf(line)}: ${line.cause}. Remedy: ${line.remedy}`;
+
+/** For anonymous clients: a cause can name files of the data folder. */
+export const publicOutageText = (line: ServiceLine): string =>
+  line.state === 'disabled' ? outageText(line) : `${summaryOf(line)}; see \`pileus status\``;
+
+/** Those that should be running and are not. */
+export const downServices = (lines: readonly ServiceLine[]): ServiceLine[] =>
+  lines.filter(({ state }) => state === 'failed' || state === 'waiting');
+
+/** An operation that meets `service-not-running` waits without using up its retries. */
+export function outageFailure(outage: Outage): Failure {
+  const why = `The ${outageText(outage)}`;
+  const options = { facts: { why }, worded: true };
+  return outage.state === 'disabled'
+    ? new Failure('invalid', 'service-not-enabled', why, options)
+    : new Failure('busy', 'service-not-running', why, options);
+}

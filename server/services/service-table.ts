@@ -1,0 +1,94 @@
+/** What is known about each service of the control plane without loading it. */
+import type { Only } from '../cloud-types.ts';
+import type { OpenService, ServiceName } from './service.ts';
+
+export interface ServiceEntry<Name extends ServiceName = ServiceName> {
+  load(): Promise<{ open: OpenService<Name> }>;
+  /** It is not opened while one of these is not running. It may use any other service through `find` and `get`. */
+  readonly needs?: readonly ServiceName[];
+  /** It also runs with `--only storage`. */
+  readonly inStorage?: true;
+  /** Path prefixes on the API port. */
+  readonly paths?: readonly string[];
+  /** Sections of `policy.yaml`. */
+  readonly policies?: readonly string[];
+  /** Calls of the control socket. */
+  readonly calls?: readonly string[];
+}
+
+const named = (prefix: string, ...verbs: string[]) => verbs.map((verb) => `${prefix}-${verb}`);
+
+/** In the order of opening. */
+export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> } = {
+  'key-manager': {
+    load: () => import('./key-manager.ts'),
+    // It keeps the keys of encrypted volumes.
+    inStorage: true,
+    paths: ['/key-manager'],
+    policies: ['secret'],
+  },
+  image: {
+    load: () => import('./image.ts'),
+    paths: ['/image'],
+    policies: ['image'],
+    calls: named('image', 'list', 'create'),
+  },
+  'host-registry': { load: () => import('./host-registry.ts') },
+  network: {
+    load: () => import('./network.ts'),
+    needs: ['host-registry'],
+    paths: ['/network'],
+    policies: ['network'],
+    calls: ['network-status'],
+  },
+  volume: {
+    load: () => import('./volume.ts'),
+    inStorage: true,
+    paths: ['/volume'],
+    policies: ['volume'],
+    calls: [
+      ...named('volume', 'create', 'list', 'show', 'delete', 'clone', 'revert', 'extend', 'set'),
+      ...named('volume', 'snapshot', 'snapshots', 'snapshot-delete', 'backup', 'restore'),
+      ...named('volume', 'attach', 'attachments', 'detach'),
+    ],
+  },
+  compute: {
+    load: () => import('./compute.ts'),
+    needs: ['image', 'host-registry', 'network', 'volume'],
+    paths: ['/compute', '/placement', '/compute-console'],
+    policies: ['compute', 'placement'],
+  },
+  hosts: {
+    load: () => import('./hosts.ts'),
+    inStorage: true,
+    calls: named('host', 'add', 'list', 'remove'),
+  },
+  monitors: { load: () => import('./monitors.ts') },
+  metric: { load: () => import('./metric.ts'), paths: ['/metric'], policies: ['metering'] },
+  rating: { load: () => import('./rating.ts'), paths: ['/rating'], policies: ['billing'] },
+  alarming: {
+    load: () => import('./alarming.ts'),
+    needs: ['metric'],
+    paths: ['/alarming'],
+    policies: ['alarm'],
+  },
+  orchestration: {
+    load: () => import('./orchestration.ts'),
+    // A stack whose resources could not be reached would fail and roll back.
+    needs: ['key-manager', 'image', 'network', 'volume', 'compute', 'metric', 'alarming'],
+    paths: ['/orchestration'],
+    policies: ['orchestration'],
+    calls: named('stack', 'plan', 'files', 'replay', 'explain'),
+  },
+  recovery: {
+    load: () => import('./recovery.ts'),
+    inStorage: true,
+    calls: named('recovery', 'list', 'repair', 'release', 'cancel', 'adopt', 'delete', 'finish'),
+  },
+  dashboard: { load: () => import('./dashboard.ts'), inStorage: true },
+};
+
+export const serviceNames = Object.keys(serviceTable) as ServiceName[];
+
+export const isEnabled = (name: ServiceName, only: Only): boolean =>
+  only === 'all' || serviceTable[name].inStorage === true;
