@@ -55,6 +55,8 @@ export function cacheAuthenticator(
     keys.clear();
     owners.clear();
   });
+  const recent = <T>(values: RecentValues<T>, key: string) =>
+    inner.isCurrent?.() === false ? undefined : values.get(key);
   const isFresh = (identity: Identity) =>
     identity.expiresMs === undefined || identity.expiresMs > clock.nowUs() / 1000;
   const isFor = ({ permits }: Identity, line: RequestLine | undefined) =>
@@ -69,7 +71,7 @@ export function cacheAuthenticator(
     authenticatePassword: (projectUser, key) => inner.authenticatePassword(projectUser, key),
     validateToken: async (token, line) => {
       if (token.length > tokenBytesMax) return undefined;
-      const cached = tokens.get(token);
+      const cached = recent(tokens, token);
       if (cached !== undefined) return isFresh(cached) && isFor(cached, line) ? cached : undefined;
       const before = generation;
       const identity = await inner.validateToken(token, line);
@@ -77,12 +79,12 @@ export function cacheAuthenticator(
       if (generation === before) tokens.set(token, identity);
       return identity;
     },
-    s3Secret: (accessKey) => keys.get(accessKey) ?? askForKey(accessKey),
+    s3Secret: (accessKey) => recent(keys, accessKey) ?? askForKey(accessKey),
     ...(inner.findOwner === undefined
       ? {}
       : {
           findOwner: async (query) => {
-            const cached = owners.get(query.id);
+            const cached = recent(owners, query.id);
             if (cached !== undefined) return cached;
             const before = generation;
             const owner = await inner.findOwner?.(query);

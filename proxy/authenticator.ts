@@ -65,6 +65,8 @@ export interface Authenticator {
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
   /** Whether the project is there and enabled, with all that is above it: keys that this room gives out are good for no longer. */
   isProjectOpen(id: string): Promise<boolean>;
+  /** False while there may be a revocation that the listeners have not heard of: no cached answer may be used then. */
+  isCurrent?(): boolean;
   /** Calls `listener` when tokens or keys were revoked, so that caches of validations are dropped. Returns how to stop. */
   onRevoked(listener: () => void): () => void;
 }

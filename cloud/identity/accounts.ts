@@ -1,23 +1,16 @@
 /** Users and projects as operators and the object front door speak of them: by name, in the default domain. */
 
-import { LRUCache } from 'lru-cache';
 import { isFailure } from '#common';
 import type { Authenticator, Issued } from './authenticate/authenticator.ts';
-import type { Context, Contexts } from './contexts.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
 import { identityFailure, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
 import { insertUser, users } from './resources/actors/users.ts';
-import {
-  findByAccessKey,
-  insertKeyPair,
-  type KeyPair,
-  keyPairOf,
-  newKeyPair,
-} from './resources/credentials/credentials.ts';
+import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
 import { defaultDomainId } from './resources/projects/domain-rows.ts';
 import { insertProject } from './resources/projects/project-rows.ts';
 import { removeActor } from './resources/removal.ts';
+import type { KeyPair } from './rules/s3-keys.ts';
 
 export interface NewAccount {
   /** Made when it is not there. */
@@ -46,27 +39,18 @@ export interface AccountSummary {
   readonly projects: readonly { readonly name: string; readonly role: string }[];
 }
 
-/** An S3 key: its secret, and whose it is, in which project, with which roles. */
-export interface S3Access extends Context {
-  readonly secretKey: string;
-}
-
 export class Accounts {
   private readonly core: IdentityCore;
-  private readonly contexts: Contexts;
   private readonly authenticator: Authenticator;
-  private readonly keys: LRUCache<string, { readonly epoch: number; readonly access: S3Access }>;
 
   /** The last answer of `hasPassword`: it is asked for one user after each change, and a hash costs much. */
   private compared:
     | { readonly hash: string | undefined; readonly password: string; readonly isSame: boolean }
     | undefined;
 
-  constructor(core: IdentityCore, contexts: Contexts, authenticator: Authenticator) {
+  constructor(core: IdentityCore, authenticator: Authenticator) {
     this.core = core;
-    this.contexts = contexts;
     this.authenticator = authenticator;
-    this.keys = new LRUCache({ max: core.settings.contextsMax });
   }
 
   /** TempAuth's log-in: `project:user`, both in the default domain. Nothing when the pair is not good. */
@@ -85,30 +69,6 @@ export class Accounts {
       if (isFailure(error, 'denied')) return undefined;
       throw error;
     }
-  }
-
-  /** Nothing when there is no such key, or its user or project may not be used any more. */
-  async s3Access(accessKey: string): Promise<S3Access | undefined> {
-    const { epoch } = this.core;
-    const remembered = this.keys.get(accessKey);
-    if (remembered?.epoch === epoch) return remembered.access;
-    const row = await findByAccessKey(this.core.db, accessKey);
-    const pair = row === undefined ? undefined : keyPairOf(this.core, row);
-    if (row?.project_id == null || pair === undefined) return undefined;
-    const context = await this.contexts.resolve({
-      userId: row.user_id,
-      scope: { kind: 'project', projectId: row.project_id },
-      ...(pair.applicationCredentialId === undefined
-        ? {}
-        : { applicationCredentialId: pair.applicationCredentialId }),
-    });
-    if (context === undefined) return undefined;
-    // S3 requests are not what access rules speak of: a key of a credential that has some opens nothing.
-    if (context.applicationCredential?.accessRules !== undefined) return undefined;
-    const access = { ...context, secretKey: pair.secretKey };
-    // An application credential ends by the clock, which raises no epoch.
-    if (pair.applicationCredentialId === undefined) this.keys.set(accessKey, { epoch, access });
-    return access;
   }
 
   async create(account: NewAccount): Promise<Account> {

@@ -1,7 +1,7 @@
 /** The caller of an identity API: a valid token and what it stands for, as policy rules see it. */
 import type { ApiRequest, Caller, PolicyCredentials } from '../api/index.ts';
 import { routesFor } from '../api/index.ts';
-import type { TokenInfo } from './tokens/tokens.ts';
+import type { TokenInfo } from './tokens/signed-tokens.ts';
 
 export { callerOf, parameter } from '../api/index.ts';
 

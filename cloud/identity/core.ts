@@ -3,7 +3,9 @@
  *
  * Invariant: what is remembered about users, roles and revocations is as old as `epoch` says. Every change raises the
  * epoch in its own transaction; this process forgets at once, others when they look (every `followMs`).
+ * A change returns only when it is in force in this node's data plane as well.
  */
+
 import type { Kysely, Transaction } from 'kysely';
 import type { State } from '#cloud/state';
 import {
@@ -15,6 +17,9 @@ import {
   reportSuccess,
   type Timer,
 } from '#common';
+import { type CopyTarget, Publisher } from './copy/publisher.ts';
+import type { Facts } from './facts/facts.ts';
+import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
 import { Passwords } from './passwords.ts';
 import { Sealer } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
@@ -38,6 +43,8 @@ export interface IdentityEvent {
 export interface CoreOptions {
   /** Told of changes in their own transactions. */
   readonly notify?: (transaction: Tx, event: IdentityEvent) => Promise<void>;
+  /** Where the data plane's copy is kept; absent if there is no data plane. */
+  readonly copy?: CopyTarget;
   readonly state: State;
   readonly sealingKey: Uint8Array;
   readonly settings: IdentitySettings;
@@ -48,6 +55,8 @@ export interface CoreOptions {
 
 export class IdentityCore {
   readonly db: Db;
+  readonly facts: Facts;
+  readonly publisher: Publisher | undefined;
   readonly settings: IdentitySettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -68,6 +77,8 @@ export class IdentityCore {
     this.notify = options.notify ?? (async () => {});
     this.state = options.state;
     this.db = options.state.db.$extendTables<IdentityTables>();
+    this.facts = factsIn(this.db);
+    this.publisher = options.copy && new Publisher({ ...options, copy: options.copy });
     this.settings = options.settings;
     this.clock = options.clock;
     this.random = options.random;
@@ -86,8 +97,9 @@ export class IdentityCore {
   }
 
   async open(): Promise<void> {
-    await this.keyring.open();
-    await this.refresh(await this.storedEpoch());
+    await this.refresh(await storedEpoch(this.db));
+    if (this.keyring.isOld()) await this.rotateTokenKey();
+    else await this.publisher?.publish();
     this.follow();
   }
 
@@ -95,6 +107,7 @@ export class IdentityCore {
     this.closed = true;
     this.follower?.cancel();
     await this.following;
+    await this.publisher?.close();
   }
 
   get epoch(): number {
@@ -129,9 +142,11 @@ export class IdentityCore {
         .returning('epoch')
         .executeTakeFirstOrThrow();
       epoch = row.epoch;
+      await trimChanges(transaction, epoch);
       return done;
     });
     await this.refresh(epoch);
+    await this.publisher?.publish();
     return result;
   }
 
@@ -149,16 +164,9 @@ export class IdentityCore {
     return this.revoke(transaction, { userId, issuedBeforeUs: this.clock.nowUs() });
   }
 
-  private async storedEpoch(): Promise<number> {
-    const row = await this.db.selectFrom('identity_epoch').select('epoch').executeTakeFirst();
-    return row?.epoch ?? 0;
-  }
-
   /** Signs with a new key from now on; nobody is logged out. */
-  async rotateTokenKey(): Promise<void> {
-    await this.keyring.rotate();
-    // Nothing else changes: the new epoch makes other processes load the key.
-    await this.change(async () => {});
+  rotateTokenKey(): Promise<void> {
+    return this.change((transaction) => this.keyring.rotate(transaction));
   }
 
   private async refresh(epoch: number): Promise<void> {
@@ -178,8 +186,10 @@ export class IdentityCore {
 
   private async look(): Promise<void> {
     try {
-      const epoch = await this.storedEpoch();
-      if (epoch > this.knownEpoch) await this.refresh(epoch);
+      const epoch = await storedEpoch(this.db);
+      const isNews = epoch > this.knownEpoch;
+      if (isNews) await this.refresh(epoch);
+      if (isNews || this.publisher?.isAt(epoch) === false) await this.publisher?.publish();
       if (this.keyring.isOld()) await this.rotateTokenKey();
       reportSuccess(this.log, { name: 'identity refresh' });
     } catch (error) {

@@ -6,7 +6,6 @@ import {
   Accounts,
   type NewAccount,
   projectIdOf,
-  type S3Access,
 } from './accounts.ts';
 import { Authenticator, type Issued } from './authenticate/authenticator.ts';
 import {
@@ -16,14 +15,16 @@ import {
   publishCatalog,
 } from './bootstrap.ts';
 import { Contexts } from './contexts.ts';
+import type { IdentitySource } from './copy/identity-follower.ts';
 import { type CoreOptions, IdentityCore } from './core.ts';
 import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
 import { OpenIdProviders } from './federation/openid.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
-import type { KeyPair } from './resources/credentials/credentials.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
+import { isProjectOpen } from './rules/context.ts';
+import { findS3Access, type KeyPair, type S3Access } from './rules/s3-keys.ts';
 import { identityService } from './service.ts';
 import {
   limitDelegation,
@@ -32,7 +33,8 @@ import {
   stands,
   userOfDelegation,
 } from './standing.ts';
-import { type TokenInfo, Tokens } from './tokens/tokens.ts';
+import type { TokenInfo } from './tokens/signed-tokens.ts';
+import { Tokens } from './tokens/tokens.ts';
 
 export interface IdentityOptions extends CoreOptions {
   /** Policy rules that replace the defaults. */
@@ -42,6 +44,8 @@ export interface IdentityOptions extends CoreOptions {
 export interface Identity {
   /** The HTTP API, to be mounted on an API server. */
   readonly service: MountableService;
+  /** Answers the data plane's follower. */
+  readonly source: IdentitySource;
   /**
    * Fills an empty state (true when it was), and writes into the catalog where this program's services are, identity's
    * own included. Call once at every start.
@@ -98,15 +102,20 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
   const tokens = new Tokens(core, contexts);
   const directories = new Directories(core);
   const authenticator = new Authenticator(core, tokens, directories);
-  const accounts = new Accounts(core, contexts, authenticator);
+  const accounts = new Accounts(core, authenticator);
   const providers = new OpenIdProviders(options.clock);
   const federated = new FederatedLogIns(core, providers, authenticator);
   await core.open();
   return {
     service: identityService(
-      { core, tokens, authenticator, accounts, federated, directories },
+      { core, tokens, authenticator, contexts, federated, directories },
       options.policy ?? {},
     ),
+    source: {
+      publishIdentity: async (how) => core.publisher?.[how](),
+      logIn: (projectUser, password) => accounts.logIn(projectUser, password),
+      validateLentToken: (token) => tokens.lent.validate(token),
+    },
     bootstrap: async (admin, endpoints) => {
       const first = await bootstrap(core, admin);
       await publishCatalog(core, endpoints);
@@ -124,20 +133,12 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     },
     tokenOf: (delegation) => tokens.lent.tokenOf(delegation),
     ...{ limitDelegation, memberDelegation, userOfDelegation },
-    s3Secret: (accessKey) => accounts.s3Access(accessKey),
-    findOwner: ({ id }) => findProject(core.db, id),
+    s3Secret: (accessKey) => findS3Access(core, contexts, accessKey),
+    findOwner: ({ id }) => findProject(core.facts, id),
     projectId: (name) => projectIdOf(core.db, name),
-    hasProject: async (id) => {
-      const row = await core.db
-        .selectFrom('identity_project')
-        .select('id')
-        .where('id', '=', id)
-        .where('is_domain', '=', 0)
-        .executeTakeFirst();
-      return row !== undefined;
-    },
+    hasProject: async (id) => (await findProject(core.facts, id)) !== undefined,
     projectIds: () => projectIds(core.db),
-    isProjectOpen: (id) => contexts.isProjectOpen(id),
+    isProjectOpen: (id) => isProjectOpen(core.facts, id),
     createUser: (account) => accounts.create(account),
     createS3Key: (project, userName) => accounts.createS3Key(project, userName),
     listUsers: () => accounts.list(),

@@ -5,7 +5,7 @@ export {
   type MountableService,
   startApiServer,
 } from '../api/index.ts';
-export type { Account, AccountSummary, NewAccount, S3Access } from './accounts.ts';
+export type { Account, AccountSummary, NewAccount } from './accounts.ts';
 export type { Issued } from './authenticate/authenticator.ts';
 export {
   type AdminCredentials,
@@ -14,14 +14,14 @@ export {
   regionId,
   writeAdminCredentials,
 } from './bootstrap.ts';
-export type { Context, DomainRef, ScopeInfo, UserRef } from './contexts.ts';
 export { askProvider, discover } from './federation/openid.ts';
 export { authenticatorFor } from './for-services.ts';
 export { createIdentity, type Identity, type IdentityOptions } from './identity.ts';
 export { identityMigrations } from './migrations/index.ts';
-export type { KeyPair } from './resources/credentials/credentials.ts';
 export { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
+export type { Context, DomainRef, ScopeInfo, UserRef } from './rules/context.ts';
+export type { KeyPair, S3Access } from './rules/s3-keys.ts';
 export { ensureSealingKey, Sealer } from './sealing.ts';
 export { type IdentitySettings, identitySettings } from './settings.ts';
 export { standingOf } from './standing.ts';
-export type { TokenInfo } from './tokens/tokens.ts';
+export type { TokenInfo } from './tokens/signed-tokens.ts';

@@ -1,5 +1,7 @@
 /** Projects as S3's access lists name them. */
+
 import type { Db } from './core.ts';
+import { type Facts, findFact } from './facts/facts.ts';
 
 export interface ProjectOwner {
   readonly id: string;
@@ -7,14 +9,9 @@ export interface ProjectOwner {
   readonly domainId?: string;
 }
 
-export async function findProject(db: Db, id: string): Promise<ProjectOwner | undefined> {
-  const row = await db
-    .selectFrom('identity_project')
-    .select(['id', 'name', 'domain_id'])
-    .where('id', '=', id)
-    .where('is_domain', '=', 0)
-    .executeTakeFirst();
-  if (row === undefined) return undefined;
+export async function findProject(facts: Facts, id: string): Promise<ProjectOwner | undefined> {
+  const row = await findFact(facts, 'project', id);
+  if (row?.is_domain !== 0) return undefined;
   const { name, domain_id: domainId } = row;
   return domainId === null ? { id, name } : { id, name, domainId };
 }

@@ -16,21 +16,20 @@ export async function ensureSealingKey(disk: Disk, path: string, random: Random)
   if (await disk.exists(path)) {
     // The start that wrote it may have been killed before its name was durable.
     await disk.syncDirectory(dirname(path));
-    const key = await readWhole(disk, path, 1024);
-    if (key.length === keyBytes) return key;
-    throw new Failure(
-      'corrupt',
-      'sealing-key-damaged',
-      'The key of the stored secrets is damaged',
-      {
-        facts: { path, bytes: key.length, expected: keyBytes },
-      },
-    );
+    return readSealingKey(disk, path);
   }
   const key = random.bytes(keyBytes);
   await disk.makeDirectory(dirname(path));
   await replaceWhole(disk, path, key);
   return key;
+}
+
+export async function readSealingKey(disk: Disk, path: string): Promise<Buffer> {
+  const key = await readWhole(disk, path, 1024);
+  if (key.length === keyBytes) return key;
+  throw new Failure('corrupt', 'sealing-key-damaged', 'The key of the stored secrets is damaged', {
+    facts: { path, bytes: key.length, expected: keyBytes },
+  });
 }
 
 export class Sealer {

@@ -7,9 +7,9 @@ import {
   type PolicyRules,
   type Route,
 } from '../api/index.ts';
-import type { Accounts } from './accounts.ts';
 import type { Authenticator } from './authenticate/authenticator.ts';
 import { callerFrom, type IdentityCaller } from './caller.ts';
+import type { Contexts } from './contexts.ts';
 import type { IdentityCore } from './core.ts';
 import type { Directories } from './directory/directories.ts';
 import { identityFailures } from './failures.ts';
@@ -52,17 +52,17 @@ export interface IdentityParts {
   readonly core: IdentityCore;
   readonly tokens: Tokens;
   readonly authenticator: Authenticator;
-  readonly accounts: Accounts;
+  readonly contexts: Contexts;
   readonly federated: FederatedLogIns;
   readonly directories: Directories;
 }
 
 export function identityRoutes(parts: IdentityParts): Route<IdentityCaller>[] {
-  const { core, tokens, authenticator, accounts, federated, directories } = parts;
+  const { core, tokens, authenticator, contexts, federated, directories } = parts;
   return [
     ...discoveryRoutes(),
     ...tokenRoutes(core, tokens, authenticator),
-    ...signatureTokenRoutes(core, tokens, accounts),
+    ...signatureTokenRoutes(core, tokens, contexts),
     ...domainRoutes(core),
     ...projectRoutes(core),
     ...userRoutes(core, authenticator, directories),

@@ -4,10 +4,11 @@
  */
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
-import type { Contexts, ScopeInfo } from './contexts.ts';
+import type { Contexts } from './contexts.ts';
 import type { IdentityCore } from './core.ts';
+import type { ScopeInfo } from './rules/context.ts';
 import type { TokenScope } from './tokens/claims.ts';
-import type { TokenInfo } from './tokens/tokens.ts';
+import type { TokenInfo } from './tokens/signed-tokens.ts';
 
 const StandingSchema = Type.Object({
   userId: Type.String(),

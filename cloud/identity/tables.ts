@@ -284,7 +284,11 @@ export type DirectoryUserRow = { user_id: string; external_id: string };
 /** One row: raised by every change, so that other processes notice. */
 export type EpochRow = { id: number; epoch: number };
 
+/** Written by triggers: the change that reached `epoch` touched the rows of this kind and key (`facts/facts.ts`). */
+export type ChangeRow = { kind: string; row_key: string; epoch: number };
+
 export type IdentityTables = {
+  identity_change: ChangeRow;
   identity_project: ProjectRow;
   identity_user: UserRow;
   identity_password: PasswordRow;

@@ -204,5 +204,9 @@ export function renderFailure(error: unknown): Reply {
       headers: { 'Content-Type': 'text/plain', ...error.headers },
       body: error.text,
     };
-  return page(statusOf(error), error instanceof SwiftRefusal ? error.headers : {});
+  const status = statusOf(error);
+  return page(status, {
+    ...(status === 503 ? { 'Retry-After': '1' } : {}),
+    ...(error instanceof SwiftRefusal ? error.headers : {}),
+  });
 }

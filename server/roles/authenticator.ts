@@ -1,11 +1,45 @@
 /** Identity as the object front door asks for it. */
-import { type Context, type Identity as IdentityRoom, mayRequest } from '#cloud/identity';
+import {
+  type Context,
+  IdentityFollower,
+  type IdentitySource,
+  mayRequest,
+  type ObjectIdentity,
+} from '#cloud/identity/follower';
+import { systemClock, systemDisk, type Undo } from '#common';
+import type { DataFolder } from '#membership/data-folder';
 import type { Authenticator, Identity } from '#proxy';
+import type { RoleContext } from './context.ts';
 
 /** Administrators of the whole cloud: the `admin` role on the system or on the project of this name. */
 const cloudProject = 'admin';
 
-export function adaptIdentity(room: IdentityRoom): Authenticator {
+/** The control plane writes these files, and the data plane reads them. */
+export const identityFiles = (folder: DataFolder) => ({
+  path: folder.path('state', 'identity.copy'),
+  sealingKeyPath: folder.path('secrets', 'sealing.key'),
+});
+
+/** The data plane's authenticator, which answers from its copy of identity. */
+export function followIdentity(
+  folder: DataFolder,
+  source: () => IdentitySource,
+  { settings, random, log }: RoleContext,
+  opened: Undo,
+): { readonly authenticator: Authenticator; changed(): Promise<void> } {
+  const follower = new IdentityFollower({
+    ...{ ...identityFiles(folder), source, random, log, disk: systemDisk, clock: systemClock },
+    verifiedMax: settings.identity.verifiedTokensMax,
+    isShared: settings.state.url !== '',
+  });
+  opened.add(() => follower.close());
+  return {
+    authenticator: { ...adaptIdentity(follower), isCurrent: () => follower.isCurrent() },
+    changed: () => follower.changed(),
+  };
+}
+
+export function adaptIdentity(room: ObjectIdentity): Authenticator {
   return {
     async authenticatePassword(projectUser, key) {
       const issued = await room.authenticatePassword(projectUser, key);

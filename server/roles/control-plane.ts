@@ -10,7 +10,6 @@ import { addressOf } from '../ports.ts';
 import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
 import type { Place } from '../start-check.ts';
-import { adaptIdentity } from './authenticator.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
 import { operationCalls } from './calls/operation-calls.ts';
@@ -55,7 +54,12 @@ export async function openControlPlane(
   const { settings, log } = context;
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
-  const controller = await openController(folder, context, catalogAt(published), opened);
+  const controller = await openController(
+    folder,
+    context,
+    { catalog: catalogAt(published), identityChanged: () => data.identityChanged() },
+    opened,
+  );
   const { identity, state } = controller;
   const common = { state, clock: systemClock, log };
   followStoredBytes({ ...common, identity, objects }, opened);
@@ -85,7 +89,7 @@ export async function openControlPlane(
   return {
     control: {
       calls,
-      authenticator: adaptIdentity(identity),
+      ...identity.source,
       findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
       serviceProject: () => serviceProject(identity),
       isDiskAt: async (host, disk) =>

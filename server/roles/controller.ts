@@ -49,6 +49,7 @@ import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
 import { computeMigrations } from '#compute-hooks/migrations';
 import type { DataFolder } from '#membership/data-folder';
 import { readPolicies } from '../policy-file.ts';
+import { identityFiles } from './authenticator.ts';
 import type { RoleContext } from './context.ts';
 import { type SignalTaker, signalsOf } from './hosts/signals.ts';
 
@@ -92,10 +93,16 @@ export interface Controller {
   onOperation(observer: (operation: Operation) => void): void;
 }
 
+export interface ControllerParts {
+  readonly catalog: readonly CatalogEntry[];
+  /** Tells the data plane that its copy of identity has changed. */
+  readonly identityChanged: () => Promise<void>;
+}
+
 export async function openController(
   folder: DataFolder,
   context: RoleContext,
-  catalog: readonly CatalogEntry[],
+  { catalog, identityChanged }: ControllerParts,
   opened: Undo,
 ): Promise<Controller> {
   const { settings, random, metrics } = context;
@@ -127,16 +134,14 @@ export async function openController(
     ...common,
   });
   opened.add(() => state.close());
-  const sealingKey = await ensureSealingKey(
-    systemDisk,
-    folder.path('secrets', 'sealing.key'),
-    random,
-  );
+  const { path: copyPath, sealingKeyPath } = identityFiles(folder);
+  const sealingKey = await ensureSealingKey(systemDisk, sealingKeyPath, random);
   const events = new Events(state, systemClock, random);
   const identity = await createIdentity({
     state,
     notify: (transaction, event) => events.emit(transaction, event),
     sealingKey,
+    copy: { disk: systemDisk, path: copyPath, changed: identityChanged },
     settings: settings.identity,
     random,
     clock: systemClock,

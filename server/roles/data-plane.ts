@@ -2,6 +2,7 @@
  * The data plane: the cluster over the devices, the replicator, objects with S3 and Swift, and volumes with NBD.
  * It imports nothing of the control plane, and reaches it only through `ControlPlane`.
  */
+
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { type Cluster, createCluster } from '#cluster';
@@ -25,6 +26,7 @@ import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
 import { listenAdmin } from './admin-listener.ts';
+import { followIdentity } from './authenticator.ts';
 import { containerCalls, startContainerWork } from './calls/container-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
 import { admit, nodeCalls } from './calls/node-calls.ts';
@@ -58,7 +60,7 @@ export interface DataPlaneParts {
 export interface OpenedDataPlane {
   readonly data: DataPlane;
   /** S3 and Swift. */
-  listenForObjects(authenticator: ControlPlane['authenticator']): Promise<void>;
+  listenForObjects(): Promise<void>;
   /** NBD. */
   listenForVolumes(): Promise<void>;
   /** The admin listener and the control socket; then a ring change continues. */
@@ -138,6 +140,7 @@ export async function openDataPlane(
     }),
   };
   const traffic = new TrafficCounts();
+  const { authenticator, changed } = followIdentity(folder, control, context, opened);
   let doors: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
     assert(doors !== undefined, 'S3 and Swift listen before the API port does');
@@ -154,9 +157,10 @@ export async function openDataPlane(
         admit: (socket) => admit(socket, nodeParts),
       },
       peerWork: links.work,
+      identityChanged: changed,
       takeTraffic: async () => traffic.take(),
     },
-    listenForObjects: async (authenticator) => {
+    listenForObjects: async () => {
       const stored = (account: string) => control().stored(account);
       const served = { objects, authenticator, stored, traffic };
       doors = await listenForObjects({ place, salt, tls, served }, context, opened);

@@ -34,7 +34,7 @@ export async function openFront(
   const dataPlane = await openDataPlane(parts, started, context, opened);
   const controlPlane = await openControlPlane(parts, dataPlane.data, context, opened);
   control = controlPlane.control;
-  await dataPlane.listenForObjects(control.authenticator);
+  await dataPlane.listenForObjects();
   await controlPlane.openServices();
   await dataPlane.listenForVolumes();
   await controlPlane.listen();

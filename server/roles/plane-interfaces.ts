@@ -1,11 +1,13 @@
 /** What passes between the data plane and the control plane: one interface in each direction. */
+
 import type { TLSSocket } from 'node:tls';
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { Door } from '#cloud/api';
+import type { IdentitySource } from '#cloud/identity/follower';
 import type { Tables } from '#cluster';
 import type { PeerWork } from '#membership/peer-work';
 import type { ObjectService } from '#objects';
-import type { Authenticator, TrafficByContainer } from '#proxy';
+import type { TrafficByContainer } from '#proxy';
 import type { CloudStatus, Endpoints, Lack, ServiceLine } from '../cloud-types.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import type { Gateway } from './gateway.ts';
@@ -31,14 +33,15 @@ export interface DataPlane {
   readonly peerWork: Pick<PeerWork, 'follow'>;
   /** The data plane's calls of the control socket. */
   readonly calls: ControlCalls;
+  /** The copy of identity has changed on disk. Resolves when the change is in force. */
+  identityChanged(): Promise<void>;
   /** The object traffic counted since the last call. */
   takeTraffic(): Promise<TrafficByContainer>;
   status(): Promise<CloudStatus>;
 }
 
 /** What the data plane asks of the control plane. */
-export interface ControlPlane {
-  readonly authenticator: Authenticator;
+export interface ControlPlane extends IdentitySource {
   /** The control plane's calls of the control socket. */
   readonly calls: ControlCalls;
   /** The key of an encrypted volume; undefined if the key manager has none with this id. */

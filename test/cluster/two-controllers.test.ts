@@ -42,7 +42,12 @@ async function open(name: string): Promise<Controller> {
     metrics: createMetrics(),
     work: new WorkHealth(silentLogger.child({}), systemClock),
   };
-  const controller = await openController(folder, context, [], opened);
+  const controller = await openController(
+    folder,
+    context,
+    { catalog: [], identityChanged: async () => {} },
+    opened,
+  );
   controller.operations.add([sampleWorkflow, childWorkflow]);
   // There is no store to compare the database with.
   controller.operations.restore.markChecked();

@@ -14,12 +14,14 @@ import type { Directories } from '../directory/directories.ts';
 import { identityFailure } from '../failures.ts';
 import { factorRulesOf } from '../resources/actors/user-options.ts';
 import { users } from '../resources/actors/users.ts';
-import { secretOf } from '../resources/credentials/credentials.ts';
-import { consumeTrust, findUsableTrust } from '../resources/roles/trust-rows.ts';
+import { consumeTrust } from '../resources/roles/trust-rows.ts';
+import { secretOf } from '../rules/s3-keys.ts';
+import { findUsableTrust } from '../rules/trusts.ts';
 import type { UserRow } from '../tables.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
 import { isStandIn } from '../tokens/lent-tokens.ts';
-import type { TokenInfo, Tokens } from '../tokens/tokens.ts';
+import type { TokenInfo } from '../tokens/signed-tokens.ts';
+import type { Tokens } from '../tokens/tokens.ts';
 import { PasswordProofs } from './passwords.ts';
 import { openReceipt, type Receipt, sealReceipt } from './receipts.ts';
 import {
@@ -165,7 +167,7 @@ export class Authenticator {
 
   /** Only the trustee gets a token by a trust; whoever else asks learns nothing of it. */
   private async issueByTrust(proven: Proven, trustId: string): Promise<Issued | undefined> {
-    const trust = await findUsableTrust(this.core, this.core.db, trustId);
+    const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.nowUs());
     if (trust === undefined || trust.trustee_user_id !== proven.userId) return undefined;
     if (proven.applicationCredential !== undefined) return undefined;
     const issued = await this.tokens.issue({

@@ -1,9 +1,11 @@
 /** Identity's migrations in order. */
+
 import type { RoomMigrations } from '#cloud/state';
 import { createIdentityTables } from './0001-identity.ts';
 import { createDelegationTables } from './0002-delegation-and-federation.ts';
 import { createDirectoryUsers } from './0003-directory-users.ts';
 import { addOrderOfRules } from './0004-order-of-rules.ts';
+import { createChangeLog } from './0005-change-log.ts';
 
 export const identityMigrations: RoomMigrations = {
   room: 'identity',
@@ -12,5 +14,6 @@ export const identityMigrations: RoomMigrations = {
     { number: 2, name: 'delegation-and-federation', apply: createDelegationTables },
     { number: 3, name: 'directory-users', apply: createDirectoryUsers },
     { number: 4, name: 'order-of-rules', apply: addOrderOfRules },
+    { number: 5, name: 'change-log', apply: createChangeLog },
   ],
 };

@@ -1,5 +1,7 @@
-/** Whether the access rules of an application credential allow a request. Pure. */
-import type { AccessRule, Context } from '../contexts.ts';
+/** Whether the access rules of an application credential allow a request. */
+
+import { type Fact, type Facts, idsIn } from '../facts/facts.ts';
+import type { AccessRule, Context } from './context.ts';
 import { matchesPath } from './path-pattern.ts';
 
 /** A request as rules speak of it: the type of the service, and the path without its prefix. */
@@ -11,6 +13,17 @@ export interface ServiceRequest {
 
 /** No rule matches a longer path. The longest object name in the longest container name, percent-encoded, is shorter. */
 const pathLengthMax = 4_096;
+
+/** A credential's rules in the order in which they were given; undefined if it is not confined. */
+export async function rulesOf(
+  facts: Facts,
+  credential: Pick<Fact<'application_credential'>, 'access_rules'>,
+): Promise<AccessRule[] | undefined> {
+  if (credential.access_rules === null) return undefined;
+  const ids = idsIn(credential.access_rules);
+  const rules = await facts.find('access_rule', ids);
+  return rules.sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
+}
 
 /** Whether a token may be used for a request: always, unless its application credential has rules. */
 export function mayRequest(

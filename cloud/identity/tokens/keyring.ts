@@ -3,7 +3,7 @@
  * meets a token of a key it does not know looks into the state once, so rotation logs nobody out, in any process.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import type { Kysely } from 'kysely';
+import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure, type Random } from '#common';
 import type { Sealer } from '../sealing.ts';
 import type { IdentityTables, TokenKeyRow } from '../tables.ts';
@@ -46,20 +46,14 @@ export class Keyring {
     this.options = options;
   }
 
-  /** Loads the keys; makes the first one, and the next one when the present is old. */
-  async open(): Promise<void> {
-    await this.reload();
-    if (this.isOld()) await this.rotate();
-  }
-
   isOld(): boolean {
     const ageUs = this.options.clock.nowUs() - (this.signing?.createdAtUs ?? 0);
     return this.signing === undefined || ageUs > this.options.keyLifetimeS * 1e6;
   }
 
-  /** Starts signing with a new key; the old ones verify until the last token they signed has expired. */
-  async rotate(): Promise<void> {
-    const { db, clock, random, sealer } = this.options;
+  /** Inside a change: stores the key that signs from the next `reload` on. The old ones verify until their last token has expired. */
+  async rotate(transaction: Transaction<IdentityTables>): Promise<void> {
+    const { clock, random, sealer } = this.options;
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const kid = random.bytes(9).toString('base64url');
     const nowUs = clock.nowUs();
@@ -73,20 +67,17 @@ export class Keyring {
       created_at_us: nowUs,
       retired_at_us: null,
     };
-    await db.transaction().execute(async (transaction) => {
-      const expired = nowUs - this.options.tokenLifetimeS * 1e6;
-      await transaction
-        .deleteFrom('identity_token_key')
-        .where('retired_at_us', '<', expired)
-        .execute();
-      await transaction
-        .updateTable('identity_token_key')
-        .set({ retired_at_us: nowUs })
-        .where('retired_at_us', 'is', null)
-        .execute();
-      await transaction.insertInto('identity_token_key').values(row).execute();
-    });
-    await this.reload();
+    const expired = nowUs - this.options.tokenLifetimeS * 1e6;
+    await transaction
+      .deleteFrom('identity_token_key')
+      .where('retired_at_us', '<', expired)
+      .execute();
+    await transaction
+      .updateTable('identity_token_key')
+      .set({ retired_at_us: nowUs })
+      .where('retired_at_us', 'is', null)
+      .execute();
+    await transaction.insertInto('identity_token_key').values(row).execute();
   }
 
   sign(claims: TokenClaims): string {

@@ -10,7 +10,7 @@ import { LRUCache } from 'lru-cache';
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
 import { readStanding, type Standing } from '../standing.ts';
-import type { TokenInfo } from './tokens.ts';
+import { lentPrefix, type TokenInfo } from './signed-tokens.ts';
 
 interface Lent {
   readonly standing: Standing;
@@ -19,7 +19,6 @@ interface Lent {
   readonly expiresAtUs: number;
 }
 
-const prefix = 'lent.';
 const method = 'delegation';
 const memberRoles = ['member', 'reader'];
 
@@ -44,7 +43,7 @@ export class LentTokens {
   async tokenOf(delegation: string): Promise<string | undefined> {
     const standing = readStanding(delegation);
     const digest = createHmac('sha256', this.secret).update(delegation).digest('base64url');
-    const token = prefix + digest;
+    const token = lentPrefix + digest;
     const nowUs = this.core.clock.nowUs();
     const { applicationCredentialId, trustId } = standing;
     // A password that was changed ends what it was good for; other credentials outlive it, and what they are good for does, too.
@@ -59,7 +58,7 @@ export class LentTokens {
   }
 
   isOne(token: string): boolean {
-    return token.startsWith(prefix);
+    return token.startsWith(lentPrefix);
   }
 
   async validate(token: string): Promise<TokenInfo | undefined> {

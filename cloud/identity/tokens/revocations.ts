@@ -1,7 +1,9 @@
 /** What was revoked: rows in the state, and the same in memory, where every validation looks. */
+
 import type { Kysely, Transaction } from 'kysely';
 import { type Random, randomUuid } from '#common';
-import type { IdentityTables, RevocationRow } from '../tables.ts';
+import type { Fact } from '../facts/facts.ts';
+import type { IdentityTables } from '../tables.ts';
 import type { TokenClaims } from './claims.ts';
 
 export type Revocation =
@@ -57,7 +59,7 @@ export class Revocations {
     return cutoffUs !== undefined && claims.issuedAtUs <= cutoffUs;
   }
 
-  private remember(row: RevocationRow): void {
+  remember(row: Fact<'revocation'>): void {
     if (row.audit_id !== null) this.auditIds.add(row.audit_id);
     if (row.audit_chain_id !== null) this.chainIds.add(row.audit_chain_id);
     if (row.user_id !== null && row.issued_before_us !== null) {

@@ -1,18 +1,10 @@
-/** Issues and validates tokens. Validation is local: a signature (or the memory of having checked it), then the context. */
-import { LRUCache } from 'lru-cache';
-import type { Context, Contexts } from '../contexts.ts';
+/** Issues and validates tokens, signed and lent ones. */
+
+import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
 import type { FederatedClaims, TokenClaims, TokenScope } from './claims.ts';
 import { LentTokens } from './lent-tokens.ts';
-
-/** A valid token and what it stands for now. */
-export interface TokenInfo extends Context {
-  readonly methods: readonly string[];
-  readonly auditIds: readonly [string, string];
-  readonly issuedAtUs: number;
-  readonly expiresAtUs: number;
-  readonly federated: FederatedClaims | undefined;
-}
+import { infoOf, SignedTokens, type TokenInfo } from './signed-tokens.ts';
 
 export interface IssueRequest {
   readonly userId: string;
@@ -32,15 +24,17 @@ export class Tokens {
   private readonly contexts: Contexts;
   /** Those that services of this process have, to act for users. */
   readonly lent: LentTokens;
-  /** Tokens whose signature was checked. Only genuine ones get in, so forgeries cannot push them out. */
-  private readonly verified: LRUCache<string, TokenClaims> | undefined;
+  private readonly signed: SignedTokens;
 
   constructor(core: IdentityCore, contexts: Contexts) {
     this.core = core;
     this.contexts = contexts;
     this.lent = new LentTokens(core, contexts);
-    const max = core.settings.verifiedTokensMax;
-    this.verified = max === 0 ? undefined : new LRUCache({ max });
+    this.signed = new SignedTokens({
+      ...{ contexts, clock: core.clock, revocations: core.revocations },
+      verify: (token) => core.keyring.verify(token),
+      verifiedMax: core.settings.verifiedTokensMax,
+    });
   }
 
   /** Nothing when the user may not have this scope. */
@@ -75,22 +69,6 @@ export class Tokens {
    */
   async validate(token: string, graceS = 0): Promise<TokenInfo | undefined> {
     if (this.lent.isOne(token)) return this.lent.validate(token);
-    const claims = this.verified?.get(token) ?? (await this.verify(token));
-    if (claims === undefined) return undefined;
-    const endUs = claims.expiresAtUs + graceS * 1e6;
-    if (endUs <= this.core.clock.nowUs() || this.core.revocations.covers(claims)) return undefined;
-    const context = await this.contexts.resolve(claims);
-    return context === undefined ? undefined : infoOf(claims, context);
+    return this.signed.validate(token, graceS);
   }
-
-  private async verify(token: string): Promise<TokenClaims | undefined> {
-    const claims = await this.core.keyring.verify(token);
-    if (claims !== undefined) this.verified?.set(token, claims);
-    return claims;
-  }
-}
-
-function infoOf(claims: TokenClaims, context: Context): TokenInfo {
-  const { methods, auditIds, issuedAtUs, expiresAtUs, federated } = claims;
-  return { ...context, methods, auditIds, issuedAtUs, expiresAtUs, federated };
 }

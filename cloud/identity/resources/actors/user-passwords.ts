@@ -16,22 +16,6 @@ export const passwordsOf = (db: Db, userId: string): Promise<PasswordRow[]> =>
     .orderBy('created_at_us', 'desc')
     .execute();
 
-/** When each user's password ends; users whose password never ends are not among them. */
-export async function expiriesOf(
-  db: Db,
-  userIds: readonly string[],
-): Promise<ReadonlyMap<string, number>> {
-  if (userIds.length === 0) return new Map();
-  const rows = await db
-    .selectFrom('identity_password')
-    .select(['user_id', 'expires_at_us', 'created_at_us'])
-    .where('user_id', 'in', [...userIds])
-    .orderBy('created_at_us', 'asc')
-    .execute();
-  const newest = new Map(rows.map((row) => [row.user_id, row.expires_at_us]));
-  return new Map([...newest].flatMap(([id, us]) => (us === null ? [] : [[id, us] as const])));
-}
-
 /** Refuses a password that an operator's expression does not match. */
 export function refuseWeak(core: IdentityCore, password: string): void {
   const { passwordRegex, passwordRegexDescription } = core.settings;

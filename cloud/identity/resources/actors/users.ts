@@ -14,7 +14,8 @@ import {
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import type { Directories } from '../../directory/directories.ts';
 import { identityFailure } from '../../failures.ts';
-import { targetsOfUser } from '../../roles.ts';
+import { targetsOfUser } from '../../project-tree.ts';
+import { expiriesOf } from '../../rules/context.ts';
 import type { UserRow } from '../../tables.ts';
 import { isoTime, parseIsoTime } from '../../times.ts';
 import { collectionRoutes } from '../collection.ts';
@@ -29,7 +30,7 @@ import { rowsOf } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { federatedOf, linkFederated } from './federated-users.ts';
 import { isInactive, userOptions } from './user-options.ts';
-import { expiriesOf, refuseOwnChange, refuseWeak, setPassword } from './user-passwords.ts';
+import { refuseOwnChange, refuseWeak, setPassword } from './user-passwords.ts';
 
 export const users = rowsOf('identity_user', 'user');
 
@@ -90,7 +91,7 @@ const userView =
 /** What other tables know of users: when their passwords end, and who vouches for them. */
 async function enrichUsers(core: IdentityCore, views: readonly View[]): Promise<View[]> {
   const ids = views.map((view) => String(view.id));
-  const expiries = await expiriesOf(core.db, ids);
+  const expiries = await expiriesOf(core.facts, ids);
   const federated = await federatedOf(core.db, ids);
   return views.map((view) => {
     const id = String(view.id);

@@ -1,10 +1,12 @@
 /** Access rules: which requests, to which service, an application credential is good for. */
+
 import type { ApiRequest, Caller, Route } from '../../../api/index.ts';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
-import type { AccessRule } from '../../contexts.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure, notFound } from '../../failures.ts';
-import type { AccessRuleRow, ApplicationCredentialRow } from '../../tables.ts';
+import { rulesOf } from '../../rules/access-rules.ts';
+import type { AccessRuleRow } from '../../tables.ts';
 import { findUser } from '../actors/users.ts';
 import { refuseDelegation } from '../roles/delegation.ts';
 import { rowsOf } from '../rows.ts';
@@ -70,24 +72,6 @@ async function nextPlace(transaction: Tx, userId: string): Promise<number> {
     .limit(1)
     .executeTakeFirst();
   return (last?.place ?? 0) + 1;
-}
-
-/** The rules of a credential; nothing when it is good for everything. */
-export async function rulesOf(
-  db: Db,
-  credential: Pick<ApplicationCredentialRow, 'access_rules'>,
-): Promise<AccessRule[] | undefined> {
-  if (credential.access_rules === null) return undefined;
-  const ids: unknown = JSON.parse(credential.access_rules);
-  const known = Array.isArray(ids) ? ids.filter((id) => typeof id === 'string') : [];
-  if (known.length === 0) return [];
-  const rows = await db
-    .selectFrom('identity_access_rule')
-    .selectAll()
-    .where('id', 'in', known)
-    .execute();
-  // In the order in which they were given.
-  return rows.map(ruleView).sort((a, b) => known.indexOf(a.id) - known.indexOf(b.id));
 }
 
 export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -164,7 +148,7 @@ async function refuseUsed(transaction: Tx, rule: AccessRuleRow): Promise<void> {
     .where('access_rules', 'is not', null)
     .execute();
   for (const credential of credentials) {
-    const held = await rulesOf(transaction, credential);
+    const held = await rulesOf(factsIn(transaction), credential);
     if (held?.some((one) => one.id === rule.id) === true)
       throw identityFailure('forbidden', {
         why: `Could not delete access rule ${rule.id}: Access rule in use.`,

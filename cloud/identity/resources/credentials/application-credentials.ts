@@ -1,11 +1,14 @@
 /** Application credentials: a secret that stands for a user in one project, with some of the user's roles there. */
+
 import Type from 'typebox';
 import type { Route } from '../../../api/index.ts';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
-import type { AccessRule } from '../../contexts.ts';
 import type { Db, IdentityCore } from '../../core.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
-import type { RoleRef } from '../../roles.ts';
+import { rulesOf } from '../../rules/access-rules.ts';
+import type { AccessRule } from '../../rules/context.ts';
+import type { RoleRef } from '../../rules/roles.ts';
 import type { ApplicationCredentialRow } from '../../tables.ts';
 import { isoTime, parseIsoTime } from '../../times.ts';
 import { findUser } from '../actors/users.ts';
@@ -13,7 +16,7 @@ import * as fields from '../fields.ts';
 import { onDuplicate } from '../removal.ts';
 import { refuseDelegation } from '../roles/delegation.ts';
 import { found, linked, listReply, type View } from '../views.ts';
-import { ensureRules, rulesOf } from './access-rules.ts';
+import { ensureRules } from './access-rules.ts';
 
 const createBody = Type.Object({
   application_credential: Type.Object({
@@ -65,7 +68,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
     linked(
       request,
       `users/${row.user_id}/application_credentials`,
-      view(row, await rolesOf(db, row), await rulesOf(db, row)),
+      view(row, await rolesOf(db, row), await rulesOf(factsIn(db), row)),
     );
 
   return [

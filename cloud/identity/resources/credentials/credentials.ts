@@ -1,5 +1,5 @@
 /** Credentials of users: EC2 key pairs (which are the S3 keys), and others as opaque blobs, sealed at rest. */
-import { createHash } from 'node:crypto';
+
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Random } from '#common';
@@ -7,6 +7,14 @@ import type { Route } from '../../../api/index.ts';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
+import {
+  credentialIdOf,
+  type KeyPair,
+  pairIn,
+  purposeOf,
+  type StoredKeyPair,
+  secretOf,
+} from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
@@ -15,17 +23,6 @@ import { onDuplicate } from '../removal.ts';
 import { isDelegated } from '../roles/delegation.ts';
 import { rowsOf } from '../rows.ts';
 import { found, linked, listReply, readPage, type View } from '../views.ts';
-
-export interface KeyPair {
-  readonly accessKey: string;
-  readonly secretKey: string;
-}
-
-/** What a key pair's blob holds. */
-export interface StoredKeyPair extends KeyPair {
-  /** The application credential that made it, and whose limits it keeps. */
-  readonly applicationCredentialId: string | undefined;
-}
 
 const upper = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const alphanumeric = `${upper}abcdefghijklmnopqrstuvwxyz`;
@@ -37,11 +34,6 @@ const pick = (random: Random, from: string, count: number) =>
 export function newKeyPair(random: Random): KeyPair {
   return { accessKey: pick(random, upper, 20), secretKey: pick(random, alphanumeric, 40) };
 }
-
-export const credentialIdOf = (accessKey: string) =>
-  createHash('sha256').update(accessKey).digest('hex');
-
-const purposeOf = (id: string) => `credential ${id}`;
 
 export async function insertKeyPair(
   core: IdentityCore,
@@ -70,15 +62,6 @@ export async function insertKeyPair(
     transaction.insertInto('identity_credential').values(row).execute(),
   );
   return row;
-}
-
-/** What a credential holds, opened. */
-export const secretOf = (core: IdentityCore, row: CredentialRow): string =>
-  core.sealer.open(purposeOf(row.id), row.sealed_blob);
-
-/** The pair in an EC2 credential; nothing when its blob is not one. */
-export function keyPairOf(core: IdentityCore, row: CredentialRow): StoredKeyPair | undefined {
-  return pairIn(secretOf(core, row));
 }
 
 /** The EC2 credential with an access key, whoever's it is. */
@@ -128,25 +111,6 @@ export function refuseRestricted(request: Request): void {
     throw identityFailure('forbidden', {
       why: 'A restricted application credential cannot manage credentials.',
     });
-}
-
-function pairIn(blob: string): StoredKeyPair | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(blob);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const accessKey: unknown = Reflect.get(value, 'access');
-  const secretKey: unknown = Reflect.get(value, 'secret');
-  const bound: unknown = Reflect.get(value, 'app_cred_id');
-  if (typeof accessKey !== 'string' || typeof secretKey !== 'string') return undefined;
-  if (accessKey === '' || secretKey === '') return undefined;
-  // A binding that cannot be read binds to nothing that exists, rather than to nothing at all.
-  const applicationCredentialId = bound === undefined || bound === null ? undefined : String(bound);
-  return { accessKey, secretKey, applicationCredentialId };
 }
 
 const credentials = rowsOf('identity_credential', 'credential');

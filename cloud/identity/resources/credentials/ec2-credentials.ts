@@ -1,8 +1,10 @@
 /** EC2 key pairs of users (OS-EC2), which are the S3 keys. */
+
 import Type from 'typebox';
 import type { Route } from '../../../api/index.ts';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
+import { keyPairOf } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
 import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
@@ -12,7 +14,6 @@ import {
   delegatorOf,
   findByAccessKey,
   insertKeyPair,
-  keyPairOf,
   newKeyPair,
   refuseDelegated,
   refuseRestricted,

@@ -5,11 +5,12 @@
 import { createHash, createHmac } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import type { Route } from '../../../api/index.ts';
-import type { Accounts, S3Access } from '../../accounts.ts';
 import { sameSecret } from '../../authenticate/authenticator.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
+import type { Contexts } from '../../contexts.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
+import { findS3Access, type S3Access } from '../../rules/s3-keys.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { tokenView } from '../tokens/token-view.ts';
 
@@ -34,7 +35,7 @@ type Ec2Credentials = Static<typeof ec2Credentials>;
 export function signatureTokenRoutes(
   core: IdentityCore,
   tokens: Tokens,
-  accounts: Accounts,
+  contexts: Contexts,
 ): Route<IdentityCaller>[] {
   const issueFor = async (key: S3Access | undefined, genuine: boolean) => {
     if (key === undefined || !genuine || key.scope.kind !== 'project')
@@ -58,7 +59,7 @@ export function signatureTokenRoutes(
       body: Type.Object({ credentials: s3Credentials }),
       handle: async (request) => {
         const { credentials } = request.body;
-        const key = await accounts.s3Access(credentials.access);
+        const key = await findS3Access(core, contexts, credentials.access);
         const text = Buffer.from(credentials.token, 'base64');
         const expected = key === undefined ? undefined : signatureOf(text, key.secretKey);
         const genuine = expected !== undefined && sameSecret(credentials.signature, expected);
@@ -81,7 +82,7 @@ export function signatureTokenRoutes(
             detail: "'credentials' is a required property",
           });
         refuseOld(core, credentials);
-        const key = await accounts.s3Access(credentials.access);
+        const key = await findS3Access(core, contexts, credentials.access);
         const genuine = key !== undefined && isGenuine(credentials, key.secretKey);
         const { token, view } = await issueFor(key, genuine);
         return { body: { token: view }, headers: { 'X-Subject-Token': token } };

@@ -2,7 +2,7 @@
 import { callerOf, type Request } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
-import { descendantsOf, lineageOf, targetsOfUser } from '../../roles.ts';
+import { descendantsOf, lineageOf, targetsOfUser } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import { limitViewsOf } from '../limits/limits.ts';
 import { linked, type View } from '../views.ts';

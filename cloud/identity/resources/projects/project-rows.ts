@@ -2,7 +2,7 @@
 import type { PolicyTarget } from '../../../api/index.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
-import { lineageOf } from '../../roles.ts';
+import { lineageOf } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions } from '../options.ts';

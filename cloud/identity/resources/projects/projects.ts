@@ -6,7 +6,7 @@ import type { PolicyTarget, Route } from '../../../api/index.ts';
 import { callerOf, domainOf, type IdentityCaller, type Request } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
-import { descendantsOf, lineageOf } from '../../roles.ts';
+import { descendantsOf, lineageOf } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';

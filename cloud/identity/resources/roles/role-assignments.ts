@@ -1,9 +1,12 @@
 /** Listing role assignments, as they were made or as they take effect. */
+
 import type { Route } from '../../../api/index.ts';
 import { domainOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
-import { descendantsOf, expandImplied } from '../../roles.ts';
+import { descendantsOf } from '../../project-tree.ts';
+import { expandImplied } from '../../rules/roles.ts';
 import type { AssignmentRow } from '../../tables.ts';
 import { findProject } from '../projects/project-rows.ts';
 import type { View } from '../views.ts';
@@ -174,7 +177,7 @@ async function implied(core: IdentityCore, effects: readonly Effect[]): Promise<
   const result = new Map<string, Effect>();
   for (const effect of effects) {
     const roles =
-      expansions.get(effect.role_id) ?? (await expandImplied(core.db, [effect.role_id]));
+      expansions.get(effect.role_id) ?? (await expandImplied(factsIn(core.db), [effect.role_id]));
     expansions.set(effect.role_id, roles);
     for (const role of roles) {
       const made =

@@ -1,11 +1,14 @@
 /** What a trust may say: its fields, and that what is handed on is never more than what was given. */
+
 import Type, { type Static } from 'typebox';
 import type { Db, IdentityCore } from '../../core.ts';
+import type { Fact } from '../../facts/facts.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
+import { pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
 import { parseIsoTime } from '../../times.ts';
 import * as fields from '../fields.ts';
-import { pedigreeOf, roleIdsOf } from './trust-rows.ts';
 
 export const given = Type.Object({
   trustor_user_id: Type.String({ minLength: 1, maxLength: 64 }),
@@ -36,7 +39,7 @@ type Terms = Pick<TrustRow, 'expires_at_us' | 'remaining_uses' | 'redelegation_c
 export async function termsOf(
   core: IdentityCore,
   trust: Given,
-  parent: TrustRow | undefined,
+  parent: Fact<'trust'> | undefined,
   roleIds: readonly string[],
   db: Db,
 ): Promise<Terms> {
@@ -60,7 +63,7 @@ export async function termsOf(
     throw forbid(
       'Modifying "redelegation_count" upon redelegation is forbidden. Omitting this parameter is advised.',
     );
-  const pedigree = await pedigreeOf(db, parent);
+  const pedigree = await pedigreeOf(factsIn(db), parent);
   for (const above of pedigree) refuseBeyond(above, { trust, expiresUs, roleIds, max });
   return {
     expires_at_us: expiresUs ?? earliest(pedigree),
@@ -81,7 +84,7 @@ function expiryOf(core: IdentityCore, text: string | null | undefined): number |
   return us;
 }
 
-const earliest = (pedigree: readonly TrustRow[]): number | null =>
+const earliest = (pedigree: readonly Fact<'trust'>[]): number | null =>
   pedigree.reduce<number | null>((least, { expires_at_us: us }) => {
     if (us === null) return least;
     return least === null ? us : Math.min(least, us);
@@ -95,7 +98,7 @@ interface Beyond {
 }
 
 /** What is handed on is never more than what was given: not longer, not wider, not deeper, not more as oneself. */
-function refuseBeyond(above: TrustRow, { trust, expiresUs, roleIds, max }: Beyond): void {
+function refuseBeyond(above: Fact<'trust'>, { trust, expiresUs, roleIds, max }: Beyond): void {
   const depth = above.redelegation_count;
   if (depth <= 0 || depth > max)
     throw forbid(`Remaining redelegation depth of ${depth} out of allowed range of [0..${max}]`);

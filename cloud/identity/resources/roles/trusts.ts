@@ -1,9 +1,12 @@
 /** Trusts (OS-TRUST): a user lets another act in a project, with some roles, as oneself or not, for a while, so often. */
+
 import Type from 'typebox';
 import type { Route } from '../../../api/index.ts';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure, notFound } from '../../failures.ts';
+import { heldRoleIds, pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
 import { isoTime } from '../../times.ts';
 import { isStandIn } from '../../tokens/lent-tokens.ts';
@@ -12,7 +15,7 @@ import * as fields from '../fields.ts';
 import { projects } from '../projects/project-rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { roles, roleView } from './roles.ts';
-import { heldRoleIds, pedigreeOf, roleIdsOf, trusts } from './trust-rows.ts';
+import { trusts } from './trust-rows.ts';
 import { forbid, type Given, given, termsOf } from './trust-terms.ts';
 
 const known = Object.keys(given.properties);
@@ -255,9 +258,13 @@ async function refuseUnheld(core: IdentityCore, wish: Wish, db: Db): Promise<voi
   await projects.get(db, projectId);
   if (parent !== undefined && parent.project_id !== projectId)
     throw forbid('The redelegated trust is for another project.');
-  const first = parent === undefined ? undefined : (await pedigreeOf(db, parent)).at(-1);
+  const first = parent === undefined ? undefined : (await pedigreeOf(factsIn(db), parent)).at(-1);
   const trustorId = first?.trustor_user_id ?? trust.trustor_user_id;
-  const held = await heldRoleIds(db, { userId: trustorId, projectId, nowUs: core.clock.nowUs() });
+  const held = await heldRoleIds(factsIn(db), {
+    userId: trustorId,
+    projectId,
+    nowUs: core.clock.nowUs(),
+  });
   const missing = roleIds.find((id) => !held.has(id));
   if (missing !== undefined) throw notFound('role', missing);
 }

@@ -1,8 +1,9 @@
 /** A token as the API shows it. */
-import type { DomainRef } from '../../contexts.ts';
+
 import type { IdentityCore } from '../../core.ts';
+import type { DomainRef } from '../../rules/context.ts';
 import { isoTime } from '../../times.ts';
-import type { TokenInfo } from '../../tokens/tokens.ts';
+import type { TokenInfo } from '../../tokens/signed-tokens.ts';
 import { catalogFor } from '../catalog/catalog.ts';
 import { enabledServiceProviders } from '../federation/service-providers.ts';
 import type { View } from '../views.ts';

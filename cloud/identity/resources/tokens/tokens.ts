@@ -1,12 +1,16 @@
 /** Tokens over HTTP: issue, validate, revoke; and what a token gives access to. */
+
 import type { ApiReply, Route } from '../../../api/index.ts';
 import type { Authenticator, Receipted } from '../../authenticate/authenticator.ts';
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
+import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
-import { type ActorsBeside, assignmentsOfUser, targetsOfUser } from '../../roles.ts';
+import { targetsOfUser } from '../../project-tree.ts';
+import { type ActorsBeside, assignmentsOfUser } from '../../rules/roles.ts';
 import { isoTime } from '../../times.ts';
-import type { TokenInfo, Tokens } from '../../tokens/tokens.ts';
+import type { TokenInfo } from '../../tokens/signed-tokens.ts';
+import type { Tokens } from '../../tokens/tokens.ts';
 import { catalogFor } from '../catalog/catalog.ts';
 import { domainView } from '../projects/domain-rows.ts';
 import { projectView } from '../projects/project-rows.ts';
@@ -121,7 +125,11 @@ export function tokenRoutes(
       policy: 'any-token',
       handle: async (request) => {
         const { userId } = callerOf(request);
-        const assignments = await assignmentsOfUser(db, userId, groupsBeside(core, request));
+        const assignments = await assignmentsOfUser(
+          factsIn(db),
+          userId,
+          groupsBeside(core, request),
+        );
         const held = assignments.some((row) => row.target_type === 'system');
         const self = `${request.baseUrl}${request.url}`;
         return { body: { system: held ? [{ all: true }] : [], links: { self } } };

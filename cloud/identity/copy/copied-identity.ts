@@ -1,0 +1,79 @@
+/** One file of the copy in memory, and identity's rules over it. */
+import type { KeyObject } from 'node:crypto';
+import type { Clock } from '#common';
+import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
+import { type Resolver, resolveContext } from '../rules/context.ts';
+import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
+import type { Sealer } from '../sealing.ts';
+import {
+  isGenuine,
+  publicKeyOf,
+  readClaims,
+  type TokenClaims,
+  takeApart,
+} from '../tokens/claims.ts';
+import { Revocations } from '../tokens/revocations.ts';
+import { SignedTokens } from '../tokens/signed-tokens.ts';
+
+export interface CopiedIdentityParts {
+  readonly sealer: Sealer;
+  readonly clock: Clock;
+  readonly verifiedMax: number;
+}
+
+/** Nothing here waits for input or output, so no `apply` comes between the lookups of one question. */
+export class CopiedIdentity implements Facts {
+  readonly tokens: SignedTokens;
+  private readonly sealer: Sealer;
+  private readonly contexts: Resolver;
+  private readonly rows = new Map<FactKind, Map<string, readonly object[]>>();
+  private readonly revocations = new Revocations();
+  private readonly publicKeys = new WeakMap<object, KeyObject>();
+
+  constructor({ sealer, clock, verifiedMax }: CopiedIdentityParts) {
+    this.sealer = sealer;
+    this.contexts = { resolve: (question) => resolveContext(this, question, clock.nowUs()) };
+    this.tokens = new SignedTokens({
+      ...{ clock, verifiedMax, contexts: this.contexts, revocations: this.revocations },
+      verify: (token) => this.verify(token),
+    });
+  }
+
+  apply(entries: readonly FactEntry[]): void {
+    for (const [kind, key, rows] of entries) {
+      // A revocation is deleted only when the tokens that it covers have expired. It leaves memory with the next file.
+      if (kind === 'revocation') {
+        for (const row of rows) this.revocations.remember(row as Fact<'revocation'>);
+        continue;
+      }
+      const byKey = this.rows.get(kind) ?? new Map<string, readonly object[]>();
+      this.rows.set(kind, byKey);
+      if (rows.length === 0) byKey.delete(key);
+      else byKey.set(key, rows);
+    }
+  }
+
+  async find<Kind extends FactKind>(kind: Kind, keys: readonly string[]): Promise<Fact<Kind>[]> {
+    const byKey = this.rows.get(kind);
+    return [...new Set(keys)].flatMap((key) => byKey?.get(key) ?? []) as Fact<Kind>[];
+  }
+
+  s3Access(accessKey: string): Promise<S3Access | undefined> {
+    return findS3Access({ facts: this, sealer: this.sealer }, this.contexts, accessKey);
+  }
+
+  /** Whether the token names a signing key that the copy does not have. */
+  lacksKeyOf(token: string): boolean {
+    const kid = takeApart(token)?.kid;
+    return kid !== undefined && this.rows.get('token_key')?.has(kid) !== true;
+  }
+
+  private async verify(token: string): Promise<TokenClaims | undefined> {
+    const parts = takeApart(token);
+    const row = parts && (await findFact(this, 'token_key', parts.kid));
+    if (parts === undefined || row === undefined) return undefined;
+    const key = this.publicKeys.get(row) ?? publicKeyOf(JSON.parse(row.public_key));
+    this.publicKeys.set(row, key);
+    return isGenuine(parts, key) ? readClaims(parts) : undefined;
+  }
+}

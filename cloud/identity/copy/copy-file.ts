@@ -1,0 +1,121 @@
+/** The bytes of the data plane's copy of identity: a header, then encrypted records. Layout: docs/formats/identity-copy.md. */
+import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import { crc32c, type DiskFile, Failure, type Random } from '#common';
+import type { FactEntry } from '../facts/facts.ts';
+
+/**
+ * A reader answers from memory only while its last look at the file is younger than this. So this long after a
+ * write, the change is in force in every reader, even in one that was frozen and has not been told.
+ */
+export const leaseMs = 100;
+
+export interface CopyHeader {
+  /** Random; a file that is written anew gets another. */
+  readonly fileId: Buffer;
+  /** Where the last complete change ends. Bytes after it do not count. */
+  readonly end: number;
+}
+
+export const headerBytes = 40;
+export const fileIdBytes = 16;
+const magic = Buffer.from('PILEUSID');
+const version = 1;
+const nonceBytes = 12;
+const tagBytes = 16;
+const prefixBytes = 4 + nonceBytes + tagBytes;
+/** A reader parses one record without a pause. */
+const entriesPerRecord = 500;
+
+export function encodeHeader({ fileId, end }: CopyHeader): Buffer {
+  const bytes = Buffer.alloc(headerBytes);
+  magic.copy(bytes);
+  bytes.writeUInt32BE(version, 8);
+  fileId.copy(bytes, 12);
+  bytes.writeBigUInt64BE(BigInt(end), 28);
+  bytes.writeUInt32BE(crc32c(bytes.subarray(0, 36)), 36);
+  return bytes;
+}
+
+export async function readHeader(file: DiskFile): Promise<CopyHeader> {
+  const bytes = await readExactly(file, 0, headerBytes);
+  if (!bytes.subarray(0, 8).equals(magic)) throw damaged(file, 'it has the wrong magic');
+  if (bytes.readUInt32BE(8) !== version)
+    throw damaged(file, `it has version ${bytes.readUInt32BE(8)}, not ${version}`);
+  if (bytes.readUInt32BE(36) !== crc32c(bytes.subarray(0, 36)))
+    throw damaged(file, 'the checksum of its header is wrong');
+  const end = Number(bytes.readBigUInt64BE(28));
+  if (end < headerBytes || end > (await file.size())) throw damaged(file, 'it is cut short');
+  return { fileId: bytes.subarray(12, 28), end };
+}
+
+/** The records that hold `entries`, for the place `after.end` of that file. */
+export function encodeRecords(
+  entries: readonly FactEntry[],
+  after: CopyHeader,
+  { sealingKey, random }: { readonly sealingKey: Uint8Array; readonly random: Random },
+): Buffer {
+  const key = fileKey(sealingKey, after);
+  const parts: Buffer[] = [];
+  let offset = after.end;
+  for (let at = 0; at < entries.length; at += entriesPerRecord) {
+    const nonce = random.bytes(nonceBytes);
+    const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(placeOf(offset));
+    const text = JSON.stringify(entries.slice(at, at + entriesPerRecord));
+    const sealed = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()]);
+    const length = Buffer.alloc(4);
+    length.writeUInt32BE(sealed.length);
+    parts.push(length, nonce, cipher.getAuthTag(), sealed);
+    offset += prefixBytes + sealed.length;
+  }
+  return Buffer.concat(parts);
+}
+
+/** The entries from the record at `from` to the header's end. A later entry replaces an earlier one of its kind and key. */
+export async function readEntries(
+  file: DiskFile,
+  header: CopyHeader,
+  { sealingKey, from }: { readonly sealingKey: Uint8Array; readonly from: number },
+): Promise<FactEntry[]> {
+  const key = fileKey(sealingKey, header);
+  const records: FactEntry[][] = [];
+  for (let offset = from; offset < header.end; ) {
+    const prefix = await readExactly(file, offset, prefixBytes);
+    const length = prefix.readUInt32BE(0);
+    const next = offset + prefixBytes + length;
+    if (next > header.end) throw damaged(file, `the record at ${offset} is too long`);
+    const sealed = await readExactly(file, offset + prefixBytes, length);
+    const decipher = createDecipheriv('aes-256-gcm', key, prefix.subarray(4, 4 + nonceBytes));
+    decipher.setAAD(placeOf(offset)).setAuthTag(prefix.subarray(4 + nonceBytes));
+    const text = decipher.update(sealed);
+    try {
+      decipher.final();
+    } catch (cause) {
+      throw damaged(file, `the record at ${offset} does not decrypt with the sealing key`, cause);
+    }
+    // Authenticated: only a writer of this version can have made it.
+    records.push(JSON.parse(text.toString('utf8')));
+    offset = next;
+  }
+  return records.flat();
+}
+
+async function readExactly(file: DiskFile, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(length);
+  if ((await file.read(bytes, position)) < length) throw damaged(file, 'it is cut short');
+  return bytes;
+}
+
+const fileKey = (sealingKey: Uint8Array, { fileId }: CopyHeader) =>
+  Buffer.from(hkdfSync('sha256', sealingKey, fileId, 'pileus identity copy', 32));
+
+function placeOf(offset: number): Buffer {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(BigInt(offset));
+  return bytes;
+}
+
+const damaged = ({ path }: DiskFile, why: string, cause?: unknown) =>
+  new Failure('corrupt', 'identity-copy-damaged', `The copy of identity is unusable: ${why}`, {
+    facts: { path },
+    cause,
+  });

@@ -1,0 +1,156 @@
+/**
+ * Keeps memory in step with the copy's file.
+ *
+ * Invariant: `current` is defined only if memory was found equal to the file within the last `leaseMs`.
+ */
+import { type Clock, type Disk, type DiskFile, Failure, isFailure, type Random } from '#common';
+import { readSealingKey, Sealer } from '../sealing.ts';
+import { CopiedIdentity } from './copied-identity.ts';
+import {
+  type CopyHeader,
+  encodeHeader,
+  headerBytes,
+  leaseMs,
+  readEntries,
+  readHeader,
+} from './copy-file.ts';
+
+export interface CopyReaderOptions {
+  readonly disk: Disk;
+  readonly path: string;
+  readonly sealingKeyPath: string;
+  readonly verifiedMax: number;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface Loaded {
+  readonly file: DiskFile;
+  /** What `Disk.identify` said of the file. */
+  readonly inode: string | undefined;
+  readonly sealingKey: Buffer;
+  readonly identity: CopiedIdentity;
+  header: CopyHeader;
+}
+
+export class CopyReader {
+  private readonly options: CopyReaderOptions;
+  private readonly applied: () => void;
+  private loaded: Loaded | undefined;
+  private leaseEndMs = Number.NEGATIVE_INFINITY;
+  private reading: Promise<void> | undefined;
+  private isClosed = false;
+
+  /** `applied` is called whenever memory has changed. */
+  constructor(options: CopyReaderOptions, applied: () => void) {
+    this.options = options;
+    this.applied = applied;
+  }
+
+  /** Renewing the lease blocks for one `stat` and one small read. */
+  get current(): CopiedIdentity | undefined {
+    const { loaded } = this;
+    const nowMs = this.options.clock.monotonicMs();
+    if (nowMs < this.leaseEndMs) return loaded?.identity;
+    if (loaded === undefined || !this.isUnchanged(loaded)) return undefined;
+    this.leaseEndMs = nowMs + leaseMs;
+    return loaded.identity;
+  }
+
+  /** The next use looks at the file. */
+  endLease(): void {
+    this.leaseEndMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Reads what memory lacks; fails if the file is missing or damaged. */
+  async catchUp(): Promise<CopiedIdentity> {
+    for (;;) {
+      if (this.isClosed) throw new Failure('closed', 'identity-closed', 'The cloud is stopping');
+      const { current } = this;
+      if (current !== undefined) return current;
+      this.reading ??= this.read().finally(() => {
+        this.reading = undefined;
+      });
+      await this.reading;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.allSettled([this.reading]);
+    await this.unload();
+  }
+
+  private isUnchanged({ file, inode, header }: Loaded): boolean {
+    const bytes = Buffer.alloc(headerBytes);
+    try {
+      if (this.options.disk.identify(this.options.path) !== inode) return false;
+      file.readNow(bytes, 0);
+    } catch (error) {
+      // `catchUp` meets the same fault and reports it.
+      if (isFailure(error)) return false;
+      throw error;
+    }
+    return bytes.equals(encodeHeader(header));
+  }
+
+  private async read(): Promise<void> {
+    const { loaded } = this;
+    if (loaded !== undefined && (await this.readTail(loaded))) return;
+    await this.unload();
+    await this.load();
+  }
+
+  /** False if the file is not the loaded one with more records. */
+  private async readTail(loaded: Loaded): Promise<boolean> {
+    const { file, sealingKey, header: known } = loaded;
+    try {
+      if (this.options.disk.identify(this.options.path) !== loaded.inode) return false;
+      const header = await readHeader(file);
+      if (!header.fileId.equals(known.fileId) || header.end < known.end) return false;
+      loaded.identity.apply(await readEntries(file, header, { sealingKey, from: known.end }));
+      loaded.header = header;
+      this.applied();
+      return true;
+    } catch (error) {
+      // Perhaps the header was read while it was being written. If it is damage, `load` reports it.
+      if (isFailure(error)) return false;
+      throw error;
+    }
+  }
+
+  private async load(): Promise<void> {
+    const { disk, path, sealingKeyPath, random, clock, verifiedMax } = this.options;
+    const file = await disk.open(path, 'read');
+    try {
+      const inode = disk.identify(path);
+      const header = await readHeader(file);
+      // If it was replaced since it was opened, `inode` is another file's. `catchUp` begins again.
+      if (!(await this.isAtPath(header))) return await file.close();
+      const sealingKey = await readSealingKey(disk, sealingKeyPath);
+      const sealer = new Sealer(sealingKey, random);
+      const identity = new CopiedIdentity({ sealer, clock, verifiedMax });
+      identity.apply(await readEntries(file, header, { sealingKey, from: headerBytes }));
+      this.loaded = { file, inode, header, sealingKey, identity };
+      this.applied();
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  private async isAtPath({ fileId }: CopyHeader): Promise<boolean> {
+    const file = await this.options.disk.open(this.options.path, 'read');
+    try {
+      return (await readHeader(file)).fileId.equals(fileId);
+    } finally {
+      await file.close();
+    }
+  }
+
+  private async unload(): Promise<void> {
+    const { loaded } = this;
+    this.loaded = undefined;
+    await loaded?.file.close();
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * The control plane's side of the copy: the only writer of its file.
+ *
+ *  1. A change commits. Triggers have noted the keys that it touched.
+ *  2. The present rows of those keys are appended and synced; then the header is moved past them and synced.
+ *  3. The data plane is told. If it does not answer, its lease is waited out.
+ *  4. The change is acknowledged.
+ *
+ * Every start compares the whole file with the database. That repairs a crash between 1 and 2, and a restored database.
+ */
+import { dirname } from 'node:path';
+import type { State } from '#cloud/state';
+import {
+  type Clock,
+  type Disk,
+  type DiskFile,
+  Failure,
+  isFailure,
+  type Logger,
+  type Random,
+  replaceWhole,
+} from '#common';
+import type { Db } from '../core.ts';
+import type { FactEntry } from '../facts/facts.ts';
+import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from '../facts/stored-facts.ts';
+import type { IdentityTables } from '../tables.ts';
+import {
+  type CopyHeader,
+  encodeHeader,
+  encodeRecords,
+  fileIdBytes,
+  headerBytes,
+  leaseMs,
+  readEntries,
+  readHeader,
+} from './copy-file.ts';
+
+export interface CopyTarget {
+  readonly disk: Disk;
+  readonly path: string;
+  /** Tells the data plane; resolves when the file's content is in force there. It may fail or never end. */
+  changed(): Promise<void>;
+}
+
+export interface PublisherOptions {
+  readonly copy: CopyTarget;
+  readonly state: State;
+  readonly sealingKey: Uint8Array;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+interface Written extends CopyHeader {
+  /** The file has every change up to this one. */
+  readonly epoch: number;
+  /** The size at which the file is written anew, without the entries that were replaced. */
+  readonly endMax: number;
+}
+
+/** Small copies are not rewritten for every few changes. */
+const slackBytes = 256 * 1024;
+
+export class Publisher {
+  private readonly options: PublisherOptions;
+  /** Undefined while it is not known what the file holds. */
+  private written: Written | undefined;
+  private isDoubted = false;
+  private running: Promise<unknown> = Promise.resolve();
+  private next: Promise<void> | undefined;
+
+  constructor(options: PublisherOptions) {
+    this.options = options;
+  }
+
+  isAt(epoch: number): boolean {
+    return this.written?.epoch === epoch;
+  }
+
+  /** Resolves when every change that was committed before the call is in force in the data plane. */
+  async publish(): Promise<void> {
+    const { copy, clock, log } = this.options;
+    await this.update();
+    const told = new AbortController();
+    const tell = async () => {
+      try {
+        await copy.changed();
+        told.abort();
+      } catch (error) {
+        // It may be alive all the same, so the lease is waited out.
+        log.debug({ err: error }, 'the data plane did not confirm a change of identity');
+      }
+    };
+    // Timers are accurate to a millisecond.
+    const leaseOver = clock.sleep(leaseMs + 2, told.signal);
+    void tell();
+    await leaseOver.catch((error: unknown) => {
+      if (!told.signal.aborted) throw error;
+    });
+  }
+
+  /** Resolves when the file has every change that was committed before the call. Concurrent callers share one write. */
+  update(): Promise<void> {
+    if (this.next !== undefined) return this.next;
+    const next = this.running.then(() => {
+      this.next = undefined;
+      return this.write();
+    });
+    this.next = next;
+    this.running = Promise.allSettled([next]);
+    return next;
+  }
+
+  /** The same, without believing that the file is as it was written. */
+  repair(): Promise<void> {
+    this.isDoubted = true;
+    return this.update();
+  }
+
+  async close(): Promise<void> {
+    await this.running;
+  }
+
+  private async write(): Promise<void> {
+    if (this.isDoubted) this.written = undefined;
+    this.isDoubted = false;
+    const { written } = this;
+    if (written === undefined) return this.writeWhole();
+    if (this.isAt(await storedEpoch(this.options.state.db.$extendTables<IdentityTables>()))) return;
+    const { epoch, entries } = await this.read((db) => factsChangedSince(db, written.epoch));
+    // The database was set back, or its log no longer reaches to the file's epoch.
+    if (epoch < written.epoch || epoch - written.epoch > epochsLogged) return this.writeWhole();
+    try {
+      this.written = { ...written, epoch, end: await this.append(written, entries) };
+    } catch (error) {
+      this.options.log.warn({ err: error }, 'cannot append to the copy of identity; rewriting it');
+      return this.writeWhole();
+    }
+    if (this.written.end > written.endMax) await this.compact(this.written);
+  }
+
+  /** Returns the new end of the file. */
+  private async append(written: Written, entries: readonly FactEntry[]): Promise<number> {
+    if (entries.length === 0) return written.end;
+    const records = encodeRecords(entries, written, this.options);
+    const end = written.end + records.length;
+    await this.withFile(async (file) => {
+      if (!encodeHeader(await readHeader(file)).equals(encodeHeader(written)))
+        throw new Failure(
+          'corrupt',
+          'identity-copy-replaced',
+          'The copy of identity was replaced',
+          {
+            facts: { path: file.path },
+          },
+        );
+      await file.writeSynced([records], written.end);
+      await file.writeSynced([encodeHeader({ ...written, end })], 0);
+    });
+    return end;
+  }
+
+  private async writeWhole(): Promise<void> {
+    const { disk, path } = this.options.copy;
+    this.written = undefined;
+    const { epoch, entries } = await this.read(allFacts);
+    try {
+      const header = await this.headerIfHolding(entries);
+      if (header === undefined) return await this.replace(epoch, entries);
+      this.written = { ...header, epoch, endMax: endMaxFor(JSON.stringify(entries).length) };
+    } catch (error) {
+      // Without a copy requests get 503; with this one they might get in with a revoked key.
+      await disk.remove(path);
+      await disk.syncDirectory(dirname(path));
+      throw error;
+    }
+  }
+
+  /** The file is up to date, so a failure here loses nothing. */
+  private async compact(written: Written): Promise<void> {
+    try {
+      const { epoch, entries } = await this.read(allFacts);
+      await this.replace(epoch, entries);
+    } catch (error) {
+      this.options.log.warn({ err: error }, 'cannot compact the copy of identity');
+      this.written = { ...written, endMax: written.end + slackBytes };
+    }
+  }
+
+  private async replace(epoch: number, entries: readonly FactEntry[]): Promise<void> {
+    const { copy, random } = this.options;
+    const fileId = random.bytes(fileIdBytes);
+    const records = encodeRecords(entries, { fileId, end: headerBytes }, this.options);
+    const header = { fileId, end: headerBytes + records.length };
+    await copy.disk.makeDirectory(dirname(copy.path));
+    await replaceWhole(copy.disk, copy.path, Buffer.concat([encodeHeader(header), records]));
+    this.written = { ...header, epoch, endMax: endMaxFor(records.length) };
+  }
+
+  /** The file's header, if it holds exactly these entries: then a start writes nothing and the data plane reloads nothing. */
+  private async headerIfHolding(entries: readonly FactEntry[]): Promise<CopyHeader | undefined> {
+    const { sealingKey, log, copy } = this.options;
+    try {
+      return await this.withFile(async (file) => {
+        const header = await readHeader(file);
+        const held = contentOf(await readEntries(file, header, { sealingKey, from: headerBytes }));
+        const wanted = contentOf(entries);
+        if (held.size !== wanted.size) return undefined;
+        for (const [key, rows] of wanted) if (held.get(key) !== rows) return undefined;
+        // Its writer may have been killed before it was durable.
+        await file.sync();
+        await copy.disk.syncDirectory(dirname(copy.path));
+        return header;
+      });
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      if (error.kind !== 'missing') log.warn({ err: error }, 'rewriting the copy of identity');
+      return undefined;
+    }
+  }
+
+  /** One transaction, so that the entries are those of one moment. */
+  private read(entriesOf: (db: Db) => Promise<FactEntry[]>) {
+    return this.options.state.transaction(async (transaction) => {
+      const db = transaction.$extendTables<IdentityTables>();
+      return { epoch: await storedEpoch(db), entries: await entriesOf(db) };
+    });
+  }
+
+  private async withFile<T>(work: (file: DiskFile) => Promise<T>): Promise<T> {
+    const file = await this.options.copy.disk.open(this.options.copy.path, 'write');
+    try {
+      return await work(file);
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+const endMaxFor = (liveBytes: number) => 2 * liveBytes + slackBytes;
+
+/** What entries amount to, whatever the order of their rows. */
+function contentOf(entries: readonly FactEntry[]): Map<string, string> {
+  const content = new Map<string, string>();
+  for (const [kind, key, rows] of entries) {
+    const texts = rows.map((row) => JSON.stringify(row)).sort();
+    if (rows.length === 0) content.delete(`${kind} ${key}`);
+    else content.set(`${kind} ${key}`, texts.join());
+  }
+  return content;
+}

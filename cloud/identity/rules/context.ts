@@ -1,0 +1,220 @@
+/** A user in a scope, as it stands now: names, whether all of it is enabled, and the roles. */
+import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
+import { isoTime } from '../times.ts';
+import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
+import { rulesOf } from './access-rules.ts';
+import { effectiveRoles, lineageIn, type RoleRef } from './roles.ts';
+import { findUsableTrust, trustRoles } from './trusts.ts';
+
+export interface DomainRef {
+  readonly id: string;
+  readonly name: string;
+}
+
+export interface UserRef {
+  readonly id: string;
+  readonly name: string;
+  readonly domain: DomainRef;
+  readonly passwordExpiresAt: string | null;
+}
+
+export type ScopeInfo =
+  | { readonly kind: 'unscoped' }
+  | {
+      readonly kind: 'project';
+      readonly id: string;
+      readonly name: string;
+      readonly domain: DomainRef;
+      readonly isDomain: boolean;
+    }
+  | { readonly kind: 'domain'; readonly id: string; readonly name: string }
+  | { readonly kind: 'system' };
+
+export interface Context {
+  readonly user: UserRef;
+  readonly scope: ScopeInfo;
+  readonly roles: readonly RoleRef[];
+  readonly applicationCredential:
+    | {
+        readonly id: string;
+        readonly name: string;
+        readonly unrestricted: boolean;
+        /** The only requests it is good for; nothing for all. */
+        readonly accessRules: readonly AccessRule[] | undefined;
+      }
+    | undefined;
+  /** The delegation it is of; the user is the trustor when that one impersonates. */
+  readonly trust: TrustRef | undefined;
+  /** When it ends by itself, whatever a token says. */
+  readonly expiresAtUs: number | undefined;
+}
+
+export interface TrustRef {
+  readonly id: string;
+  readonly trustorUserId: string;
+  readonly trusteeUserId: string;
+  readonly impersonation: boolean;
+  readonly redelegationCount: number;
+}
+
+export interface AccessRule {
+  readonly id: string;
+  readonly service: string;
+  readonly method: string;
+  readonly path: string;
+}
+
+export interface ContextQuestion {
+  readonly userId: string;
+  readonly scope: TokenScope;
+  readonly applicationCredentialId?: string;
+  readonly trustId?: string;
+  readonly federated?: FederatedClaims;
+}
+
+export interface Resolver {
+  resolve(question: ContextQuestion): Promise<Context | undefined>;
+}
+
+const unlimited = {
+  applicationCredential: undefined,
+  trust: undefined,
+  expiresAtUs: undefined,
+} as const;
+
+/** Nothing when the user, the scope or a domain of theirs is missing or disabled, or no role is left in the scope. */
+export async function resolveContext(
+  facts: Facts,
+  question: ContextQuestion,
+  nowUs: number,
+): Promise<Context | undefined> {
+  const { trustId, applicationCredentialId, federated } = question;
+  const user = await findUser(facts, question.userId);
+  const scope = user === undefined ? undefined : await findScope(facts, question.scope);
+  if (user === undefined || scope === undefined) return undefined;
+  const bare = { user, scope, roles: [], ...unlimited };
+  if (trustId !== undefined) return narrowToTrust(facts, bare, { id: trustId, nowUs });
+  // A provider that is disabled or gone takes back what it said of its users.
+  if (
+    federated !== undefined &&
+    (await findFact(facts, 'provider', federated.idpId))?.enabled !== 1
+  )
+    return undefined;
+  if (scope.kind === 'unscoped') return bare;
+  const target =
+    scope.kind === 'system' ? { type: 'system' as const } : { type: scope.kind, id: scope.id };
+  const also = { nowUs, groupIds: federated?.groupIds ?? [] };
+  const context = { ...bare, roles: await effectiveRoles(facts, user.id, target, also) };
+  const narrowed =
+    applicationCredentialId === undefined
+      ? context
+      : await narrowToCredential(facts, context, { id: applicationCredentialId, nowUs });
+  return narrowed === undefined || narrowed.roles.length === 0 ? undefined : narrowed;
+}
+
+export async function isProjectOpen(facts: Facts, projectId: string): Promise<boolean> {
+  return (await findScope(facts, { kind: 'project', projectId })) !== undefined;
+}
+
+/** When each user's password ends; users whose password never ends are not among them. */
+export async function expiriesOf(
+  facts: Facts,
+  userIds: readonly string[],
+): Promise<ReadonlyMap<string, number>> {
+  const rows = await facts.find('password', userIds);
+  rows.sort((a, b) => a.created_at_us - b.created_at_us);
+  const newest = new Map(rows.map((row) => [row.user_id, row.expires_at_us]));
+  return new Map([...newest].flatMap(([id, us]) => (us === null ? [] : [[id, us] as const])));
+}
+
+interface Narrowing {
+  readonly id: string;
+  readonly nowUs: number;
+}
+
+/** A trust is good as long as both its users are, and the trustor still holds every role it gives. */
+async function narrowToTrust(
+  facts: Facts,
+  context: Context,
+  { id, nowUs }: Narrowing,
+): Promise<Context | undefined> {
+  const trust = await findUsableTrust(facts, id, nowUs);
+  if (trust === undefined) return undefined;
+  const impersonation = trust.impersonation === 1;
+  const { trustor_user_id: trustorUserId, trustee_user_id: trusteeUserId } = trust;
+  if (context.user.id !== (impersonation ? trustorUserId : trusteeUserId)) return undefined;
+  const other = await findUser(facts, impersonation ? trusteeUserId : trustorUserId);
+  const { scope } = context;
+  const projectId = scope.kind === 'project' ? scope.id : null;
+  if (other === undefined || trust.project_id !== projectId) return undefined;
+  const roles = await trustRoles(facts, trust, nowUs);
+  if (roles === undefined) return undefined;
+  const redelegationCount = trust.redelegation_count;
+  return {
+    ...context,
+    roles,
+    expiresAtUs: trust.expires_at_us ?? undefined,
+    trust: { id, trustorUserId, trusteeUserId, impersonation, redelegationCount },
+  };
+}
+
+/** An application credential carries no role that its user has lost. */
+async function narrowToCredential(
+  facts: Facts,
+  context: Context,
+  { id, nowUs }: Narrowing,
+): Promise<Context | undefined> {
+  const credential = await findFact(facts, 'application_credential', id);
+  if (credential?.user_id !== context.user.id) return undefined;
+  const { scope } = context;
+  if (scope.kind !== 'project' || scope.id !== credential.project_id) return undefined;
+  if (credential.expires_at_us !== null && credential.expires_at_us <= nowUs) return undefined;
+  const allowed = idsIn(credential.role_ids);
+  const { name, unrestricted } = credential;
+  const accessRules = await rulesOf(facts, credential);
+  return {
+    ...context,
+    roles: context.roles.filter((role) => allowed.includes(role.id)),
+    expiresAtUs: credential.expires_at_us ?? undefined,
+    applicationCredential: { id, name, unrestricted: unrestricted === 1, accessRules },
+  };
+}
+
+async function findUser(facts: Facts, userId: string): Promise<UserRef | undefined> {
+  const user = await findFact(facts, 'user', userId);
+  if (user === undefined || user.enabled === 0) return undefined;
+  const domain = await findEnabled(facts, user.domain_id);
+  if (domain === undefined) return undefined;
+  const expiresUs = (await expiriesOf(facts, [userId])).get(userId);
+  return {
+    id: user.id,
+    name: user.name,
+    domain: { id: domain.id, name: domain.name },
+    passwordExpiresAt: expiresUs === undefined ? null : isoTime(expiresUs),
+  };
+}
+
+async function findScope(facts: Facts, scope: TokenScope): Promise<ScopeInfo | undefined> {
+  if (scope.kind === 'unscoped' || scope.kind === 'system') return scope;
+  const row = await findEnabled(facts, scope.kind === 'project' ? scope.projectId : scope.domainId);
+  if (row === undefined) return undefined;
+  if (scope.kind === 'domain')
+    return row.is_domain === 1 ? { kind: 'domain', id: row.id, name: row.name } : undefined;
+  // A disabled domain or ancestor disables what is below it.
+  const lineage = await lineageIn(facts, row.id);
+  if (lineage.some((ancestor) => ancestor.enabled === 0)) return undefined;
+  const domain = row.is_domain === 1 ? row : lineage.find((above) => above.id === row.domain_id);
+  if (domain === undefined) return undefined;
+  return {
+    kind: 'project',
+    id: row.id,
+    name: row.name,
+    domain: { id: domain.id, name: domain.name },
+    isDomain: row.is_domain === 1,
+  };
+}
+
+async function findEnabled(facts: Facts, id: string): Promise<Fact<'project'> | undefined> {
+  const row = await findFact(facts, 'project', id);
+  return row?.enabled === 1 ? row : undefined;
+}

@@ -1,0 +1,106 @@
+/** Who may do what where: direct, group, inherited and implied role assignments made into one list of roles. */
+import { type Fact, type Facts, findFact } from '../facts/facts.ts';
+
+export interface RoleRef {
+  readonly id: string;
+  readonly name: string;
+}
+
+export type RoleTarget =
+  | { readonly type: 'project'; readonly id: string }
+  | { readonly type: 'domain'; readonly id: string }
+  | { readonly type: 'system' };
+
+/** Groups beside those that a user is in for good: given by a token, or by a mapping for a while. */
+export interface ActorsBeside {
+  readonly groupIds?: readonly string[];
+  readonly nowUs?: number;
+  /** Roles of domains as well, which only imply others and are in no token. */
+  readonly withDomainRoles?: boolean;
+}
+
+/** The roles a user holds on a target, implied ones included, by name. */
+export async function effectiveRoles(
+  facts: Facts,
+  userId: string,
+  target: RoleTarget,
+  also: ActorsBeside,
+): Promise<RoleRef[]> {
+  const lineage = target.type === 'project' ? await lineageIn(facts, target.id) : [];
+  const assignments = await assignmentsOfUser(facts, userId, also);
+  const direct = assignments
+    .filter((row) => applies(row, target, lineage))
+    .map((row) => row.role_id);
+  return expandImplied(facts, direct, also.withDomainRoles);
+}
+
+/** Every assignment that names the user or one of the user's groups. */
+export async function assignmentsOfUser(
+  facts: Facts,
+  userId: string,
+  also: ActorsBeside = {},
+): Promise<Fact<'assignment'>[]> {
+  const lasting = await facts.find('membership', [userId]);
+  const passing = (await facts.find('expiring_membership', [userId])).filter(
+    (row) => row.expires_at_us > (also.nowUs ?? 0),
+  );
+  const groups = new Set([...lasting, ...passing].map((row) => row.group_id));
+  for (const id of also.groupIds ?? []) groups.add(id);
+  const rows = await facts.find('assignment', [userId, ...groups]);
+  return rows.filter((row) =>
+    row.actor_type === 'user' ? row.actor_id === userId : groups.has(row.actor_id),
+  );
+}
+
+/** A project's ancestors, nearest first, its domain last. The project itself is not among them. */
+export async function ancestorsOf<Row extends Fact<'project'>>(
+  find: (id: string) => Promise<Row | undefined>,
+  projectId: string,
+): Promise<Row[]> {
+  const lineage: Row[] = [];
+  let at = await find(projectId);
+  // Depth is bounded at creation; the bound here keeps a damaged table from turning this into a loop.
+  while (at !== undefined && lineage.length < 32) {
+    const upId: string | null = at.parent_id ?? at.domain_id;
+    at = upId === null ? undefined : await find(upId);
+    if (at !== undefined) lineage.push(at);
+  }
+  return lineage;
+}
+
+export const lineageIn = (facts: Facts, projectId: string): Promise<Fact<'project'>[]> =>
+  ancestorsOf((id) => findFact(facts, 'project', id), projectId);
+
+/** Whether an assignment gives its role on the target, given the target's ancestors. */
+function applies(
+  row: Fact<'assignment'>,
+  target: RoleTarget,
+  lineage: readonly Fact<'project'>[],
+): boolean {
+  const inherited = row.inherited === 1;
+  if (target.type === 'system') return row.target_type === 'system' && !inherited;
+  if (!inherited) return row.target_type === target.type && row.target_id === target.id;
+  return lineage.some(
+    (ancestor) =>
+      ancestor.id === row.target_id &&
+      row.target_type === (ancestor.is_domain === 1 ? 'domain' : 'project'),
+  );
+}
+
+/** Follows implications to the end. Roles of a domain only imply others; no token carries one. */
+export async function expandImplied(
+  facts: Facts,
+  roleIds: readonly string[],
+  withDomainRoles = false,
+): Promise<RoleRef[]> {
+  const held = new Set(roleIds);
+  for (let level = [...held]; level.length > 0; ) {
+    const implications = await facts.find('implied_role', level);
+    level = implications.map((row) => row.implied_role_id).filter((id) => !held.has(id));
+    for (const id of level) held.add(id);
+  }
+  return (await facts.find('role', [...held]))
+    .filter((role) => withDomainRoles || role.domain_id === '')
+    .map(({ id, name }) => ({ id, name }))
+    .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+}

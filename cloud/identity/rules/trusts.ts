@@ -1,0 +1,65 @@
+/** Which trusts hold now, and what they give. */
+import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
+import { effectiveRoles, expandImplied, type RoleRef } from './roles.ts';
+
+type Trust = Fact<'trust'>;
+
+export const roleIdsOf = (trust: Pick<Trust, 'role_ids'>): string[] => idsIn(trust.role_ids);
+
+/** A trust and those it was handed on from, nearest first. */
+export async function pedigreeOf(facts: Facts, trust: Trust): Promise<Trust[]> {
+  const chain = [trust];
+  let aboveId = trust.redelegated_trust_id;
+  // As long as redelegation was allowed to go; the bound keeps a damaged table from turning this into a loop.
+  while (aboveId !== null && chain.length <= 100) {
+    const above = await findFact(facts, 'trust', aboveId);
+    if (above === undefined) break;
+    chain.push(above);
+    aboveId = above.redelegated_trust_id;
+  }
+  return chain;
+}
+
+/** Nothing when it is not there, over, or handed on by somebody who may not be trusted any more. */
+export async function findUsableTrust(
+  facts: Facts,
+  id: string,
+  nowUs: number,
+): Promise<Trust | undefined> {
+  const trust = await findFact(facts, 'trust', id);
+  if (trust === undefined) return undefined;
+  const pedigree = await pedigreeOf(facts, trust);
+  if (pedigree.some((one) => one.expires_at_us !== null && one.expires_at_us <= nowUs))
+    return undefined;
+  for (const above of pedigree.slice(1)) {
+    const agent = await findFact(facts, 'user', above.trustee_user_id);
+    if (agent?.enabled !== 1) return undefined;
+  }
+  return trust;
+}
+
+/** The ids of all roles that a user holds on a project, those of domains among them. */
+export async function heldRoleIds(
+  facts: Facts,
+  who: { readonly userId: string; readonly projectId: string; readonly nowUs: number },
+): Promise<ReadonlySet<string>> {
+  const target = { type: 'project', id: who.projectId } as const;
+  const also = { nowUs: who.nowUs, withDomainRoles: true };
+  const roles = await effectiveRoles(facts, who.userId, target, also);
+  return new Set(roles.map((role) => role.id));
+}
+
+/** The roles a trust gives now: nothing when the trustor, the first of its line, has lost one of them. */
+export async function trustRoles(
+  facts: Facts,
+  trust: Trust,
+  nowUs: number,
+): Promise<readonly RoleRef[] | undefined> {
+  if (trust.project_id === null) return [];
+  const first = (await pedigreeOf(facts, trust)).at(-1) ?? trust;
+  const who = { userId: first.trustor_user_id, projectId: trust.project_id, nowUs };
+  const held = await heldRoleIds(facts, who);
+  const given = roleIdsOf(trust);
+  if (given.length === 0 || !given.every((id) => held.has(id))) return undefined;
+  return expandImplied(facts, given);
+}

@@ -1,0 +1,60 @@
+/** Validates a signed token: its signature (or the memory of having checked it), its expiry, revocations, then the context. */
+import { LRUCache } from 'lru-cache';
+import type { Clock } from '#common';
+import type { Context, Resolver } from '../rules/context.ts';
+import type { FederatedClaims, TokenClaims } from './claims.ts';
+import type { Revocations } from './revocations.ts';
+
+/** A valid token and what it stands for now. */
+export interface TokenInfo extends Context {
+  readonly methods: readonly string[];
+  readonly auditIds: readonly [string, string];
+  readonly issuedAtUs: number;
+  readonly expiresAtUs: number;
+  readonly federated: FederatedClaims | undefined;
+}
+
+export interface SignedTokensParts {
+  /** The claims of a token with a genuine signature. */
+  readonly verify: (token: string) => Promise<TokenClaims | undefined>;
+  readonly revocations: Revocations;
+  readonly contexts: Resolver;
+  readonly clock: Clock;
+  readonly verifiedMax: number;
+}
+
+/** The other kind of token begins with this (`lent-tokens.ts`). */
+export const lentPrefix = 'lent.';
+
+export class SignedTokens {
+  private readonly parts: SignedTokensParts;
+  /** Tokens whose signature was checked. Only genuine ones get in, so forgeries cannot push them out. */
+  private readonly verified: LRUCache<string, TokenClaims> | undefined;
+
+  constructor(parts: SignedTokensParts) {
+    this.parts = parts;
+    const max = parts.verifiedMax;
+    this.verified = max === 0 ? undefined : new LRUCache({ max });
+  }
+
+  async validate(token: string, graceS = 0): Promise<TokenInfo | undefined> {
+    const { clock, revocations, contexts } = this.parts;
+    const claims = this.verified?.get(token) ?? (await this.verify(token));
+    if (claims === undefined) return undefined;
+    const endUs = claims.expiresAtUs + graceS * 1e6;
+    if (endUs <= clock.nowUs() || revocations.covers(claims)) return undefined;
+    const context = await contexts.resolve(claims);
+    return context === undefined ? undefined : infoOf(claims, context);
+  }
+
+  private async verify(token: string): Promise<TokenClaims | undefined> {
+    const claims = await this.parts.verify(token);
+    if (claims !== undefined) this.verified?.set(token, claims);
+    return claims;
+  }
+}
+
+export function infoOf(claims: TokenClaims, context: Context): TokenInfo {
+  const { methods, auditIds, issuedAtUs, expiresAtUs, federated } = claims;
+  return { ...context, methods, auditIds, issuedAtUs, expiresAtUs, federated };
+}
