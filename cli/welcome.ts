@@ -7,11 +7,16 @@ import { downServices, outageText } from '#server/services/outages';
 export interface WelcomeOptions {
   /** Whether a person reads it: what goes to a file or a journal is read by others too. */
   readonly secrets: boolean;
+  readonly notes?: readonly string[];
 }
 
 type Facts = Pick<CloudStatus, 'lacks' | 'services'>;
 
-export function renderWelcome(info: CloudInfo, status: Facts, { secrets }: WelcomeOptions): string {
+export function renderWelcome(
+  info: CloudInfo,
+  status: Facts,
+  { secrets, notes = [] }: WelcomeOptions,
+): string {
   const { lacks } = status;
   const { endpoints, admin, s3, data } = info;
   const isStorage = info.only === 'storage';
@@ -20,7 +25,7 @@ export function renderWelcome(info: CloudInfo, status: Facts, { secrets }: Welco
     url === undefined ? [] : [`  ${label.padEnd(12)}${url}`];
   return [
     `Pileus is up${isStorage ? ' (storage only)' : ''}${outages.length > 0 ? ', but not every service has started' : ''}.`,
-    ...outages,
+    ...outages.map((outage) => `  ! ${outage}`),
     '',
     `  Dashboard   ${endpoints.dashboard}   (in a browser)`,
     '',
@@ -50,6 +55,7 @@ export function renderWelcome(info: CloudInfo, status: Facts, { secrets }: Welco
     `  ${self} volume create --name disk --size 1GiB --export --data ${data}`,
     ...(isStorage ? [] : [firstInCloud(lacks)]),
     '',
+    ...(notes.length === 0 ? [] : [...notes, '']),
     ...(lacks.length === 0 ? [] : [...renderLacks(lacks), '']),
     ...(isStorage
       ? [
@@ -68,7 +74,7 @@ const firstInCloud = (lacks: readonly Lack[]): string =>
 
 /** A running cloud of an older release reports no services. */
 export const renderOutages = ({ services = [] }: Partial<Facts>): string[] =>
-  downServices(services).map((line) => `  ! ${outageText(line)}`);
+  downServices(services).map(outageText);
 
 /** What is not known here any more, and the way back in. */
 function renderReplaced({ admin, s3, data }: CloudInfo): string[] {

@@ -17,6 +17,7 @@ import { copyMap, takeNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
+import { readFirstStart } from './first-start.ts';
 import type { RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
 import { openFront } from './roles/front.ts';
@@ -54,7 +55,7 @@ export async function openCloud(
     const found = findCluster(folder);
     const place = placeOf(found, choice);
     const only = onlyOf(found, choice);
-    const cluster = found ?? newCluster(components.random, place);
+    const cluster = found ?? firstCluster(components.random, place);
     // Before anything else is made: a first start that dies half-way is continued by the next one.
     remember(folder, cluster, found ?? place, only);
     const context: RoleContext = {
@@ -71,7 +72,7 @@ export async function openCloud(
       'hex',
     );
     await takeNewerMap(folder, cluster.clusterId, log);
-    const map = await ensureMap(folder, cluster.clusterId, settings);
+    const map = await ensureMap(folder, cluster.clusterId, settings, choice.replicas);
     const own = ownDevices(map);
     onStep(`opening ${own.length} storage devices`);
     const devices = await openDevices(folder, own, context);
@@ -96,7 +97,7 @@ export async function openCloud(
     const front = await openFront({ ...parts, preparesMachine: true }, context, opened);
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
-    remember(folder, cluster, place, only);
+    remember(folder, { ...cluster, firstBuckets: [] }, place, only);
     log.info({ cluster: cluster.clusterId, place }, 'up');
     return {
       info: await front.info(),
@@ -114,14 +115,21 @@ export async function openCloud(
   }
 }
 
+const firstCluster = (random: Random, place: Place): ClusterFile => ({
+  ...newCluster(random, place),
+  firstBuckets: [...readFirstStart().buckets],
+});
+
 function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
   const formatVersion = dataFormatVersion;
+  const { firstBuckets = [] } = cluster;
   const file: ClusterFile = {
     formatVersion,
     clusterId: cluster.clusterId,
     portBase: place.portBase,
     host: place.host,
     ...(only === 'all' ? {} : { only }),
+    ...(firstBuckets.length === 0 ? {} : { firstBuckets }),
   };
   const path = folder.path('pileus.json');
   const text = `${JSON.stringify(file, null, 2)}\n`;

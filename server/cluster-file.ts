@@ -21,6 +21,8 @@ const ClusterFile = Type.Object({
   host: Type.String(),
   /** Absent when all services run. */
   only: Type.Optional(Type.Literal('storage')),
+  /** The buckets that the first start creates; present until that start has finished. */
+  firstBuckets: Type.Optional(Type.Array(Type.String())),
 });
 export type ClusterFile = Static<typeof ClusterFile>;
 

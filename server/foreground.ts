@@ -14,13 +14,13 @@ const closeMsMax = 30_000;
 export async function runCloud(
   folder: DataFolder,
   choice: StartChoice,
-  ready: (info: CloudInfo, status: CloudStatus) => void,
+  ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
 ): Promise<void> {
   claimRunning(folder);
   const stopped = firstSignal();
   try {
     const cloud = await openCloud(folder, choice, { random: systemRandom, onStep: sayStep });
-    ready(cloud.info, await cloud.status());
+    await ready(cloud.info, await cloud.status());
     tellReady();
     const idleMemory = watchIdleMemory(systemClock);
     await stopped;

@@ -17,6 +17,8 @@ export interface StartChoice {
   readonly portBase?: number;
   readonly host?: string;
   readonly only?: Only;
+  /** Of a new folder, in place of the setting `cloud.replicas`. */
+  readonly replicas?: number;
 }
 
 export interface Place {

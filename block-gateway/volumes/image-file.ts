@@ -16,6 +16,8 @@ export interface ImageFile {
 }
 
 const qcowMagic = 0x514649fb;
+const qemuImg = '/usr/bin/qemu-img';
+
 // Formats that qemu-img would read, and we don't: a guest's bytes could name files of this host in them.
 const refusedMagics: readonly {
   readonly at: number;
@@ -46,6 +48,12 @@ export async function inspectImage(
     const qcow = got >= 104 && start.readUInt32BE(0) === qcowMagic;
     const virtualBytes = qcow ? checkQcow2(start) : await file.size();
     if (virtualBytes > settings.importBytesMax) throw badImage('size', String(virtualBytes));
+    if (qcow && !(await disk.exists(qemuImg)))
+      throw new Failure(
+        'missing',
+        'qemu-img-missing',
+        `A qcow2 image needs ${qemuImg}: install it (on Debian: apt-get install qemu-utils), or use a raw image`,
+      );
     if (qcow) await checkByTool(path, settings);
     return { format: qcow ? 'qcow2' : 'raw', virtualBytes };
   } finally {
@@ -155,7 +163,7 @@ function limited(settings: BlockGatewaySettings, args: readonly string[]): [stri
     `--as=${settings.convertMemoryBytesMax}`,
     `--cpu=${seconds}`,
     '--nofile=64',
-    '/usr/bin/qemu-img',
+    qemuImg,
     ...args,
   ];
 }

@@ -3,16 +3,19 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ensureFree, systemNet } from '#common/net';
 import { dataFolder, findRunning, guestsFolders } from '#membership/data-folder';
+import type { Only } from '#server/cloud-types';
 import { portOf } from '#server/ports';
+import { giveStorageTour } from '../demo/storage-tour.ts';
 import { giveTour } from '../demo/tour.ts';
 import { integerArgument, print } from './options.ts';
 
 interface DemoOptions {
   readonly keep?: boolean;
+  readonly only: Only;
   readonly portBase?: number;
 }
 
@@ -21,6 +24,14 @@ export function demoCommand(): Command {
     .description(
       'show network → server → ssh → volume → kill -9 → image → end with the openstack client, on a cloud of its own',
     )
+    .addOption(
+      new Option(
+        '--only <services>',
+        'storage: show bucket → object → volume → kill -9, with curl and without root',
+      )
+        .choices(['storage', 'all'])
+        .default('all'),
+    )
     .option('--keep', 'leave the data folder of the demonstration in place')
     .option(
       '--port-base <n>',
@@ -28,17 +39,21 @@ export function demoCommand(): Command {
       integerArgument(1024, 65_000),
     )
     .action(async (options: DemoOptions) => {
-      if (process.getuid?.() !== 0)
+      if (options.only === 'all' && process.getuid?.() !== 0)
         throw new Failure(
           'denied',
           'demo-needs-root',
-          'The demonstration connects networks and builds a guest image, which only root may: run it as root',
+          'The demonstration connects networks and builds a guest image, which only root may: run it as root, or add --only storage',
         );
       const folder = fs.mkdtempSync(join(tmpdir(), 'pd-'));
       const data = join(folder, 'data');
       try {
         const portBase = options.portBase ?? (await findPortBase());
-        await giveTour({ folder, portBase, say: print });
+        await (options.only === 'all' ? giveTour : giveStorageTour)({
+          folder,
+          portBase,
+          say: print,
+        });
       } finally {
         await endAll(data);
         if (options.keep === true) print(`The data is in ${data}`);

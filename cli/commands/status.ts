@@ -1,6 +1,7 @@
 /** `pileus status`: is it well, and if not, what is wrong. */
 import { Command } from 'commander';
 import type { CloudStatus, CopiesLine } from '#server/cloud-types';
+import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
 import { renderLacks } from '../welcome.ts';
@@ -46,6 +47,11 @@ export function renderStatus(status: CloudStatus): string {
   lines.push(...status.containers.map((each) => `container ${renderShards(each)}`));
   lines.push('');
   if (status.lacks.length > 0) lines.push(...renderLacks(status.lacks), '');
+  if (status.services?.some(({ state }) => state === 'disabled'))
+    lines.push(
+      `Storage only. To add the other services: ${self} down, then ${self} up --only all`,
+      '',
+    );
   if (status.notes.length > 0) lines.push(...status.notes, '');
   for (const [name, url] of Object.entries(status.endpoints))
     lines.push(`${name.padEnd(14)} ${url}`);

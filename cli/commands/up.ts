@@ -15,11 +15,13 @@ import { type DataFolder, findRunning } from '#membership/data-folder';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
+import { readFirstStart } from '#server/first-start';
 import { portBaseDefault, portBaseMax } from '#server/ports';
 import { progressLine } from '#server/progress';
 import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
+import { copiesNote, unmetWishes, type Wishes } from '../start-notes.ts';
 import { renderOutages, renderWelcome } from '../welcome.ts';
 import {
   type DataOptions,
@@ -45,9 +47,15 @@ interface UpOptions extends DataOptions {
   readonly portBase?: number;
   readonly host?: string;
   readonly only?: Only;
+  readonly replicas?: number;
   readonly foreground?: boolean;
   readonly json?: boolean;
 }
+
+const environmentHelp = `
+Environment, used at the first start:
+  PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY  the administrator's S3 key (default: a random one)
+  PILEUS_BUCKETS                        buckets to create, separated by commas`;
 
 const portArgument = integerArgument(1024, portBaseMax);
 
@@ -71,10 +79,16 @@ export function upCommand(): Command {
           'storage: objects, volumes and identity, without root; all: every service (default all, or what the data folder remembers)',
         ).choices(['storage', 'all']),
       )
+      .option(
+        '--replicas <n>',
+        'copies of the data, at the first start (default: the setting cloud.replicas, 3)',
+        integerArgument(1, 16),
+      )
       // What other tools call it, and the beginning of the long name.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
       .option('--foreground', 'stay, and log to standard output')
       .addOption(jsonOption())
+      .addHelpText('after', environmentHelp)
       .action(async ({ port, ...typed }: UpOptions & { readonly port?: number }) => {
         const options = port === undefined ? typed : { portBase: port, ...typed };
         const folder = folderOf(options);
@@ -82,14 +96,17 @@ export function upCommand(): Command {
           ...(options.portBase === undefined ? {} : { portBase: options.portBase }),
           ...(options.host === undefined ? {} : { host: options.host }),
           ...(options.only === undefined ? {} : { only: options.only }),
+          ...(options.replicas === undefined ? {} : { replicas: options.replicas }),
         };
+        // First of all: a bad variable is refused before anything is created.
+        const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         if (findRunning(folder) === undefined) {
           const { checkStart } = await import('#server/start-check');
           await checkStart(folder, choice);
           if (options.foreground === true) {
             // Every room is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
-            return runCloud(folder, choice, show(options));
+            return runCloud(folder, choice, show);
           }
           await startDetached(folder, options);
         } else {
@@ -99,7 +116,7 @@ export function upCommand(): Command {
         }
         const info = (await call(folder, 'info')) as CloudInfo;
         refuseOtherServices(info, options.only);
-        show(options)(info, (await call(folder, 'status')) as CloudStatus);
+        await show(info, (await call(folder, 'status')) as CloudStatus);
       })
   );
 }
@@ -114,12 +131,19 @@ function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | u
   throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
 }
 
-function show(options: UpOptions): (info: CloudInfo, status: CloudStatus) => void {
-  return (info, status) => {
-    if (options.json !== true)
-      return print(renderWelcome(info, status, { secrets: process.stdout.isTTY === true }));
-    print(info);
-    for (const line of renderOutages(status)) process.stderr.write(`${line}\n`);
+function showing(options: UpOptions, wishes: Wishes) {
+  const folder = folderOf(options);
+  return async (info: CloudInfo, status: CloudStatus): Promise<void> => {
+    const warnings = await unmetWishes(folder, wishes, { info, status });
+    if (options.json === true) {
+      print(info);
+      warnings.unshift(...renderOutages(status));
+    } else {
+      // A container's terminal is its log, and whoever passed a key knows it.
+      const secrets = process.stdout.isTTY === true && wishes.key === undefined;
+      print(renderWelcome(info, status, { secrets, notes: copiesNote(folder, status) }));
+    }
+    for (const line of warnings) process.stderr.write(`warning: ${line}\n`);
   };
 }
 
@@ -133,6 +157,7 @@ async function startDetached(folder: DataFolder, options: UpOptions): Promise<vo
   if (options.portBase !== undefined) args.push('--port-base', String(options.portBase));
   if (options.host !== undefined) args.push('--host', options.host);
   if (options.only !== undefined) args.push('--only', options.only);
+  if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
   // Last, the operator's own: of two values of one flag the later counts.
   const flags = [...memoryFlags, ...process.execArgv];
   const child = runDetached([...flags, process.argv[1] ?? '', ...args], output);

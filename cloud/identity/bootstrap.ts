@@ -45,13 +45,14 @@ export async function ensureAdminCredentials(
   disk: Disk,
   path: string,
   random: Random,
+  firstKey?: Pick<AdminCredentials, 'accessKey' | 'secretKey'>,
 ): Promise<AdminCredentials> {
   if (await disk.exists(path)) {
     // The start that wrote it may have been killed before its name was durable.
     await disk.syncDirectory(dirname(path));
     return parseAdmin(await readWhole(disk, path, 65_536), path);
   }
-  const pair = newKeyPair(random);
+  const pair = firstKey ?? newKeyPair(random);
   const admin: AdminCredentials = {
     username: 'admin',
     password: random.bytes(18).toString('base64url'),

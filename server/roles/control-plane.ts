@@ -4,14 +4,17 @@ import type { DataFolder } from '#membership/data-folder';
 import { doubtfulS3Documents } from '#proxy';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudInfo, Only } from '../cloud-types.ts';
+import { findCluster } from '../cluster-file.ts';
 import { handedOn } from '../control/handed-on.ts';
 import type { ControlHandler } from '../control/protocol.ts';
+import { readFirstStart } from '../first-start.ts';
 import { addressOf } from '../ports.ts';
 import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
 import type { Place } from '../start-check.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
+import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
 import type { RoleContext } from './context.ts';
@@ -54,20 +57,23 @@ export async function openControlPlane(
   const { settings, log } = context;
   const { endpoints, objects, tls } = data;
   const published = publishedEndpoints(endpoints, only);
+  const firstKey = parts.preparesMachine ? readFirstStart().key : undefined;
   const controller = await openController(
     folder,
     context,
-    { catalog: catalogAt(published), identityChanged: () => data.identityChanged() },
+    { catalog: catalogAt(published), firstKey, identityChanged: () => data.identityChanged() },
     opened,
   );
-  const { identity, state } = controller;
+  const { identity, state, admin } = controller;
+  if (parts.preparesMachine)
+    await createBuckets({ identity, admin, objects }, findCluster(folder)?.firstBuckets ?? []);
   const common = { state, clock: systemClock, log };
   followStoredBytes({ ...common, identity, objects }, opened);
   const isMeasured = isEnabled('metric', only) && settings.metering.sweepSeconds > 0;
   const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
   traffic.follow(opened);
   const access = new AdminAccess({
-    ...{ folder, log, identity, admin: controller.admin },
+    ...{ folder, log, identity, admin },
     cloud: {
       ...{ endpoints: published, only, data: folder.root, pid: process.pid },
       ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
@@ -78,6 +84,7 @@ export async function openControlPlane(
     info: () => access.info(),
     ...userCalls(identity, access),
     ...operationCalls(controller),
+    ...firstBucketCalls({ identity, admin, objects }),
     ...services.calls(),
   };
   // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.

@@ -48,6 +48,7 @@ import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#commo
 import type { DeploymentsFor, GuestSignal } from '#compute-hooks';
 import { computeMigrations } from '#compute-hooks/migrations';
 import type { DataFolder } from '#membership/data-folder';
+import type { FirstStart } from '../first-start.ts';
 import { readPolicies } from '../policy-file.ts';
 import { identityFiles } from './authenticator.ts';
 import type { RoleContext } from './context.ts';
@@ -94,6 +95,7 @@ export interface Controller {
 }
 
 export interface ControllerParts {
+  readonly firstKey?: FirstStart['key'];
   readonly catalog: readonly CatalogEntry[];
   /** Tells the data plane that its copy of identity has changed. */
   readonly identityChanged: () => Promise<void>;
@@ -102,7 +104,7 @@ export interface ControllerParts {
 export async function openController(
   folder: DataFolder,
   context: RoleContext,
-  { catalog, identityChanged }: ControllerParts,
+  { catalog, firstKey, identityChanged }: ControllerParts,
   opened: Undo,
 ): Promise<Controller> {
   const { settings, random, metrics } = context;
@@ -152,6 +154,7 @@ export async function openController(
     systemDisk,
     folder.path('secrets', 'admin.json'),
     random,
+    firstKey,
   );
   await identity.bootstrap(admin, catalog);
   const quotas = createQuotas(state);

@@ -24,8 +24,9 @@ import type { DeviceService } from '#wire';
 import type { Settings } from '../settings.ts';
 
 /** A cluster on one machine: each device a zone of its own, so that replicas never share one. */
-function embeddedSpec(settings: Settings): RingSpec {
-  const devices = Array.from({ length: settings.cloud.devices }, (_, at) => ({
+function embeddedSpec(settings: Settings, chosenReplicas: number | undefined): RingSpec {
+  const length = Math.max(settings.cloud.devices, chosenReplicas ?? 0);
+  const devices = Array.from({ length }, (_, at) => ({
     id: at,
     region: 1,
     zone: at + 1,
@@ -34,7 +35,7 @@ function embeddedSpec(settings: Settings): RingSpec {
     device: deviceName(at),
     weight: 100,
   }));
-  const replicas = Math.min(settings.cloud.replicas, settings.cloud.devices);
+  const replicas = chosenReplicas ?? Math.min(settings.cloud.replicas, settings.cloud.devices);
   return parseRingSpec({ part_power: settings.cloud.partPower, replicas, overload: 0, devices });
 }
 
@@ -43,13 +44,14 @@ export async function ensureMap(
   folder: DataFolder,
   clusterId: string,
   settings: Settings,
+  chosenReplicas?: number,
 ): Promise<ClusterMap> {
   const known = loadMap(folder);
   if (known !== undefined) return known;
   const path = folder.path('ring', 'storage.ring.gz');
   const ring = fs.existsSync(path)
     ? decodeRingFile(fs.readFileSync(path))
-    : buildRing(embeddedSpec(settings)).ring;
+    : buildRing(embeddedSpec(settings, chosenReplicas)).ring;
   const map = { clusterId, epoch: 1, ring, nodes: [] };
   saveMap(folder, map);
   return map;

@@ -212,20 +212,24 @@ export class TestCloud {
     this.info = info;
   }
 
-  static async start(name: string, settings?: string): Promise<TestCloud> {
+  static async start(
+    name: string,
+    settings?: string,
+    args: readonly string[] = [],
+  ): Promise<TestCloud> {
     const data = join(scratchFolder(name), 'data');
     const portBase = await freePortBase();
     fs.mkdirSync(data, { recursive: true });
     fs.writeFileSync(join(data, 'settings.yaml'), forTests(settings ?? withoutGuest, portBase));
-    const info = await up(data, ['--port-base', String(portBase)]);
+    const info = await up(data, ['--port-base', String(portBase), ...args]);
     const cloud = new TestCloud(data, portBase, info);
     clouds.add(cloud);
     return cloud;
   }
 
   /** Starts again on the same data after `down` or `killNine`. */
-  async restart(): Promise<CloudInfo> {
-    this.info = await up(this.data, []);
+  async restart(args: readonly string[] = []): Promise<CloudInfo> {
+    this.info = await up(this.data, args);
     return this.info;
   }
 

@@ -3,6 +3,8 @@
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
+import type { DataFolder } from '#membership/data-folder';
+import type { CloudInfo } from '#server/cloud-types';
 import type { VolumeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { ensurePackages, packagesFor } from '#server/packages';
@@ -81,7 +83,7 @@ function createCommand(): Command {
       };
       const source = from === undefined ? {} : sourceOf(from);
       // Looked for here and not in the cloud: installing would hold up its other work.
-      if (from?.startsWith('image:') === false)
+      if (from?.startsWith('image:') === false && (await installsPackages(folderOf({ data }))))
         ensurePackages(packagesFor.images, 'making volumes from images');
       try {
         const onProgress = line.show;
@@ -97,6 +99,10 @@ function createCommand(): Command {
       }
     });
 }
+
+/** With `--only storage` nothing is installed: raw images need no tool, and a qcow2 image is refused with the command that installs it. */
+const installsPackages = async (folder: DataFolder): Promise<boolean> =>
+  ((await call(folder, 'info')) as CloudInfo).only !== 'storage';
 
 /** `image:NAME` is an image; a path that exists a file; anything else with a slash an object. */
 function sourceOf(from: string): { file: string } | { object: string } | { image: string } {

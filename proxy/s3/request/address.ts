@@ -53,16 +53,3 @@ export function checkedKey(key: string): string {
     throw new S3Failure('InvalidURI', { message: 'A key must not contain the NUL character.' });
   return key;
 }
-
-const nameForm = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
-
-/** The naming rules for new buckets. */
-export function isBucketName(name: string): boolean {
-  return (
-    nameForm.test(name) &&
-    !/\.\.|\.-|-\./.test(name) &&
-    !/^\d{1,3}(\.\d{1,3}){3}$/.test(name) &&
-    !/^(xn--|sthree-|amzn-s3-demo-)/.test(name) &&
-    !/(-s3alias|--ol-s3|\.mrap|--x-s3)$/.test(name)
-  );
-}

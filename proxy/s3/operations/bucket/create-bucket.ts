@@ -14,7 +14,7 @@ import { bucketTagsMax, checkTags, renderTagSet } from '../../config/tags.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
-import { isBucketName } from '../../request/address.ts';
+import { isBucketName } from '../../request/bucket-name.ts';
 import { locationConstraint } from '../../request/region.ts';
 import type { S3Request } from '../../request/request.ts';
 import { xmlSchemas } from '../../xml/documents.ts';

@@ -1,0 +1,64 @@
+/** What `up` says about the choices that only a first start makes. */
+import * as fs from 'node:fs';
+import { isFailure } from '#common/failure';
+import type { DataFolder } from '#membership/data-folder';
+import type { CloudInfo, CloudStatus } from '#server/cloud-types';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import type { FirstStart } from '#server/first-start';
+import { renderBytes } from '#server/progress';
+
+/** Empty unless several copies are kept and all of them on one file system. */
+export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatus): string[] {
+  const diskOf = ({ name, node }: CloudStatus['devices'][number]) =>
+    node === 'controller'
+      ? fs.statSync(folder.path('devices', name), { throwIfNoEntry: false })?.dev
+      : undefined;
+  const disks = new Set(devices.map(diskOf));
+  if (replicas <= 1 || disks.size !== 1 || disks.has(undefined)) return [];
+  const freeBytes = Math.max(...devices.map((device) => device.freeBytes));
+  return [
+    `All ${replicas} copies of the data are on one disk: 1 GiB takes ${replicas} GiB, so the free ${renderBytes(freeBytes)} hold ${renderBytes(freeBytes / replicas)}.`,
+    '  Copies on one disk repair damaged files, and do not survive the loss of the disk.',
+    `  To keep one copy: ${self} ring apply --replicas 1 --wait --data ${folder.root}   (in a new folder: ${self} up --replicas 1)`,
+  ];
+}
+
+export interface Wishes extends FirstStart {
+  readonly replicas: number | undefined;
+}
+
+/** A line for each wish that the running cloud does not meet, because this was not its first start. */
+export async function unmetWishes(
+  folder: DataFolder,
+  { key, buckets, replicas }: Wishes,
+  cloud: { readonly info: CloudInfo; readonly status: CloudStatus },
+): Promise<string[]> {
+  const { s3 } = cloud.info;
+  const lines: string[] = [];
+  if (key !== undefined && (key.accessKey !== s3.access_key || key.secretKey !== s3.secret_key))
+    lines.push(
+      `PILEUS_ACCESS_KEY and PILEUS_SECRET_KEY apply only to the first start, and differ from this cloud's key. Its key is unchanged: see ${folder.path('openrc')}, or start with an empty data folder.`,
+    );
+  const missing = await missingBuckets(folder, buckets);
+  if (missing.length > 0)
+    lines.push(
+      `PILEUS_BUCKETS applies only to the first start. These buckets do not exist and were not created: ${missing.join(', ')}. Create them with an S3 client.`,
+    );
+  if (replicas !== undefined && replicas !== cloud.status.replicas)
+    lines.push(
+      `--replicas applies only to the first start, and this cloud keeps ${cloud.status.replicas}. To change that: ${self} ring apply --replicas ${replicas} --wait --data ${folder.root}`,
+    );
+  return lines;
+}
+
+async function missingBuckets(folder: DataFolder, names: readonly string[]): Promise<string[]> {
+  if (names.length === 0) return [];
+  try {
+    return (await call(folder, 'missing-buckets', { names })) as string[];
+  } catch (error) {
+    // A cloud whose devices cannot be read must still start; `status` reports them.
+    if (isFailure(error, 'unreachable') || isFailure(error, 'busy')) return [];
+    throw error;
+  }
+}

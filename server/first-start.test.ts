@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { readFirstStart } from './first-start.ts';
+
+const withKey = (PILEUS_ACCESS_KEY: string, PILEUS_SECRET_KEY: string) =>
+  readFirstStart({ PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY });
+
+test('empty variables are unset ones', () => {
+  expect(withKey('', '')).toEqual({ key: undefined, buckets: [] });
+});
+
+test.each([
+  ['minioadmin', 'minioadmin'],
+  ['test', 'test'],
+  ['AKIAIOSFODNN7EXAMPLE', 'wJalrXUtnFEMI/K7MDENG+bPxRfiCY=EXAMPLE'],
+  ['ci_user@example.org', 'pass wörd $1'],
+])('the key %s is accepted', (accessKey, secretKey) => {
+  expect(withKey(accessKey, secretKey).key).toEqual({ accessKey, secretKey });
+});
+
+test.each([
+  ['hunter2', '', /Set both/],
+  ['', 'hunter2', /Set both/],
+  ['ab', 'hunter2', /PILEUS_ACCESS_KEY must/],
+  ['hunter2/x', 'hunter2', /PILEUS_ACCESS_KEY must/],
+  ['hunter2 x', 'hunter2', /PILEUS_ACCESS_KEY must/],
+  ['abc', 'hunter2\n', /PILEUS_SECRET_KEY must/],
+  ['abc', 'hunter2'.repeat(40), /PILEUS_SECRET_KEY must/],
+])('the key %j, %j is refused without being quoted', (accessKey, secretKey, why) => {
+  expect(() => withKey(accessKey, secretKey)).toThrow(why);
+  expect(() => withKey(accessKey, secretKey)).not.toThrow(/hunter2/);
+});
+
+test('buckets are separated by commas, semicolons or spaces, and checked by the rules of S3', () => {
+  const bucketsOf = (PILEUS_BUCKETS: string) => readFirstStart({ PILEUS_BUCKETS }).buckets;
+  expect(bucketsOf(' one, two;three one,\n')).toEqual(['one', 'two', 'three']);
+  expect(() => bucketsOf('one,My_Bucket')).toThrow(/"My_Bucket" is not a valid bucket name: use 3/);
+  expect(() => bucketsOf('one:public')).toThrow(/give the name alone/);
+});
