@@ -54,9 +54,14 @@ const alone = ['revocation', 'uploads-memory'].map((name) => `test/conformance/$
 // Whole suites of others, other people's images and engines, long recoveries and storms: run by themselves before a release, since they take as long as all the rest.
 const beforeRelease = [
   'test/conformance/tempest/**/*.test.ts',
-  ...['client-options', 'cloud-image', 'days-work', 'guest-data', 'stack-kills'].map(
-    (name) => `test/conformance/${name}.test.ts`,
-  ),
+  ...[
+    'client-options',
+    'cloud-image',
+    'dashboard-storage',
+    'days-work',
+    'guest-data',
+    'stack-kills',
+  ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
     'database-outlives-front',
     'engine-upgrade',

@@ -1,6 +1,7 @@
 /** Servers, and what they are made of, as the compute API has them. */
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call, type Method, Problem } from './http.ts';
+import { beyondStorage } from './session.ts';
 
 /** The version of the API whose answers are read here. */
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
@@ -54,12 +55,14 @@ export const shownMax = 200;
 /** What the list is narrowed down to. */
 let nameLike = '';
 
-export const servers = new Collection<Server>(async () => {
-  const query = new URLSearchParams({ limit: String(shownMax) });
-  // The API reads names as regular expressions.
-  if (nameLike !== '') query.set('name', nameLike.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
-  return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
-});
+export const servers = new Collection<Server>(
+  beyondStorage(async () => {
+    const query = new URLSearchParams({ limit: String(shownMax) });
+    // The API reads names as regular expressions.
+    if (nameLike !== '') query.set('name', nameLike.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+    return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
+  }),
+);
 
 export function narrowServers(name: string): void {
   nameLike = name;

@@ -1,6 +1,7 @@
 /** Images that servers start from, snapshots of servers among them. */
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
+import { beyondStorage } from './session.ts';
 import { upload } from './upload.ts';
 
 const root = '/api/image/v2/images';
@@ -17,7 +18,10 @@ export interface Image extends Named {
 }
 
 export const images = new Collection<Image>(
-  async () => (await call<{ images: readonly Image[] }>(`${root}?limit=1000&sort=name:asc`)).images,
+  beyondStorage(
+    async () =>
+      (await call<{ images: readonly Image[] }>(`${root}?limit=1000&sort=name:asc`)).images,
+  ),
 );
 
 /** What files of disks begin with; whatever begins otherwise is the disk itself. */

@@ -1,7 +1,7 @@
 /** How much of each kind of thing the project uses, and how much it may. */
 import { Collection } from '../live/collection.ts';
 import { call, headersAt } from './http.ts';
-import { own } from './session.ts';
+import { beyondStorage, own } from './session.ts';
 
 export type Limited =
   | 'servers'
@@ -32,29 +32,40 @@ interface Counted {
 
 const use = (id: Limited, used = 0, max = -1): Use => (max < 0 ? { id, used } : { id, used, max });
 
-export const uses = new Collection<Use>(async () => {
-  const project = own('project');
-  const [compute, volume, network, files] = await Promise.all([
-    call<Absolute>('/api/compute/v2.1/limits'),
-    call<Absolute>(`/api/volume/v3/${project}/limits`),
-    call<{ quota: Readonly<Record<'network' | 'floatingip', Counted>> }>(
-      `/api/network/v2.0/quotas/${project}/details.json`,
-    ),
-    headersAt(`/api/object-store/v1/AUTH_${project}`),
-  ]);
-  const servers = compute.limits.absolute;
-  const disks = volume.limits.absolute;
-  const { network: nets, floatingip } = network.quota;
-  const quota =
-    files.get('X-Account-Quota-Bytes') ?? files.get('X-Account-Meta-Quota-Bytes') ?? '-1';
+const serverUses = beyondStorage(async () => {
+  const { absolute } = (await call<Absolute>('/api/compute/v2.1/limits')).limits;
   return [
-    use('servers', servers.totalInstancesUsed, servers.maxTotalInstances),
-    use('cpus', servers.totalCoresUsed, servers.maxTotalCores),
-    use('memory', servers.totalRAMUsed, servers.maxTotalRAMSize),
-    use('volumes', disks.totalVolumesUsed, disks.maxTotalVolumes),
-    use('disk', disks.totalGigabytesUsed, disks.maxTotalVolumeGigabytes),
-    use('networks', nets.used, nets.limit),
-    use('addresses', floatingip.used, floatingip.limit),
-    use('files', Number(files.get('X-Account-Bytes-Used') ?? 0), Number(quota)),
+    use('servers', absolute.totalInstancesUsed, absolute.maxTotalInstances),
+    use('cpus', absolute.totalCoresUsed, absolute.maxTotalCores),
+    use('memory', absolute.totalRAMUsed, absolute.maxTotalRAMSize),
   ];
 });
+
+async function volumeUses(): Promise<Use[]> {
+  const { absolute } = (await call<Absolute>(`/api/volume/v3/${own('project')}/limits`)).limits;
+  return [
+    use('volumes', absolute.totalVolumesUsed, absolute.maxTotalVolumes),
+    use('disk', absolute.totalGigabytesUsed, absolute.maxTotalVolumeGigabytes),
+  ];
+}
+
+const networkUses = beyondStorage(async () => {
+  const { quota } = await call<{ quota: Readonly<Record<'network' | 'floatingip', Counted>> }>(
+    `/api/network/v2.0/quotas/${own('project')}/details.json`,
+  );
+  return [
+    use('networks', quota.network.used, quota.network.limit),
+    use('addresses', quota.floatingip.used, quota.floatingip.limit),
+  ];
+});
+
+async function fileUses(): Promise<Use[]> {
+  const files = await headersAt(`/api/object-store/v1/AUTH_${own('project')}`);
+  const quota =
+    files.get('X-Account-Quota-Bytes') ?? files.get('X-Account-Meta-Quota-Bytes') ?? '-1';
+  return [use('files', Number(files.get('X-Account-Bytes-Used') ?? 0), Number(quota))];
+}
+
+export const uses = new Collection<Use>(async () =>
+  (await Promise.all([serverUses(), volumeUses(), networkUses(), fileUses()])).flat(),
+);

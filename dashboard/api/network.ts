@@ -1,6 +1,7 @@
 /** Networks, and how servers are reached, as the network API has them. */
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
+import { beyondStorage } from './session.ts';
 
 const root = '/api/network/v2.0';
 
@@ -48,9 +49,11 @@ export const networks = new Collection<Network>(async () =>
 );
 
 export const groups = new Collection<SecurityGroup>(
-  async () =>
-    (await call<{ security_groups: readonly SecurityGroup[] }>(`${root}/security-groups`))
-      .security_groups,
+  beyondStorage(
+    async () =>
+      (await call<{ security_groups: readonly SecurityGroup[] }>(`${root}/security-groups`))
+        .security_groups,
+  ),
 );
 
 export const floatingAddresses = new Collection<FloatingAddress>(

@@ -1,10 +1,11 @@
 /** How much a project may use, as operators set it. */
 import { call } from './http.ts';
-import { own } from './session.ts';
+import { isStorageOnly, own } from './session.ts';
 
 export const quotaNames = ['instances', 'cores', 'ram', 'volumes', 'gigabytes'] as const;
 export type QuotaName = (typeof quotaNames)[number];
-export type Quotas = Readonly<Record<QuotaName, number>>;
+/** Those of servers are absent in a cloud that has only storage. */
+export type Quotas = Readonly<Partial<Record<QuotaName, number | undefined>>>;
 
 interface QuotaSet {
   readonly quota_set: Quotas;
@@ -15,10 +16,10 @@ const volume = (project: string) => `/api/volume/v3/${own('project')}/os-quota-s
 
 export async function quotasOf(project: string): Promise<Quotas> {
   const [servers, disks] = await Promise.all([
-    call<QuotaSet>(compute(project)),
+    isStorageOnly() ? undefined : call<QuotaSet>(compute(project)),
     call<QuotaSet>(volume(project)),
   ]);
-  const { instances, cores, ram } = servers.quota_set;
+  const { instances, cores, ram } = servers?.quota_set ?? {};
   const { volumes, gigabytes } = disks.quota_set;
   return { instances, cores, ram, volumes, gigabytes };
 }
@@ -26,6 +27,6 @@ export async function quotasOf(project: string): Promise<Quotas> {
 export async function setQuotas(project: string, quotas: Quotas): Promise<void> {
   const { instances, cores, ram, volumes, gigabytes } = quotas;
   const servers = { quota_set: { instances, cores, ram } };
-  await call(compute(project), { method: 'PUT', body: servers });
+  if (!isStorageOnly()) await call(compute(project), { method: 'PUT', body: servers });
   await call(volume(project), { method: 'PUT', body: { quota_set: { volumes, gigabytes } } });
 }

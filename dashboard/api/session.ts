@@ -14,6 +14,7 @@ export interface Who {
   /** The rules of the control API that hold for them. */
   readonly may: readonly string[];
   readonly projects: readonly Named[];
+  readonly only: 'all' | 'storage';
 }
 
 /** Undefined until the door has said. */
@@ -28,6 +29,15 @@ export function own(what: 'project' | 'user'): string {
 
 /** Whether the cloud itself is theirs to look after. */
 export const isOperator = (): boolean => who.value?.may.includes('cloud:get') === true;
+
+/** Whether the cloud has no servers, networks, images, stacks, measures, alarms or costs. */
+export const isStorageOnly = (): boolean => who.value?.only === 'storage';
+
+/** For lists that the storage pages read too: without their service they are empty. */
+export const beyondStorage =
+  <T>(load: () => Promise<readonly T[]>) =>
+  async (): Promise<readonly T[]> =>
+    isStorageOnly() ? [] : await load();
 
 const remembered = 'project';
 

@@ -2,7 +2,7 @@
 import { type ComponentChildren, Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isLocked } from '../api/http.ts';
-import { changeProject, isOperator, logOut, who } from '../api/session.ts';
+import { changeProject, isOperator, isStorageOnly, logOut, who } from '../api/session.ts';
 import { isLive } from '../live/socket.ts';
 import { Button } from '../parts/button.tsx';
 import { Dialog } from '../parts/dialog.tsx';
@@ -74,9 +74,9 @@ function Frame() {
         <Button do={() => finishAll().then(logOut)}>{w.log.out}</Button>
       </header>
       <nav aria-label={w.nav.main}>
-        {pages.map(link)}
+        {present(pages).map(link)}
         {isOperator() && <p>{w.nav.operators}</p>}
-        {isOperator() && operatorPages.map(link)}
+        {isOperator() && present(operatorPages).map(link)}
         <Languages />
         <Keys />
       </nav>
@@ -163,7 +163,22 @@ const operatorPages: readonly PageKind[] = [
   { name: 'audit', label: w.nav.audit, show: () => <Audit /> },
 ];
 
-const allPages = (): readonly PageKind[] => (isOperator() ? [...pages, ...operatorPages] : pages);
+const ofStorage = [
+  '',
+  'volumes',
+  'files',
+  'access',
+  'secrets',
+  'activity',
+  'health',
+  'people',
+  'audit',
+];
+
+const present = (all: readonly PageKind[]): readonly PageKind[] =>
+  isStorageOnly() ? all.filter(({ name }) => ofStorage.includes(name)) : all;
+
+const allPages = () => present(isOperator() ? [...pages, ...operatorPages] : pages);
 
 const shown = (): PageKind =>
   allPages().find(({ name }) => name === place.value.path[0]) ?? pages[0];

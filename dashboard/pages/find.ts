@@ -63,6 +63,7 @@ export function useFind(typed: string, pages: readonly Entry[]): readonly Entry[
     const href = `/activity?${new URLSearchParams({ request: text })}`;
     return [{ id: text, name: text, kind: w.palette.kinds.request, href }];
   }
-  const here = [...forms, ...pages].filter(({ name }) => plain(name).includes(plain(text)));
+  const possible = forms.filter(({ href }) => pages.some((page) => href === `${page.href}?new`));
+  const here = [...possible, ...pages].filter(({ name }) => plain(name).includes(plain(text)));
   return [...here, ...(found ?? [])];
 }

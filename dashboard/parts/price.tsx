@@ -1,11 +1,13 @@
 /** What something costs from the moment it is there, where the cloud has prices. */
+import { isStorageOnly } from '../api/session.ts';
 import { estimateOf, type Priced } from '../api/usage/costs.ts';
 import { useAnswer } from '../live/use-answer.ts';
 import { money, w } from '../words/index.ts';
 
 export function Price({ of }: { readonly of: readonly Priced[] }) {
-  const { found } = useAnswer(of.length === 0 ? undefined : JSON.stringify(of), () =>
-    estimateOf(of),
+  const { found } = useAnswer(
+    of.length === 0 || isStorageOnly() ? undefined : JSON.stringify(of),
+    () => estimateOf(of),
   );
   if (found === undefined) return null;
   const { currency, hour, month } = found;

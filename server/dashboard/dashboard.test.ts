@@ -41,6 +41,7 @@ beforeAll(async () => {
   const authenticate = authenticatorFor(cloud.identity);
   live = new Live({ events, authenticate, clock: systemClock, log: silentLogger });
   door = await openDoor({
+    only: 'all',
     address: { host: '127.0.0.1', port: 0 },
     api: {
       ...cloud.server,

@@ -26,6 +26,7 @@ import {
   messageOf,
   type ServerTls,
 } from '#common';
+import type { Only } from '../cloud-types.ts';
 import type { Bundler } from './bundle.ts';
 import type { Downloads } from './downloads.ts';
 import type { Live } from './live.ts';
@@ -36,6 +37,7 @@ import type { SingleSignOn } from './single-sign-on.ts';
 export interface DoorParts {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
+  readonly only: Only;
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
   readonly authenticate: (token: string) => Promise<Caller | undefined>;
   readonly identity: Pick<Identity, 'endLogIn'>;
@@ -120,7 +122,7 @@ class Door {
 
   constructor(parts: DoorParts) {
     this.parts = parts;
-    this.accounts = new Accounts(parts.api.askFor);
+    this.accounts = new Accounts(parts.api.askFor, parts.only);
   }
 
   async answer(request: Request, response: Response): Promise<void> {

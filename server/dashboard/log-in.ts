@@ -2,6 +2,7 @@
 import { type Static, Type } from 'typebox';
 import type { AskForClient, NeighbourReply } from '#cloud/api';
 import { Failure } from '#common';
+import type { Only } from '../cloud-types.ts';
 import type { Arrived } from './single-sign-on.ts';
 
 export const LogIn = Type.Object(
@@ -41,13 +42,17 @@ export interface Who {
   /** The rules of the control API that hold for them: what they may do with the cloud itself. */
   readonly may: readonly string[];
   readonly expires_at: string;
+  /** Which services the cloud has, and so which pages. */
+  readonly only: Only;
 }
 
 export class Accounts {
   private readonly ask: AskForClient;
+  private readonly only: Only;
 
-  constructor(ask: AskForClient) {
+  constructor(ask: AskForClient, only: Only) {
     this.ask = ask;
+    this.only = only;
   }
 
   /** The token of a fresh login, in one of the user's projects where there is any. */
@@ -103,7 +108,7 @@ export class Accounts {
     if (reply.status !== 200) throw refusal(reply);
     const { user, project, roles, expires_at } = (JSON.parse(reply.text) as TokenBody).token;
     return {
-      ...{ user, expires_at, project: project ?? null },
+      ...{ user, expires_at, project: project ?? null, only: this.only },
       roles: (roles ?? []).map(({ name }) => name),
       projects: await this.projects(token, from),
       may: await this.may(token, from),

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { Sealer } from '#cloud/identity';
 import { type Address, type ServerTls, systemClock } from '#common';
+import type { Only } from '../cloud-types.ts';
 import { Bundler } from '../dashboard/bundle.ts';
 import { type DashboardDoor, openDoor } from '../dashboard/door.ts';
 import { Downloads } from '../dashboard/downloads.ts';
@@ -15,6 +16,7 @@ import type { Controller } from './controller.ts';
 export interface DashboardOptions {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
+  readonly only: Only;
   /** The same in all fronts of the cluster, so that each can open the others' cookies. */
   readonly salt: Buffer;
   /** The file that names other ways to log in. */
@@ -26,7 +28,7 @@ export interface DashboardOptions {
 export function dashboardOf(
   controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
   { settings, random, log: parent }: RoleContext,
-  { address, tls, salt, signOnsPath, followStores }: DashboardOptions,
+  { address, tls, only, salt, signOnsPath, followStores }: DashboardOptions,
 ): Promise<DashboardDoor> {
   const log = parent.child({ room: 'dashboard' });
   const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
@@ -49,6 +51,7 @@ export function dashboardOf(
     singleSignOn: new SingleSignOn({
       ...{ ...sealing, random, signOns: followSignOns(signOnsPath, log) },
     }),
+    only,
     bundler: new Bundler(),
   });
 }

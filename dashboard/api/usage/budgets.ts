@@ -1,6 +1,7 @@
 /** What a project means to spend in a month, and how far it has come. */
 import { Collection } from '../../live/collection.ts';
 import { call, Problem } from '../http.ts';
+import { beyondStorage } from '../session.ts';
 
 const path = '/api/rating/v1/budgets';
 
@@ -14,16 +15,18 @@ export interface Budget {
   readonly foreseen: string;
 }
 
-export const budgets = new Collection<Budget>(async () => {
-  try {
-    const told = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
-    return told.budgets;
-  } catch (error) {
-    // A cloud may go without that service.
-    if (error instanceof Problem && error.status === 404) return [];
-    throw error;
-  }
-});
+export const budgets = new Collection<Budget>(
+  beyondStorage(async () => {
+    try {
+      const told = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
+      return told.budgets;
+    } catch (error) {
+      // A cloud may go without that service.
+      if (error instanceof Problem && error.status === 404) return [];
+      throw error;
+    }
+  }),
+);
 
 export async function setBudget(name: string, amount: string): Promise<void> {
   await call(path, { method: 'POST', body: { name, amount } });

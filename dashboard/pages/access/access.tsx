@@ -12,6 +12,7 @@ import {
   s3Keys,
 } from '../../api/access.ts';
 import { deleteKeyPair, keyPairs } from '../../api/compute.ts';
+import { isStorageOnly } from '../../api/session.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving, leave } from '../../live/leaving.ts';
 import { Button } from '../../parts/button.tsx';
@@ -39,7 +40,7 @@ export function Access() {
       <div class="sections">
         <Programs show={(texts) => (shown.value = texts)} />
         <S3Keys show={(texts) => (shown.value = texts)} />
-        <SshKeys />
+        {!isStorageOnly() && <SshKeys />}
       </div>
       {shown.value !== undefined && (
         <Dialog title={p.access.configuration} close={() => (shown.value = undefined)}>

@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { addMember, createProject } from '../../api/people.ts';
 import { quotasOf, setQuotas } from '../../api/quotas.ts';
+import { isStorageOnly } from '../../api/session.ts';
 import { Commands } from '../../parts/command.tsx';
 import { Field } from '../../parts/form.tsx';
 import { Line } from '../../parts/line.tsx';
@@ -37,13 +38,15 @@ export function NewTeam() {
       >
         <Field label={p.people.newProject} value={name} set={(value) => set({ name: value })} />
         <Field label={p.people.with} value={members} set={(value) => set({ members: value })} />
-        <Field
-          label={p.people.serversMax}
-          type="number"
-          min={-1}
-          value={servers}
-          set={(value) => set({ servers: value })}
-        />
+        {!isStorageOnly() && (
+          <Field
+            label={p.people.serversMax}
+            type="number"
+            min={-1}
+            value={servers}
+            set={(value) => set({ servers: value })}
+          />
+        )}
       </Line>
       <Commands
         lines={[

@@ -128,16 +128,18 @@ function Limits({ project, close }: LimitsProps) {
   if (known === undefined) return null;
   return (
     <Dialog title={p.people.limitsOf(project.name)} close={close}>
-      {quotaNames.map((name) => (
-        <Field
-          key={name}
-          label={p.people.quotas[name]}
-          type="number"
-          min={-1}
-          value={String(known[name])}
-          set={(value) => (quotas.value = { ...known, [name]: Number(value) })}
-        />
-      ))}
+      {quotaNames
+        .filter((name) => known[name] !== undefined)
+        .map((name) => (
+          <Field
+            key={name}
+            label={p.people.quotas[name]}
+            type="number"
+            min={-1}
+            value={String(known[name])}
+            set={(value) => (quotas.value = { ...known, [name]: Number(value) })}
+          />
+        ))}
       <small>{p.people.noLimit}</small>
       <Button kind="main" do={() => setQuotas(project.id, known).then(close)}>
         {p.people.setLimits}

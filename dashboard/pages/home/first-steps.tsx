@@ -4,7 +4,7 @@ import { applicationCredentials } from '../../api/access.ts';
 import { servers } from '../../api/compute.ts';
 import { containers } from '../../api/files/objects.ts';
 import { groups } from '../../api/network.ts';
-import { who } from '../../api/session.ts';
+import { isStorageOnly, who } from '../../api/session.ts';
 import { volumes } from '../../api/volumes.ts';
 import { useCollection } from '../../live/collection.ts';
 import { Button } from '../../parts/button.tsx';
@@ -33,10 +33,16 @@ export function FirstSteps() {
     (rule) => rule.direction === 'ingress' && rule.remote_group_id === null,
   );
   const { steps: texts } = w.home;
+  const hasDisk = (disks?.length ?? 0) > 0;
+  const withDisk: readonly Step[] = isStorageOnly()
+    ? [{ text: w.forms.volume, href: '/volumes?new', isDone: hasDisk }]
+    : [
+        { text: texts.server, href: '/servers?new', isDone: server !== undefined },
+        { text: texts.port, href: at, isDone: isOpen === true },
+        { text: texts.disk, href: at, isDone: hasDisk },
+      ];
   const steps: readonly Step[] = [
-    { text: texts.server, href: '/servers?new', isDone: server !== undefined },
-    { text: texts.port, href: at, isDone: isOpen === true },
-    { text: texts.disk, href: at, isDone: (disks?.length ?? 0) > 0 },
+    ...withDisk,
     { text: texts.files, href: '/files', isDone: (boxes?.length ?? 0) > 0 },
     { text: texts.programs, href: '/access', isDone: (programs?.length ?? 0) > 0 },
   ];

@@ -1,5 +1,5 @@
 /** Where one begins: what goes on, what needs somebody, and how much is used. */
-import { isOperator } from '../../api/session.ts';
+import { isOperator, isStorageOnly } from '../../api/session.ts';
 import { w } from '../../words/index.ts';
 import { FirstSteps } from './first-steps.tsx';
 import { HealthLine } from './health-line.tsx';
@@ -12,8 +12,8 @@ export const Home = () => (
     <div class="title">
       <h1>{w.home.title}</h1>
       {isOperator() && <HealthLine />}
-      <a class="button main" href="/servers?new">
-        {w.forms.server}
+      <a class="button main" href={isStorageOnly() ? '/files?new' : '/servers?new'}>
+        {isStorageOnly() ? w.forms.container : w.forms.server}
       </a>
     </div>
     <FirstSteps />

@@ -1,6 +1,7 @@
 /** Disks of the project, with the snapshots, copies and backups that were made of them. */
 import { useSignal } from '@preact/signals';
 import { backups } from '../../api/backups.ts';
+import { isStorageOnly } from '../../api/session.ts';
 import {
   beginVolume,
   deletedVolumes,
@@ -44,7 +45,9 @@ export function Volumes() {
         <LoadProblem key={at} of={of} />
       ))}
       <NewVolume />
-      {disks !== undefined && all.length === 0 && <p class="empty">{p.volumes.empty}</p>}
+      {disks !== undefined && all.length === 0 && (
+        <p class="empty">{isStorageOnly() ? p.volumes.none : p.volumes.empty}</p>
+      )}
       <Filter of={disks} />
       {shown.length === 0 && all.length > 0 && <p class="empty">{w.noMatch}</p>}
       <Tree nodes={shown} />

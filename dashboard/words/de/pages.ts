@@ -136,6 +136,7 @@ export const words: PageWords = {
   },
   volumes: {
     title: 'Datenträger',
+    none: 'In diesem Projekt gibt es noch keine Datenträger.',
     empty:
       'In diesem Projekt gibt es noch keine Datenträger außer denen, von denen Server starten.',
     name: 'Name',

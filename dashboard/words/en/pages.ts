@@ -139,6 +139,7 @@ export const words = {
   } as Readonly<Record<string, string>>,
   volumes: {
     title: 'Disks',
+    none: 'There are no disks in this project yet.',
     empty: 'There are no disks in this project yet, but those that servers start from.',
     name: 'Name',
     size: 'Size in GiB',
