@@ -35,10 +35,13 @@ export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
 export { Budget, type BudgetLimits, type Usage } from './work/budget.ts';
+export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export {
   inProcessPool,
   type Task,
   type TaskContext,
+  type TaskFunction,
+  type TaskHost,
   type TaskOptions,
   type TaskPool,
 } from './work/task.ts';

@@ -59,6 +59,10 @@ export class Budget {
     return { values: this.values, bytes: this.bytes, processorMs: this.processorMs };
   }
 
+  get valuesLeft(): number {
+    return this.limits.valuesMax - this.values;
+  }
+
   /** Charges values that are about to be made or visited, and bytes that are about to be allocated. */
   charge(values: number, bytes = 0): void {
     const { limits } = this;
