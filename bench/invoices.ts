@@ -17,6 +17,7 @@ import {
   systemClock,
   systemDisk,
   systemRandom,
+  threadPool,
 } from '../common/index.ts';
 
 const servers = Number(process.argv[2] ?? 10_000);
@@ -66,6 +67,7 @@ console.log(`${told.length} spans of ${servers} servers: ${isSame ? 'equal to th
 
 const core = new BillingCore({
   ...{ state: last, clock, random: systemRandom, log: silentLogger },
+  pool: threadPool,
   events: { emit: async () => undefined },
 });
 for (const [version, text] of [

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NewEvent } from '#cloud/journal';
 import type { State } from '#cloud/state';
 import {
@@ -12,7 +12,14 @@ import {
   type UsageKind,
   usageMigrations,
 } from '#cloud/usage';
-import { createMetrics, seededRandom, silentLogger, systemClock, systemRandom } from '#common';
+import {
+  createMetrics,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemRandom,
+  threadPool,
+} from '#common';
 import { type ApiServer, startApiServer } from '../api/index.ts';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
@@ -23,6 +30,7 @@ import { billingMigrations } from './migrations/index.ts';
 import { Bill } from './money/charge.ts';
 import { decimalOf, Sum } from './money/exact.ts';
 import { parsePriceBook } from './money/price-book.ts';
+import { reportBudget, reportedCharges } from './report.ts';
 import { billingService } from './service.ts';
 
 const at = (text: string) => Date.parse(`${text}Z`) * 1_000;
@@ -187,6 +195,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     core = new BillingCore({
       state,
       events: { emit: async (_, event) => void told.push(event) },
+      pool: threadPool,
       random: systemRandom,
       clock: Object.assign(Object.create(systemClock), clock),
       log: silentLogger,
@@ -271,6 +280,30 @@ describe.each(engines)('the billing service on %s', (engine) => {
     });
     expect(newer.body.results[0].slice(3)).toEqual([0.3, 'server']);
     expect((await call('admin', 'GET', `/v1/report/tenants?${march}`)).body).toEqual([one, two]);
+  });
+
+  it('prices a large report in a thread, to the same sum, and refuses one past its budget', async () => {
+    await call('admin', 'POST', '/v1/price_books', { text: book('2026-01-01', '0.01') });
+    const running = { vcpus: 2, memory_mib: 2_048, state: 'running' };
+    await state.transaction(async (tx) => {
+      for (let id = 0; id < 1_000; id++)
+        await setUsage(
+          tx,
+          { kind: 'server', id: `${id}`, projectId: one },
+          running,
+          at('2026-04-09T14:00:00'),
+        );
+    });
+    const run = vi.spyOn(threadPool, 'run');
+    onTestFinished(() => run.mockRestore());
+    const total = await call('member', 'GET', '/v1/report/total?begin=-270000-01-01T00:00:00Z');
+    expect([total.body, run.mock.calls.length]).toEqual(['300.00000', 1]);
+    const request = { caller: people.member, may: () => false };
+    const budget = reportBudget(request);
+    budget.charge(budget.valuesLeft - 5_000);
+    await expect(
+      reportedCharges(core, request, { projectId: one, fromUs: 0, toUs: nowUs }, budget),
+    ).rejects.toThrow('The report exceeds the limit of 5,000,000 values');
   });
 
   it('tells costs apart by labels, also of what shares a price and what has gone', async () => {

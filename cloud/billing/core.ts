@@ -4,9 +4,10 @@ import type { Kysely, Transaction } from 'kysely';
 import type { Events, NewEvent } from '#cloud/journal';
 import { roomOf, type State } from '#cloud/state';
 import { labelNames, listOpenUsage, listUsage, type UsageSpan, withLabels } from '#cloud/usage';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import { type Clock, type Logger, type Random, randomUuid, type TaskPool } from '#common';
 import { Bill, type Charge, type Period } from './money/charge.ts';
 import { type PriceBook, parsePriceBook } from './money/price-book.ts';
+import type { LabelledSpan } from './money/report-thread.ts';
 import type { BillingTables } from './tables.ts';
 
 export type Db = Kysely<BillingTables>;
@@ -15,6 +16,7 @@ export type Tx = Transaction<BillingTables>;
 export interface BillingCoreOptions {
   readonly state: State;
   readonly events: Pick<Events, 'emit'>;
+  readonly pool: TaskPool;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -30,14 +32,15 @@ export interface Counted extends Period {
   readonly projectId: string | undefined;
   /** Price books up to this version; all without one. */
   readonly version?: number;
-  /** Instead of those that are there. */
-  readonly books?: readonly PriceBook[];
   /** Beyond now, as if everything stayed as it is. */
   readonly foresees?: boolean;
-  /** A label by whose values charges are told apart. */
+}
+
+interface SpanQuery extends Period {
+  readonly projectId: string | undefined;
+  readonly after: UsageSpan | undefined;
+  readonly limit: number;
   readonly label?: string | undefined;
-  /** Which spans the charges are of; all without it. */
-  readonly shows?: (span: UsageSpan) => boolean;
 }
 
 const pageSpans = 5_000;
@@ -46,11 +49,15 @@ export class BillingCore {
   readonly db: Db;
   readonly log: Logger;
   readonly clock: Clock;
+  readonly pool: TaskPool;
   private readonly state: State;
   private readonly events: BillingCoreOptions['events'];
   private readonly random: Random;
+  /** By their text. There are few, and they never change. */
+  private readonly parsed = new Map<string, PriceBook>();
 
-  constructor({ state, events, clock, random, log }: BillingCoreOptions) {
+  constructor({ state, events, pool, clock, random, log }: BillingCoreOptions) {
+    this.pool = pool;
     this.state = state;
     this.events = events;
     this.random = random;
@@ -89,7 +96,11 @@ export class BillingCore {
       ? all
       : all.where('version', '<=', version)
     ).execute();
-    return rows.map(({ text }) => parsePriceBook(text));
+    return rows.map(({ text }) => {
+      const book = this.parsed.get(text) ?? parsePriceBook(text);
+      this.parsed.set(text, book);
+      return book;
+    });
   }
 
   /** The one that is in force; undefined while nothing has a price. */
@@ -112,24 +123,17 @@ export class BillingCore {
     return listOpenUsage(this.state.db, ids);
   }
 
-  /** Usage up to now: nobody pays for tomorrow. */
-  async costs(counted: Counted): Promise<Costs> {
-    const { projectId, version, books, foresees, label, shows, fromUs, toUs } = counted;
+  /** Usage up to now, for invoices and budgets. It has no limit: however much a project has used, it is invoiced. */
+  async costs({ projectId, version, foresees, fromUs, toUs }: Counted): Promise<Costs> {
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
-    const bill = new Bill(books ?? (await this.priceBooks(version)), period);
+    const bill = new Bill(await this.priceBooks(version), period);
     const digest = createHash('sha256');
     if (period.fromUs < period.toUs)
-      for await (const page of this.pages(projectId, period)) {
-        const labelled = label === undefined ? [] : await withLabels(this.state.db, page, label);
-        for (const [at, span] of page.entries()) {
-          bill.add(
-            span,
-            label === undefined ? undefined : labelled[at]?.labels[label],
-            shows?.(span),
-          );
+      for await (const page of this.pages(projectId, period))
+        for (const span of page) {
+          bill.add(span);
           digest.update(factLine(span, period));
         }
-      }
     return { charges: bill.done(), usageDigest: digest.digest('hex') };
   }
 
@@ -138,19 +142,24 @@ export class BillingCore {
     return labelNames(this.state.db, projectId);
   }
 
+  /** One page of usage, with the values of a label. */
+  async spans({ projectId, after, label, ...query }: SpanQuery): Promise<readonly LabelledSpan[]> {
+    const spans = await listUsage(this.state.db, {
+      ...query,
+      ...(projectId === undefined ? {} : { projectId }),
+      ...(after === undefined ? {} : { after }),
+    });
+    if (label === undefined) return spans;
+    const labelled = await withLabels(this.state.db, spans, label);
+    return spans.map((span, at) => ({ ...span, label: labelled[at]?.labels[label] }));
+  }
+
   private async *pages(
     projectId: string | undefined,
     period: Period,
   ): AsyncIterable<readonly UsageSpan[]> {
-    const query = {
-      ...{ ...period, limit: pageSpans },
-      ...(projectId === undefined ? {} : { projectId }),
-    };
     for (let after: UsageSpan | undefined; ; ) {
-      const spans = await listUsage(this.state.db, {
-        ...query,
-        ...(after === undefined ? {} : { after }),
-      });
+      const spans = await this.spans({ ...period, projectId, after, limit: pageSpans });
       yield spans;
       after = spans.at(-1);
       if (spans.length < pageSpans || after === undefined) return;

@@ -4,6 +4,7 @@
  * Each moment is charged by the price book that was in force then. A month is as long as it is, in UTC.
  */
 import type { UsageSpan } from '#cloud/usage';
+import type { Budget } from '#common';
 import { Sum } from './exact.ts';
 import type { PriceBook, PriceLine, Tier } from './price-book.ts';
 
@@ -31,6 +32,8 @@ interface Section extends Period {
 }
 
 const hourUs = 3_600_000_000n;
+const chargeCost = 4;
+const sumBytes = 600;
 
 export class Bill {
   private readonly sections: readonly Section[];
@@ -39,17 +42,21 @@ export class Bill {
   private readonly held = new Map<PriceLine, Map<string, Map<Charge, Sum>>>();
   /** Charges of spans that are not shown. */
   private readonly hidden = new Set<Charge>();
+  private readonly budget: Budget | undefined;
 
-  constructor(books: readonly PriceBook[], period: Period) {
+  constructor(books: readonly PriceBook[], period: Period, budget?: Budget) {
+    this.budget = budget;
     this.sections = sectionsOf(books, period);
   }
 
   /** A span that is not shown still uses its share of free amounts, tiers and caps. */
   add(span: UsageSpan, label?: string, isShown = true): void {
+    this.budget?.charge(this.sections.length / 64);
     for (const section of this.sections) {
       const fromUs = Math.max(span.fromUs, section.fromUs);
       const toUs = Math.min(span.toUs ?? section.toUs, section.toUs);
       if (fromUs >= toUs) continue;
+      this.budget?.charge(section.book.lines.length / 8);
       for (const line of section.book.lines)
         if (applies(line, span))
           this.charge(section, line, { ...span, label, isShown }, toUs - fromUs);
@@ -61,12 +68,13 @@ export class Bill {
     for (const [line, sums] of this.held) for (const parts of sums.values()) share(line, parts);
     this.held.clear();
     const all = [...this.charges.values()].flatMap((projects) => [...projects.values()]);
-    const order = this.sections.flatMap(({ book }) => book.lines);
+    const books = new Set(this.sections.map(({ book }) => book));
+    const order = new Map([...books].flatMap(({ lines }) => lines).map((line, at) => [line, at]));
     return all
       .filter((charge) => !this.hidden.has(charge))
       .sort((a, b) =>
         a.projectId === b.projectId
-          ? order.indexOf(a.line) - order.indexOf(b.line) || compared(a.label, b.label)
+          ? (order.get(a.line) ?? 0) - (order.get(b.line) ?? 0) || compared(a.label, b.label)
           : a.projectId < b.projectId
             ? -1
             : 1,
@@ -78,6 +86,7 @@ export class Bill {
     const groups = this.charges.get(line) ?? new Map<string, Charge>();
     this.charges.set(line, groups);
     const group = `${isShown} ${label === undefined ? projectId : `${projectId} ${label}`}`;
+    this.budget?.charge(chargeCost, groups.has(group) ? 0 : sumBytes * 2);
     const charge = groups.get(group) ?? {
       ...{ book, line, projectId, label, amount: new Sum(), quantity: new Sum() },
     };
@@ -96,6 +105,7 @@ export class Bill {
       const month = new Date(fromUs / 1_000).toISOString().slice(0, 7);
       const parts = sums.get(`${projectId} ${month} ${key}`) ?? new Map<Charge, Sum>();
       sums.set(`${projectId} ${month} ${key}`, parts);
+      this.budget?.charge(chargeCost, parts.has(charge) ? 0 : sumBytes);
       const sum = parts.get(charge) ?? new Sum();
       parts.set(charge, sum);
       return sum;
@@ -168,7 +178,8 @@ export function monthStartUs(us: number, later = 0): number {
 function sectionsOf(books: readonly PriceBook[], { fromUs, toUs }: Period): Section[] {
   const inOrder = books.toSorted((a, b) => a.validFromUs - b.validFromUs);
   const sections: Section[] = [];
-  for (let at = fromUs; at < toUs; ) {
+  // Nothing has a price before the first book, however early a period begins.
+  for (let at = Math.max(fromUs, inOrder[0]?.validFromUs ?? toUs); at < toUs; ) {
     const book = inOrder.findLast(({ validFromUs }) => validFromUs <= at);
     const nextBook = inOrder.find(({ validFromUs }) => validFromUs > at)?.validFromUs ?? toUs;
     const nextMonth = monthStartUs(at, 1);

@@ -23,12 +23,14 @@ export function estimateOf(book: PriceBook, wanted: readonly Wanted[], nowUs: nu
   const within = (period: Period): Sum => {
     // By today's prices, whatever they were at its beginning. What is free may be used up, so it counts.
     const lines = book.lines.map((line) => ({ ...line, tiers: undefined }));
-    const bill = new Bill([{ ...book, lines, validFromUs: period.fromUs }], period);
-    for (const [at, { kind, facts, count }] of wanted.entries())
-      for (let one = 0; one < count; one++)
-        bill.add({ ...{ kind, facts, resourceId: `${at} ${one}`, projectId: '' }, ...period });
+    const books = [{ ...book, lines, validFromUs: period.fromUs }];
     const total = new Sum();
-    for (const { amount } of bill.done()) total.addAll(amount);
+    // Without tiers, equal things cost the same.
+    for (const { kind, facts, count } of wanted) {
+      const bill = new Bill(books, period);
+      bill.add({ kind, facts, resourceId: '', projectId: '', ...period });
+      for (const { amount } of bill.done()) total.addAll(amount, BigInt(count));
+    }
     return total;
   };
   return {

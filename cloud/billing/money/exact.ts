@@ -5,16 +5,29 @@ export interface Fraction {
   readonly denominator: bigint;
 }
 
+/** Denominator → numerator. */
+export type Terms = ReadonlyMap<bigint, bigint>;
+
 /** Numerators by denominator: adding is one addition, and there are few denominators. */
 export class Sum {
   private readonly parts = new Map<bigint, bigint>();
+
+  static of(terms: Terms): Sum {
+    const sum = new Sum();
+    for (const [denominator, numerator] of terms) sum.add(numerator, denominator);
+    return sum;
+  }
+
+  get terms(): Terms {
+    return this.parts;
+  }
 
   add(numerator: bigint, denominator: bigint): void {
     this.parts.set(denominator, (this.parts.get(denominator) ?? 0n) + numerator);
   }
 
-  addAll(other: Sum): void {
-    for (const [denominator, numerator] of other.parts) this.add(numerator, denominator);
+  addAll(other: Sum, times = 1n): void {
+    for (const [denominator, numerator] of other.parts) this.add(numerator * times, denominator);
   }
 
   isMoreThan(other: Sum): boolean {

@@ -2,11 +2,12 @@
 import { parseFlag } from '#cloud/api';
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
-import type { BillingCore, Counted } from '../core.ts';
+import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { monthStartUs, type Period } from '../money/charge.ts';
 import { factNames } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
+import type { Reported } from '../report.ts';
 
 /** Undefined for all projects, which only operators may ask for. */
 export function projectAsked({
@@ -64,7 +65,7 @@ const usageFilters = [...new Set(['project_id', 'type', 'id', ...chargedKinds.fl
 export function filtersOf(
   request: Request,
   known: readonly string[] = usageFilters,
-): Pick<Counted, 'projectId' | 'shows'> {
+): Pick<Reported, 'projectId' | 'filters'> {
   const filters = new Map<string, Set<string>>();
   for (const part of listOf(request, 'filters')) {
     const [, name = '', value = ''] = /^([^:]*):(.*)$/s.exec(part) ?? [];
@@ -77,18 +78,5 @@ export function filtersOf(
   if (!request.may('context_is_admin'))
     filters.set('project_id', new Set([request.caller?.projectId ?? '']));
   const [projectId, ...more] = filters.get('project_id') ?? [];
-  return {
-    projectId: more.length === 0 ? projectId : undefined,
-    shows: ({ facts, kind, resourceId, projectId: project_id }) => {
-      const values: Readonly<Record<string, unknown>> = {
-        ...facts,
-        type: kind,
-        id: resourceId,
-        project_id,
-      };
-      return [...filters].every(
-        ([name, wanted]) => name in values && wanted.has(String(values[name])),
-      );
-    },
-  };
+  return { projectId: more.length === 0 ? projectId : undefined, filters };
 }

@@ -1,11 +1,12 @@
 /** CloudKitty's reports, versions 1 and 2: what usage cost, by project and kind. */
 import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type BillingCaller, type Request, route } from '../caller.ts';
-import type { BillingCore, Counted } from '../core.ts';
+import type { BillingCore } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';
 import type { Charge } from '../money/charge.ts';
 import { Sum } from '../money/exact.ts';
 import { unitOf } from '../money/price-book.ts';
+import { type Reported, reportedCharges } from '../report.ts';
 import { filtersOf, listOf, pageOf, periodOf, projectAsked } from './report-query.ts';
 
 /** Of rates in reports: more than any currency has, so that small ones are seen. */
@@ -86,9 +87,9 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
 async function chargesFor(
   core: BillingCore,
   request: Request,
-  counted: Pick<Counted, 'projectId' | 'label' | 'shows'>,
+  counted: Pick<Reported, 'projectId' | 'label' | 'filters'>,
 ): Promise<readonly Charge[]> {
-  const { charges } = await core.costs({ ...counted, ...periodOf(core, request) });
+  const charges = await reportedCharges(core, request, { ...counted, ...periodOf(core, request) });
   const service = request.query.get('service');
   return service === null ? charges : charges.filter(({ line }) => line.kind === service);
 }
@@ -150,6 +151,7 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   };
 }
 
+const groupsMax = 16;
 const groupable = ['project_id', 'type'] as const;
 /** `label:team`: by the values of one label; what has none is null. */
 const labelled = /^label:(.+)$/;
@@ -168,6 +170,7 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   if (format !== 'table' && format !== 'object')
     throw invalid(`response_format is table or object, not ${format.slice(0, 64)}`);
   const by = listOf(request, 'groupby');
+  if (by.length > groupsMax) throw invalid(`groupby has at most ${groupsMax} names`);
   const labels = by.flatMap((one) => labelled.exec(one)?.[1] ?? []);
   if (labels.length > 1) throw invalid('Costs are told apart by one label at a time');
   const unknown = by.find((one) => !labelled.test(one) && !groupable.some((name) => name === one));

@@ -7,6 +7,7 @@ import { monthOf } from '../invoices/content.ts';
 import type { Charge } from '../money/charge.ts';
 import { acceptPriceBook } from '../money/check-price-book.ts';
 import { decimalText } from '../money/exact.ts';
+import { reportBudget, reportedCharges } from '../report.ts';
 
 const textMax = 100_000;
 
@@ -24,15 +25,15 @@ export function whatIfRoutes(core: BillingCore): Route<BillingCaller>[] {
         },
         { additionalProperties: false },
       ),
-      handle: async ({ body: { text, month } }) => {
+      handle: async (request) => {
+        const { text, month } = request.body;
         const period = monthOf(month);
         const book = { ...acceptPriceBook(text).book, validFromUs: period.fromUs };
-        const [was, would] = await Promise.all([
-          core.costs({ projectId: undefined, ...period }),
-          core.costs({ projectId: undefined, ...period, books: [book] }),
-        ]);
+        const [all, budget] = [{ projectId: undefined, ...period }, reportBudget(request)];
+        const was = await reportedCharges(core, request, all, budget);
+        const would = await reportedCharges(core, request, { ...all, books: [book] }, budget);
         const { digits, currency } = book;
-        const [before, after] = [unitsBy(was.charges, digits), unitsBy(would.charges, digits)];
+        const [before, after] = [unitsBy(was, digits), unitsBy(would, digits)];
         const rows = [...new Set([...before.keys(), ...after.keys()])].map((project_id) => {
           const [is, other] = [before.get(project_id) ?? 0n, after.get(project_id) ?? 0n];
           return { project_id, is, other };

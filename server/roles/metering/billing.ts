@@ -9,7 +9,7 @@ import {
 } from '#cloud/billing';
 import { authenticatorFor } from '#cloud/identity';
 import type { HourlyPrice } from '#cloud/orchestration';
-import { type DoubtfulSource, startWorker, systemClock, type Undo } from '#common';
+import { type DoubtfulSource, startWorker, systemClock, threadPool, type Undo } from '#common';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 
@@ -27,7 +27,7 @@ export function openBilling(
   opened: Undo,
 ): Billing {
   const common = { clock: systemClock, log: log.child({ room: 'billing' }) };
-  const core = new BillingCore({ state, events, random, ...common });
+  const core = new BillingCore({ pool: threadPool, state, events, random, ...common });
   const options = { ...common, restRatio: 1, idleMs: lookAtBudgetsEveryMs };
   const watch = startWorker(budgetWatch(core), options);
   opened.add(() => watch.stop());

@@ -1,0 +1,58 @@
+/** Charges for a request: under one budget, and in a worker thread when there are many. */
+import { callerOf, tenantOf } from '#cloud/api';
+import { Budget, type RepeatableTask, runInlineFirst } from '#common';
+import type { Request } from './caller.ts';
+import type { BillingCore, Counted } from './core.ts';
+import type { Charge } from './money/charge.ts';
+import {
+  chargeOf,
+  type Filters,
+  type PlainCharge,
+  priceUsage,
+  type ReportQuestion,
+  type UsageSource,
+} from './money/report-thread.ts';
+
+export interface Reported extends Pick<Counted, 'projectId' | 'fromUs' | 'toUs'> {
+  /** Instead of those that are there. */
+  readonly books?: ReportQuestion['books'];
+  /** A label by whose values charges are told apart. */
+  readonly label?: string | undefined;
+  readonly filters?: Filters;
+}
+
+const task: RepeatableTask<ReportQuestion, readonly PlainCharge[], UsageSource> = {
+  module: new URL('./money/report-thread.ts', import.meta.url),
+  name: 'priceUsage',
+  run: priceUsage,
+  inlineMax: { values: 15_000, bytes: 4 * 2 ** 20 },
+};
+
+/** A value stands for about a microsecond: a span with three lines costs about 25. */
+const limits = { valuesMax: 5_000_000, processorMsMax: 10_000 };
+/** Administrators report on all projects. */
+const operatorFactor = 10;
+
+export function reportBudget(request: Pick<Request, 'may'>): Budget {
+  const factor = request.may('context_is_admin') ? operatorFactor : 1;
+  return new Budget({
+    ...{ subject: 'The report', remedy: 'Ask for a shorter period.', bytesMax: 128 * 2 ** 20 },
+    ...{ valuesMax: factor * limits.valuesMax, processorMsMax: factor * limits.processorMsMax },
+  });
+}
+
+/** Usage up to now: nobody pays for tomorrow. */
+export async function reportedCharges(
+  core: BillingCore,
+  request: Pick<Request, 'caller' | 'may'>,
+  { projectId, fromUs, toUs, books, label, filters = new Map() }: Reported,
+  budget = reportBudget(request),
+): Promise<readonly Charge[]> {
+  const period = { fromUs, toUs: Math.min(toUs, core.nowUs()) };
+  const question = { books: books ?? (await core.priceBooks()), period, filters };
+  const host: UsageSource = {
+    spans: (limit, after) => core.spans({ ...period, projectId, label, limit, after }),
+  };
+  const options = { project: tenantOf(callerOf(request)), budget, host };
+  return (await runInlineFirst(core.pool, task, question, options)).map(chargeOf);
+}
