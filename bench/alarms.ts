@@ -31,6 +31,7 @@ import {
   systemClock,
   systemDisk,
   systemRandom,
+  threadPool,
 } from '../common/index.ts';
 import { createMemoryCluster } from '../objects/testing/memory-cluster.ts';
 
@@ -55,6 +56,7 @@ const quotas = createQuotas(state);
 const metering = new MeteringCore({
   ...{ state, quotas, tables: createMemoryCluster().tables, ...common },
   settings: defaultsOf(meteringSettings),
+  pool: threadPool,
 });
 const recorder = new Recorder(metering);
 const ids: string[] = [];

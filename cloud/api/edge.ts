@@ -1,5 +1,6 @@
 /** One service's requests from the socket to its handlers and back: token, body, policy, answer, account. */
 
+import { finished } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import {
   asTenant,
@@ -212,6 +213,7 @@ export class Edge<C extends Caller> {
         return await this.answerOf(route, api, request);
       });
       actor = answer.actor ?? actor;
+      if (answer.done !== undefined) finished(reply.raw, answer.done);
       this.head(reply, request, version);
       reply.code(answer.status ?? 200);
       if (answer.headers !== undefined) reply.headers(answer.headers);

@@ -52,6 +52,8 @@ export interface ApiReply {
   /** Instead of `body`: bytes, sent as fast as the client takes them. `headers` name their type and length. */
   readonly stream?: StreamSource;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Called once, when the answer has been sent or the client has gone. */
+  readonly done?: () => void;
   /** Whom the audit trail names where the request came without a token, such as a log-in. */
   readonly actor?: { readonly userId: string; readonly projectId: string | undefined };
 }

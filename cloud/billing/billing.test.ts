@@ -296,7 +296,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     });
     const run = vi.spyOn(threadPool, 'run');
     onTestFinished(() => run.mockRestore());
-    const total = await call('member', 'GET', '/v1/report/total?begin=-270000-01-01T00:00:00Z');
+    const total = await call('member', 'GET', '/v1/report/total?begin=0001-01-01T00:00:00Z');
     expect([total.body, run.mock.calls.length]).toEqual(['300.00000', 1]);
     const request = { caller: people.member, may: () => false };
     const budget = reportBudget(request);

@@ -16,7 +16,8 @@ export type MeteringCaller = Caller;
 export type Request<B = unknown> = ApiRequest<MeteringCaller, B>;
 
 /** What reading needs of a request, or of whoever asks within the process. */
-export type Asking = Pick<Request, 'caller' | 'params' | 'query' | 'may'>;
+export type Asking = Pick<Request, 'caller' | 'params' | 'query' | 'may'> &
+  Partial<Pick<Request, 'hasLeft'>>;
 
 export const route = routesFor<MeteringCaller>();
 

@@ -3,11 +3,19 @@ import type { Kysely, Transaction } from 'kysely';
 import type { Quotas } from '#cloud/quotas';
 import { isPostgres, roomOf, type State } from '#cloud/state';
 import type { Tables } from '#cluster';
-import { type Clock, type Logger, type Random, randomUuid, steadyTime } from '#common';
+import {
+  type Clock,
+  type Logger,
+  type Random,
+  randomUuid,
+  steadyTime,
+  type TaskPool,
+} from '#common';
 import { keepUsOfGroup } from './resources/archive-rows.ts';
 import type { MeteringSettings } from './settings.ts';
 import { MeasureStore } from './store/measure-store.ts';
 import type { MeteringTables } from './tables.ts';
+import { Buffers } from './work/buffers.ts';
 
 export type Db = Kysely<MeteringTables>;
 export type Tx = Transaction<MeteringTables>;
@@ -20,6 +28,7 @@ export interface MeteringCoreOptions {
   readonly settings: MeteringSettings;
   /** True while nothing may expire: a restored database may have outdated archive policies. */
   readonly holdsDeletions?: () => Promise<boolean>;
+  readonly pool: TaskPool;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -32,6 +41,8 @@ export class MeteringCore {
   readonly onPostgres: boolean;
   readonly quotas: Quotas;
   readonly measures: MeasureStore;
+  readonly pool: TaskPool;
+  readonly buffers = new Buffers();
   readonly settings: MeteringSettings;
   readonly clock: Clock;
   readonly log: Logger;
@@ -57,6 +68,7 @@ export class MeteringCore {
     });
     this.steadyUs = steadyTime(options.clock);
     this.settings = options.settings;
+    this.pool = options.pool;
     this.clock = options.clock;
     this.log = options.log;
     this.random = options.random;

@@ -11,7 +11,9 @@ import { metricOf } from './resources/metric-rows.ts';
 import { resourceTypeOf } from './search/resource-types.ts';
 import { methods } from './series/aggregate.ts';
 import { acrossMethods } from './series/operations.ts';
-import { readSeries } from './series/read.ts';
+import type { ReadOptions } from './series/read.ts';
+import { RequestWork } from './work/request-work.ts';
+import { tasks } from './work/tasks.ts';
 
 export interface Reading {
   /** When its period begins, in µs since 1970. */
@@ -43,7 +45,7 @@ export interface MetricOfResource {
   readonly id: string;
 }
 
-type Found = Pick<Parameters<typeof readSeries>[1], 'place' | 'wanted'>;
+type Found = Pick<ReadOptions, 'place' | 'wanted'>;
 
 /** Where a metric lies, and that the project may read it, is looked up anew after so long. */
 const knownMs = 300_000;
@@ -77,12 +79,14 @@ export class Readings {
     span: WantedSpan,
   ): Promise<readonly Reading[]> {
     const { fromUs, toUs } = span;
-    const [series] = await readSeries(this.core.measures, {
+    const question = {
       ...(await this.found(projectId, resource, span)),
-      ...{ range: { fromUs, toUs }, resampling: undefined },
+      range: { fromUs, toUs },
       pointsMax: this.core.settings.pointsMax,
       nowUs: this.core.nowUs(),
-    });
+    };
+    const work = new RequestWork(this.core, this.asking(projectId, span, {}));
+    const [series] = await work.run(tasks.readMetric, question, this.core.measures.source);
     return (series?.times ?? []).map((atUs, at) => ({
       atUs,
       value: series?.values[at] ?? Number.NaN,
@@ -121,11 +125,11 @@ export class Readings {
     // A rate is formed of each series; then all are put together by the method behind it.
     const usual = acrossMethods.has(method) ? method.replace(/^rate:/, '') : 'mean';
     const together = span.together ?? usual;
-    const { body } = await aggregates(this.core, asking, {
+    const text = await aggregates(this.core, asking, {
       operations: ['aggregate', together, ['metric', ...names.map((name) => [name, method])]],
       ...(search === undefined ? {} : { resource_type: search.resourceType, search: search.query }),
     });
-    const { measures } = body as {
+    const { measures } = JSON.parse(text) as {
       readonly measures: { readonly aggregated?: readonly (readonly [string, number, number])[] };
     };
     return (measures.aggregated ?? []).map(([time, , value]) => ({

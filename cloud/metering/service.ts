@@ -9,7 +9,7 @@ import {
 } from '#cloud/api';
 import type { MeteringCaller } from './caller.ts';
 import type { MeteringCore } from './core.ts';
-import { meteringDialect } from './failures.ts';
+import { meteringDialect } from './dialect.ts';
 import { meteringRules } from './policies.ts';
 import { prometheusRoutes } from './prometheus/routes.ts';
 import { writeRoutes } from './prometheus/write.ts';

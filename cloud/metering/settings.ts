@@ -52,6 +52,29 @@ export const meteringSettings = declareSettings({
     max: 100_000,
     about: 'Metrics that one answer is computed from.',
   },
+  requestValuesMax: {
+    type: 'integer',
+    default: 25_000_000,
+    min: 100_000,
+    max: 10_000_000_000,
+    about:
+      'Work that one query or remote write may do, counted in values. Queries of administrators and services may do ten times as much.',
+  },
+  requestBytesMax: {
+    type: 'integer',
+    default: 128 * 2 ** 20,
+    min: 2 ** 20,
+    max: 192 * 2 ** 20,
+    about: 'Points, labels and answer text that one query or remote write may hold.',
+  },
+  requestProcessorMs: {
+    type: 'integer',
+    default: 1_500,
+    min: 100,
+    max: 600_000,
+    about:
+      'Processor time of one query or remote write. Queries of administrators and services get ten times as much.',
+  },
   metricsPerProject: {
     type: 'integer',
     default: 100_000,

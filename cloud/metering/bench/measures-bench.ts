@@ -2,7 +2,9 @@
 import { seededRandom } from '#common';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import type { Measure } from '../store/block.ts';
+import { MeasureReader } from '../store/measure-reader.ts';
 import { MeasureStore } from '../store/measure-store.ts';
+import { unlimited } from '../work/costs.ts';
 
 const servers = Number(process.argv[2] ?? 500);
 const meters = 30;
@@ -45,7 +47,11 @@ const reading = process.cpuUsage();
 const range = { fromUs: beginUs, toUs: beginUs + minutes * 60_000_000 };
 const read = Math.min(servers, 100);
 for (let server = 0; server < read; server++)
-  for await (const _ of store.days(`server ${server}`, range, new Set([1])));
+  for await (const _ of new MeasureReader(store.source, unlimited()).days(
+    `server ${server}`,
+    range,
+    new Set([1]),
+  ));
 
 console.log(`write    ${each.toFixed(2)} µs of CPU a measure`);
 console.log(`store    ${(bytes / count).toFixed(2)} bytes a measure and copy`);

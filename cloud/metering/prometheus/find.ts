@@ -1,26 +1,60 @@
 /** Metrics as Prometheus sees them: a name without dots, and what is known of the resource as labels. */
-import { type Asking, creatorOf } from '../caller.ts';
-import type { MeteringCore } from '../core.ts';
+import type { Budget, TaskContext } from '#common';
+import { inChunks, keysAtOnce } from '../chunks.ts';
 import { invalid } from '../failures.ts';
 import type { Find } from '../promql/evaluate.ts';
-import { merged } from '../promql/merge.ts';
-import { fitter } from '../promql/patterns.ts';
-import { keyOf, type Labels, labelOf, nameLabel, type Series } from '../promql/series.ts';
+import { sizeOf } from '../promql/label-sets.ts';
+import { fits } from '../promql/matchers.ts';
+import { type Labels, nameLabel, type Series } from '../promql/series.ts';
 import type { Matcher } from '../promql/tree.ts';
-import { searched } from '../resources/list-resources.ts';
-import { attributesOf } from '../resources/resource-rows.ts';
-import { resourceTypeOf } from '../search/resource-types.ts';
+import { MeasureReader, type PartSource } from '../store/measure-reader.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
+import { costs } from '../work/costs.ts';
 import { labelledType, ownedBy, parseLabels } from './labelled.ts';
+
+type Metric = Pick<MetricRow, 'id' | 'name' | 'unit' | 'resource_id' | 'series_group' | 'series'>;
+type Resource = Pick<
+  ResourceRow,
+  'id' | 'type' | 'project_id' | 'creator_project_id' | 'original_id' | 'attributes'
+>;
+
+interface Wanted {
+  /** Leaves out what cannot have this `project_id` label. */
+  readonly projectId: string | undefined;
+  readonly limit: number;
+}
+
+export interface MetricSource extends PartSource {
+  metricNames(wanted: Wanted): Promise<readonly string[]>;
+  /** Of these names, or of all. */
+  metrics(wanted: Wanted, names: readonly string[] | undefined): Promise<readonly Metric[]>;
+  resources(ids: readonly string[]): Promise<readonly Resource[]>;
+}
+
+export interface Scope {
+  /** The caller's. */
+  readonly projectId: string;
+  readonly seriesMax: number;
+}
 
 export interface LabelledMetric {
   readonly labels: Labels;
-  readonly metric: MetricRow;
+  readonly metric: Metric;
+}
+
+/** What all metrics of a resource have in common. */
+interface Common {
+  readonly labels: Labels;
+  /** Names are then shown as they were written. */
+  readonly isWritten: boolean;
+  readonly count: number;
 }
 
 const readsAtOnce = 8;
-/** As many as one query may hold in memory, over all its selectors. */
-const pointsMax = 5_000_000;
+/** A selector may look at so many times as many metrics as it may find. */
+const candidatesFactor = 10;
+const nameCost = 30;
+const pointBytes = 16;
 const msUs = 1_000;
 
 export const promName = (name: string): string =>
@@ -28,76 +62,159 @@ export const promName = (name: string): string =>
 
 const plainName = (name: string): string => promName(name).replaceAll(':', '_');
 
-/** Whether labels fit; a label that is not there is an empty one. */
-export function fits(matchers: readonly Matcher[]): (labels: Labels) => boolean {
-  const checks = matchers.map(({ name, op, value }) => {
-    const isSame = op === '=' || op === '!=' ? (text: string) => text === value : fitter(value);
-    const wanted = op === '=' || op === '=~';
-    return (labels: Labels) => isSame(labelOf(labels, name)) === wanted;
-  });
-  return (labels) => checks.every((check) => check(labels));
-}
+/** Reads for one request. Its selectors share the names and resources that were read. */
+export class Finder {
+  readonly reader: MeasureReader;
+  private readonly scope: Scope;
+  private readonly source: MetricSource;
+  private readonly budget: Budget;
+  private readonly names = new Map<string | undefined, readonly string[]>();
+  private readonly resources = new Map<string, Common>();
 
-export async function metricsThatFit(
-  core: MeteringCore,
-  asking: Asking,
-  matchers: readonly Matcher[],
-  written = true,
-): Promise<readonly LabelledMetric[]> {
-  const { metricsPerAnswerMax } = core.settings;
-  const type = await resourceTypeOf(core.db, 'generic');
-  const visible = searched(core, asking, { type, rule: 'search resource', history: true });
-  const all = core.db
-    .selectFrom('metering_resource as resource')
-    .innerJoin('metering_metric as metric', 'metric.resource_id', 'resource.id')
-    .where('resource.revision', '=', 0)
-    .where(visible)
-    .$if(!written, (some) => some.where('resource.type', '<>', labelledType));
-  // Few names stand for many metrics: they are looked at first.
-  const ofName = fits(matchers.filter(({ name }) => name === nameLabel));
-  const known = await all.select('metric.name').distinct().execute();
-  const names = known.flatMap(({ name }) =>
-    name !== null && ofName({ [nameLabel]: promName(name) }) ? [name] : [],
-  );
-  if (names.length === 0) return [];
-  const rows = await all
-    .selectAll('metric')
-    .select(['resource.type', 'resource.project_id', 'resource.original_id', 'resource.attributes'])
-    .select('resource.creator_project_id as resource_creator')
-    .where('metric.name', 'in', names)
-    .orderBy('metric.id')
-    .limit(metricsPerAnswerMax * 10 + 1)
-    .execute();
-  const isFit = fits(matchers);
-  const found = rows
-    .map((row) => ({ metric: row, labels: labelsOf(row, creatorOf(asking).projectId) }))
-    .filter(({ labels }) => isFit(labels));
-  if (found.length > metricsPerAnswerMax || rows.length > metricsPerAnswerMax * 10)
-    throw invalid(`More than ${metricsPerAnswerMax} series: ask for fewer`);
-  return found;
-}
+  constructor(scope: Scope, { budget, host }: TaskContext<MetricSource>) {
+    this.scope = scope;
+    this.source = host;
+    this.budget = budget;
+    this.reader = new MeasureReader(host, budget);
+  }
 
-type Row = MetricRow &
-  Pick<ResourceRow, 'type' | 'project_id' | 'original_id' | 'attributes'> & {
-    readonly resource_creator: string;
+  async metrics(matchers: readonly Matcher[]): Promise<readonly LabelledMetric[]> {
+    const isFit = fits(matchers, this.budget);
+    const candidates = await this.candidates(matchers);
+    await this.readResources(candidates);
+    const found: LabelledMetric[] = [];
+    for (const metric of candidates) {
+      const common = this.resources.get(metric.resource_id ?? '');
+      if (common === undefined) continue;
+      this.budget.charge(common.count * 2);
+      const name = metric.name ?? '';
+      const labels = { ...common.labels, [nameLabel]: common.isWritten ? name : promName(name) };
+      if (!isFit(labels)) continue;
+      this.budget.charge(0, 400 + common.count * 32);
+      if (found.push({ labels, metric }) > this.scope.seriesMax) throw this.tooMany();
+    }
+    return found.sort((a, b) => (a.metric.id < b.metric.id ? -1 : 1));
+  }
+
+  readonly series: Find = async (matchers, span) => {
+    const metrics = await this.metrics(matchers);
+    const groups = [...Map.groupBy(metrics, ({ metric }) => metric.series_group).values()];
+    const all: (readonly Series[])[] = [];
+    for (const some of inChunks(groups, readsAtOnce)) {
+      all.push(...(await Promise.all(some.map((group) => this.seriesOf(group, span)))));
+    }
+    return all.flat();
   };
 
-function labelsOf(row: Row, readerProjectId: string): Labels {
-  const { labels: text } = row.type === labelledType ? attributesOf(row) : {};
-  // Earlier versions stored any text.
-  const written = typeof text === 'string' ? parseLabels(text) : undefined;
-  const owner = row.project_id ?? row.resource_creator;
-  if (written !== undefined)
-    return {
-      ...(owner === readerProjectId ? written : ownedBy(written, owner)),
-      [nameLabel]: row.name ?? '',
-    };
-  return { ...resourceLabels(row, attributesOf(row)), [nameLabel]: promName(row.name ?? '') };
+  /** Few names stand for many metrics: they are looked at first. */
+  private async candidates(matchers: readonly Matcher[]): Promise<readonly Metric[]> {
+    const projectId = matchers.find(
+      ({ name, op, value }) => name === 'project_id' && op === '=' && value !== '',
+    )?.value;
+    const ofName = matchers.filter(({ name }) => name === nameLabel);
+    const lists =
+      ofName.length === 0
+        ? [undefined]
+        : inChunks(await this.namesThatFit(ofName, projectId), keysAtOnce);
+    const rowsMax = this.scope.seriesMax * candidatesFactor;
+    const rows: Metric[] = [];
+    for (const names of lists) {
+      const limit = Math.min(rowsMax - rows.length + 1, this.affordable(costs.row));
+      const some = await this.source.metrics({ projectId, limit }, names);
+      this.budget.charge(some.length * costs.row);
+      for (const row of some) if (rows.push(row) > rowsMax) throw this.tooMany();
+    }
+    return rows;
+  }
+
+  private async namesThatFit(matchers: readonly Matcher[], projectId: string | undefined) {
+    let known = this.names.get(projectId);
+    if (known === undefined) {
+      known = await this.source.metricNames({ projectId, limit: this.affordable(nameCost) });
+      this.budget.charge(known.length * nameCost, known.length * 100);
+      this.names.set(projectId, known);
+    }
+    const isFit = fits(matchers, this.budget);
+    return known.filter((name) => {
+      this.budget.charge(5 + name.length / 4);
+      return isFit({ [nameLabel]: promName(name) });
+    });
+  }
+
+  /** Pays for a statement, and returns one more row than the budget then has room for. */
+  private affordable(rowCost: number): number {
+    this.budget.charge(costs.statement);
+    return Math.floor(this.budget.valuesLeft / rowCost) + 1;
+  }
+
+  private async readResources(metrics: readonly Metric[]): Promise<void> {
+    const ids = new Set(metrics.map(({ resource_id }) => resource_id ?? ''));
+    for (const some of inChunks(
+      [...ids].filter((id) => !this.resources.has(id)),
+      keysAtOnce,
+    )) {
+      this.budget.charge(costs.statement + some.length * costs.row);
+      for (const row of await this.source.resources(some)) {
+        this.budget.charge(row.attributes.length / 2, 400 + row.attributes.length * 4);
+        const common = commonLabels(row, this.scope.projectId);
+        this.resources.set(row.id, { ...common, count: sizeOf(common.labels).count });
+      }
+    }
+  }
+
+  /** Series that lie together are read together. */
+  private async seriesOf(
+    group: readonly LabelledMetric[],
+    { fromMs, toMs }: Parameters<Find>[1],
+  ): Promise<readonly Series[]> {
+    const wanted = new Set(group.map(({ metric }) => metric.series));
+    const found = new Map(
+      [...wanted].map((id) => [
+        id,
+        { times: [] as number[], values: [] as number[], staleTimes: [] as number[] },
+      ]),
+    );
+    const span = { fromUs: Math.max(0, fromMs * msUs), toUs: toMs * msUs + 1 };
+    for await (const day of this.reader.days(group[0]?.metric.series_group ?? '', span, wanted))
+      for (const [id, { times, values }] of day) {
+        const series = found.get(id);
+        if (series === undefined) continue;
+        const from = times.findIndex((timeUs) => timeUs / msUs > fromMs);
+        const to = from < 0 ? from : times.findLastIndex((timeUs) => timeUs / msUs <= toMs) + 1;
+        this.budget.charge(to - from, (to - from) * pointBytes);
+        for (let at = from; at < to; at++) {
+          const value = values[at] ?? null;
+          (value === null ? series.staleTimes : series.times).push((times[at] ?? 0) / msUs);
+          if (value !== null) series.values.push(value);
+        }
+      }
+    return group.flatMap(({ labels, metric }) => {
+      const series = found.get(metric.series);
+      return series === undefined || series.times.length === 0 ? [] : [{ labels, ...series }];
+    });
+  }
+
+  private tooMany() {
+    return invalid(`More than ${this.scope.seriesMax} series: ask for fewer`);
+  }
 }
 
-/** What all metrics of a resource have in common. */
+function commonLabels(row: Resource, readerProjectId: string): Omit<Common, 'count'> {
+  const attributes = JSON.parse(row.attributes) as Readonly<Record<string, unknown>>;
+  const text = row.type === labelledType ? attributes.labels : undefined;
+  // Earlier versions stored any text.
+  const written = typeof text === 'string' ? parseLabels(text) : undefined;
+  if (written === undefined)
+    return {
+      labels: resourceLabels({ ...row, resource_id: row.id }, attributes),
+      isWritten: false,
+    };
+  const owner = row.project_id ?? row.creator_project_id;
+  return { labels: owner === readerProjectId ? written : ownedBy(written, owner), isWritten: true };
+}
+
 export function resourceLabels(
-  row: Pick<Row, 'resource_id' | 'type' | 'original_id' | 'project_id'>,
+  row: Pick<Metric, 'resource_id'> & Pick<Resource, 'type' | 'original_id' | 'project_id'>,
   attributes: Readonly<Record<string, unknown>>,
 ): Labels {
   const labels: Record<string, string> = {
@@ -110,63 +227,4 @@ export function resourceLabels(
   for (const [name, value] of Object.entries(attributes))
     if (typeof value === 'string' && value !== '') labels[plainName(name)] ??= value;
   return labels;
-}
-
-/** With or without what Prometheus servers have written. */
-export function finder(
-  core: MeteringCore,
-  asking: Asking,
-  { written = true, most = pointsMax }: { written?: boolean; most?: number } = {},
-): Find {
-  let loaded = 0;
-  const count = (points: number) => {
-    loaded += points;
-    if (loaded > most)
-      throw invalid('query processing would load too many samples into memory in query execution');
-  };
-  return async (matchers, span) => {
-    const metrics = await metricsThatFit(core, asking, matchers, written);
-    const groups = [...Map.groupBy(metrics, ({ metric }) => metric.series_group)];
-    const all: Series[] = [];
-    for (let at = 0; at < groups.length; at += readsAtOnce) {
-      const some = groups.slice(at, at + readsAtOnce);
-      const read = await Promise.all(some.map(([, group]) => seriesOf(core, group, span, count)));
-      all.push(...read.flat());
-    }
-    return [...Map.groupBy(all, ({ labels }) => keyOf(labels)).values()].map(merged);
-  };
-}
-
-/** Series that lie together are read together. */
-async function seriesOf(
-  core: MeteringCore,
-  group: readonly LabelledMetric[],
-  { fromMs, toMs }: Parameters<Find>[1],
-  count: (points: number) => void,
-): Promise<readonly Series[]> {
-  const wanted = new Set(group.map(({ metric }) => metric.series));
-  const found = new Map(
-    [...wanted].map((id) => [
-      id,
-      { times: [] as number[], values: [] as number[], staleTimes: [] as number[] },
-    ]),
-  );
-  const span = { fromUs: Math.max(0, fromMs * msUs), toUs: toMs * msUs + 1 };
-  const place = group[0]?.metric.series_group ?? '';
-  for await (const day of core.measures.days(place, span, wanted))
-    for (const [id, points] of day) {
-      count(points.times.length);
-      const series = found.get(id);
-      for (const [at, timeUs] of points.times.entries()) {
-        const timeMs = timeUs / msUs;
-        if (timeMs <= fromMs || timeMs > toMs) continue;
-        const value = points.values[at] ?? null;
-        (value === null ? series?.staleTimes : series?.times)?.push(timeMs);
-        if (value !== null) series?.values.push(value);
-      }
-    }
-  return group.flatMap(({ labels, metric }) => {
-    const series = found.get(metric.series);
-    return series === undefined || series.times.length === 0 ? [] : [{ labels, ...series }];
-  });
 }

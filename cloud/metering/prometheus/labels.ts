@@ -1,8 +1,10 @@
 /** Which series, label names and label values there are. */
 import { invalid } from '../failures.ts';
+import { sizeOf } from '../promql/label-sets.ts';
 import { parseQuery } from '../promql/parse.ts';
 import { keyOf, type Labels, labelOf, nameLabel } from '../promql/series.ts';
-import { type LabelledMetric, metricsThatFit } from './find.ts';
+import { costs } from '../work/costs.ts';
+import type { LabelledMetric } from './find.ts';
 import { type Given, limited, timeMs } from './parameters.ts';
 
 const readsAtOnce = 8;
@@ -15,20 +17,20 @@ export async function labelNames(given: Given): Promise<readonly string[]> {
   return limited(given, [...(await found(given, Object.keys)).keys()].sort());
 }
 
-export async function labelValues(given: Given, name: string): Promise<readonly string[]> {
+export async function labelValues(given: Given): Promise<readonly string[]> {
   const values = await found(given, (labels) =>
-    [labelOf(labels, name)].filter((one) => one !== ''),
+    [labelOf(labels, given.label)].filter((one) => one !== ''),
   );
   return limited(given, [...values.keys()].sort());
 }
 
 /** Ceilometer's units, by the names that queries know. Each name has one entry, so `limit_per_metric` always holds. */
 export async function metadata(given: Given): Promise<unknown> {
-  const { core, request, query } = given;
+  const { finder, query } = given;
   const wanted = query.get('metric');
   const matchers = wanted ? [{ name: nameLabel, op: '=', value: wanted } as const] : [];
   const entries = new Map(
-    (await metricsThatFit(core, request, matchers)).map(({ labels, metric }) => [
+    (await finder.metrics(matchers)).map(({ labels, metric }) => [
       labelOf(labels, nameLabel),
       [{ type: 'unknown', help: metric.name, unit: metric.unit ?? '' }],
     ]),
@@ -43,7 +45,7 @@ async function found(
   given: Given,
   keysOf: (labels: Labels) => readonly string[],
 ): Promise<ReadonlyMap<string, Labels>> {
-  const { core, query } = given;
+  const { finder, query, budget } = given;
   const range = {
     fromUs: timeMs(query, 'start', Number.NEGATIVE_INFINITY) * 1_000,
     toUs: timeMs(query, 'end', Number.POSITIVE_INFINITY) * 1_000 + 1,
@@ -53,18 +55,22 @@ async function found(
     for (const key of keysOf(labels)) keys.set(key, labels);
   };
   const metrics = await matching(given);
+  for (const { labels } of metrics) {
+    const { count, characters } = sizeOf(labels);
+    budget.charge(count * costs.label + characters / 8, 2 * characters);
+  }
   if (!query.get('start') && !query.get('end')) {
     metrics.forEach(add);
     return keys;
   }
   const groups = [...Map.groupBy(metrics, ({ metric }) => metric.series_group)];
-  for (let at = 0; at < groups.length && !given.request.hasLeft(); at += readsAtOnce) {
+  for (let at = 0; at < groups.length; at += readsAtOnce) {
     const present = await Promise.all(
       groups.slice(at, at + readsAtOnce).map(async ([group, all]) => {
         const news = all.filter(({ labels }) => keysOf(labels).some((key) => !keys.has(key)));
         if (news.length === 0) return [];
         const series = new Set(news.map(({ metric }) => metric.series));
-        const within = await core.measures.seriesWithin(group, range, series);
+        const within = await finder.reader.seriesWithin(group, range, series);
         return news.filter(({ metric }) => within.has(metric.series));
       }),
     );
@@ -74,16 +80,15 @@ async function found(
 }
 
 /** What fits any of the selectors; everything without one. */
-async function matching({ core, request, query }: Given): Promise<readonly LabelledMetric[]> {
+async function matching({ finder, query, budget }: Given): Promise<readonly LabelledMetric[]> {
   const selectors = query.getAll('match[]').map((text) => {
-    const node = parseQuery(text);
+    const node = parseQuery(text, budget);
     if (node.kind !== 'selector' || node.offsetMs !== 0 || node.atMs !== undefined)
       throw invalid(`invalid parameter "match[]": ${text.slice(0, 100)}`);
     return node.matchers;
   });
   const metrics = new Map<string, LabelledMetric>();
   for (const matchers of selectors.length === 0 ? [[]] : selectors)
-    for (const one of await metricsThatFit(core, request, matchers))
-      metrics.set(one.metric.id, one);
+    for (const one of await finder.metrics(matchers)) metrics.set(one.metric.id, one);
   return [...metrics.values()];
 }

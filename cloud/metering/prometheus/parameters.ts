@@ -1,35 +1,22 @@
 /** The parameters of a request to Prometheus' HTTP API. */
-import { decodeText, parseIsoTime } from '#common';
-import { creatorOf, type Request } from '../caller.ts';
-import type { MeteringCore } from '../core.ts';
+import { type Budget, parseIsoTime } from '#common';
 import { invalid } from '../failures.ts';
 import { durationMs } from '../promql/parse.ts';
 import { decimalNumber } from '../series/times.ts';
+import type { Finder } from './find.ts';
 
 export interface Given {
-  readonly core: MeteringCore;
-  readonly request: Request;
   readonly query: URLSearchParams;
+  readonly label: string;
+  readonly nowMs: number;
+  readonly finder: Finder;
+  readonly budget: Budget;
   /** Shown beside the answer. */
   readonly warnings: string[];
 }
 
-/** Long queries come as forms. */
-export async function givenIn(core: MeteringCore, request: Request): Promise<Given> {
-  const query = new URLSearchParams(request.query);
-  const { body } = request;
-  if (isBytes(body)) {
-    const parts: Uint8Array[] = [];
-    for await (const part of body) parts.push(part);
-    for (const [name, value] of new URLSearchParams(decodeText(Buffer.concat(parts), 'The form')))
-      query.append(name, value);
-  }
-  creatorOf(request);
-  return { core, request, query, warnings: [] };
-}
-
-const isBytes = (body: unknown): body is AsyncIterable<Uint8Array> =>
-  typeof body === 'object' && body !== null && Symbol.asyncIterator in body;
+/** The longest pause between two looks of the cloud at something, twice. */
+export const lookbackMs = 600_000;
 
 const unparsable = (name: string, text: string, wanted: string) =>
   invalid(`invalid parameter "${name}": cannot parse "${text.slice(0, 64)}" to a valid ${wanted}`);

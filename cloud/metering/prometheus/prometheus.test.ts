@@ -3,8 +3,8 @@ import type { AddressInfo } from 'node:net';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { packSnappy, seededRandom, silentLogger, systemClock, unpackSnappy } from '#common';
-import { callerOf, type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
-import { finder } from './find.ts';
+import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
+import { unlimited } from '../work/costs.ts';
 import { RemoteWriter } from './remote-writer.ts';
 import { writtenIn } from './write-request.ts';
 
@@ -70,16 +70,6 @@ it('answers as a Prometheus server does, to each project about its own', async (
   const wrong = await ask('reader', 'api/v1/query', { query: 'sum(' });
   expect([wrong.status, JSON.parse(wrong.text)]).toMatchObject([400, { errorType: 'bad_data' }]);
   expect((await ask('nobody', 'api/v1/query', { query })).status).toBe(401);
-});
-
-it('refuses what would fill the memory, whichever selector brings it', async () => {
-  const caller = callerOf('admin');
-  if (caller === undefined) throw new Error('The administrator is unknown');
-  const asking = { caller, params: {}, query: new URLSearchParams(), may: () => true };
-  const find = finder(cloud.core, asking, { most: 5 });
-  const span = { fromMs: (now - 240) * 1_000, toMs: now * 1_000 };
-  expect((await find([], span))[0]?.values).toEqual([0, 600, 1_200, 1_800]);
-  await expect(find([], span)).rejects.toThrow('too many samples');
 });
 
 it('is a page that can be scraped', async () => {
@@ -154,7 +144,7 @@ it('sends what is measured on, again when nobody took it, and the newest when to
     const parts: Buffer[] = [];
     for await (const part of request) parts.push(part);
     told.push(request.headers.authorization);
-    for (const { labels, samples } of writtenIn(Buffer.concat(parts)))
+    for (const { labels, samples } of writtenIn(Buffer.concat(parts), unlimited()))
       taken.push([labels, samples[0]?.value]);
     response.writeHead(answers.shift() ?? 500).end();
   });

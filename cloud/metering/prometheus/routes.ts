@@ -1,27 +1,14 @@
 /** What Grafana and other clients ask of a Prometheus server, and a page that one can scrape. */
 import type { ApiReply, Route } from '#cloud/api';
-import { isFailure } from '#common';
-import { creatorOf, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
+import { decodeText, isFailure } from '#common';
+import { creatorOf, type MeteringCaller, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
-import { invalid } from '../failures.ts';
-import { numberText } from '../promql/aggregate.ts';
-import {
-  type EvaluateOptions,
-  evaluate,
-  type Steps,
-  stepsOf,
-  stretchesOf,
-} from '../promql/evaluate.ts';
-import { Pace } from '../promql/pace.ts';
-import { durationMs, parseQuery } from '../promql/parse.ts';
-import { keyOf, type Labels, nameLabel, type Sample, type Series } from '../promql/series.ts';
-import { finder } from './find.ts';
-import { labelNames, labelValues, metadata, seriesList } from './labels.ts';
-import { type Given, givenIn, limited, spanMs, timeMs } from './parameters.ts';
+import { RequestWork } from '../work/request-work.ts';
+import { tasks } from '../work/tasks.ts';
+import type { Question } from './answer.ts';
+import { metricSource } from './metric-source.ts';
+import { spanMs } from './parameters.ts';
 
-/** The longest pause between two looks of the cloud at something, twice. */
-const lookbackMs = 600_000;
-const workMax = 10_000_000;
 const formBytesMax = 65_536;
 const root = '/prometheus/api/v1';
 
@@ -34,56 +21,63 @@ const reading = {
 };
 
 export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
-  const asked = (end: string, answer: (given: Given) => Promise<unknown>) =>
+  const asked = (kind: Question['kind']) =>
     (['GET', 'POST'] as const).map((method) =>
       route({
-        ...{ method, path: `${root}/${end}`, ...reading },
+        ...{ method, path: `${root}/${kind}`, ...reading },
         ...(method === 'POST'
           ? { body: 'stream', bodyBytesMax: formBytesMax, isQuestion: true }
           : {}),
-        handle: (request) => told(core, request, answer),
+        handle: (request) => told(core, request, kind),
       }),
     );
   return [
-    ...asked('query', instant),
-    ...asked('query_range', range),
-    ...asked('series', seriesList),
-    ...asked('labels', labelNames),
+    ...(['query', 'query_range', 'series', 'labels'] as const).flatMap(asked),
     route({
       ...{ method: 'GET', path: `${root}/label/:name/values`, ...reading },
-      handle: (request) =>
-        told(core, request, (given) => labelValues(given, parameter(request, 'name'))),
+      handle: (request) => told(core, request, 'values'),
     }),
     route({
       ...{ method: 'GET', path: `${root}/metadata`, ...reading },
-      handle: (request) => told(core, request, metadata),
+      handle: (request) => told(core, request, 'metadata'),
     }),
     route({
       ...{ method: 'GET', path: `${root}/status/buildinfo`, ...reading },
       // Clients go by the version whose API this is.
-      handle: (request) =>
-        told(core, request, async () => ({ version: '3.0.0', revision: 'pileus', branch: '' })),
+      handle: async () => ({
+        body: { status: 'success', data: { version: '3.0.0', revision: 'pileus', branch: '' } },
+      }),
     }),
     route({
       ...{ method: 'GET', path: '/prometheus/metrics', ...reading },
-      handle: async (request) => page(await scraped(core, request)),
+      handle: (request) => scraped(core, request),
     }),
   ];
 }
+
+const viewOf = (core: MeteringCore, request: Request) => ({
+  nowMs: core.nowUs() / 1_000,
+  scope: { projectId: creatorOf(request).projectId, seriesMax: core.settings.metricsPerAnswerMax },
+});
 
 /** In Prometheus' own form, refusals too: clients show them beside the query. */
 async function told(
   core: MeteringCore,
   request: Request,
-  answer: (given: Given) => Promise<unknown>,
+  kind: Question['kind'],
 ): Promise<ApiReply> {
   try {
-    const given = await givenIn(core, request);
-    const data = await answer(given);
-    const { warnings } = given;
-    const head = { status: 'success', ...(warnings.length === 0 ? {} : { warnings }) };
-    if (!(data instanceof Matrix)) return { body: { ...head, data } };
-    return { headers: { 'Content-Type': 'application/json' }, stream: () => data.text(head) };
+    const query = await parametersOf(request);
+    const timeoutMs = kind.startsWith('query') ? spanMs(query, 'timeout') : undefined;
+    const question = {
+      kind,
+      parameters: [...query],
+      label: request.params.name ?? '',
+      ...viewOf(core, request),
+    };
+    const work = new RequestWork(core, request, 'query', timeoutMs);
+    const answer = await work.run(tasks.answerQuestion, question, metricSource(core, request));
+    return core.buffers.reply(request, answer);
   } catch (error) {
     if (!isFailure(error)) throw error;
     const isLate = error.code === 'query-timeout';
@@ -97,124 +91,25 @@ async function told(
   }
 }
 
-const nowMs = (core: MeteringCore) => core.nowUs() / 1_000;
-
-function optionsOf({ core, request, query }: Given, steps: Steps): EvaluateOptions {
-  const untilMs = core.clock.monotonicMs() + (spanMs(query, 'timeout') ?? Number.POSITIVE_INFINITY);
-  return {
-    ...{ ...steps, workMax, find: finder(core, request) },
-    lookbackMs: spanMs(query, 'lookback_delta') ?? lookbackMs,
-    pace: new Pace(
-      () => request.hasLeft(),
-      () => core.clock.monotonicMs() > untilMs,
-    ),
-  };
+/** Long queries come as forms. */
+async function parametersOf({ query, body }: Request): Promise<URLSearchParams> {
+  if (!isBytes(body)) return query;
+  const parts: Uint8Array[] = [];
+  for await (const part of body) parts.push(part);
+  const form = new URLSearchParams(decodeText(Buffer.concat(parts), 'The form'));
+  return new URLSearchParams([...query, ...form]);
 }
 
-async function instant(given: Given): Promise<unknown> {
-  const atMs = timeMs(given.query, 'time', nowMs(given.core));
-  const options = optionsOf(given, { startMs: atMs, endMs: atMs, stepMs: 0 });
-  const node = parseQuery(given.query.get('query') ?? '');
-  if (node.kind === 'window' || node.kind === 'subquery')
-    return new Matrix(limited(given, await stretchesOf(node, options)));
-  const [value = []] = await evaluate(node, options);
-  if (typeof value === 'number') return { resultType: 'scalar', result: point(atMs, value) };
-  if (typeof value === 'string') return { resultType: 'string', result: [atMs / 1_000, value] };
-  const result = limited(given, value).map((one) => ({
-    metric: one.labels,
-    value: point(atMs, one.value),
-  }));
-  return { resultType: 'vector', result };
-}
+const isBytes = (body: unknown): body is AsyncIterable<Uint8Array> =>
+  typeof body === 'object' && body !== null && Symbol.asyncIterator in body;
 
-const point = (atMs: number, value: number) => [atMs / 1_000, numberText(value)];
-
-/** May be large: it is written series by series. */
-class Matrix {
-  private readonly series: readonly Series[];
-
-  constructor(series: readonly Series[]) {
-    this.series = series;
-  }
-
-  async *text(head: object): AsyncGenerator<Uint8Array> {
-    yield Buffer.from(
-      `${JSON.stringify(head).slice(0, -1)},"data":{"resultType":"matrix","result":[`,
-    );
-    for (const [at, one] of this.series.entries())
-      yield Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(matrixRow(one))}`);
-    yield Buffer.from(']}}');
-  }
-}
-
-const matrixRow = ({ labels, times, values }: Series) => ({
-  metric: labels,
-  values: times.map((time, at) => point(time, values[at] ?? Number.NaN)),
-});
-
-async function range(given: Given): Promise<unknown> {
-  const { query } = given;
-  const [startMs, endMs] = [timeMs(query, 'start'), timeMs(query, 'end')];
-  const stepMs = durationMs(query.get('step') ?? '') ?? 0;
-  if (stepMs <= 0)
-    throw invalid(
-      'zero or negative query resolution step widths are not accepted. Try a positive integer',
-    );
-  if (endMs < startMs) throw invalid('end timestamp must not be before start time');
-  const steps = { startMs, endMs, stepMs };
-  const options = optionsOf(given, steps);
-  const results = await evaluate(parseQuery(query.get('query') ?? ''), options);
-  const rows = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
-  for (const [at, atMs] of stepsOf(steps).entries()) {
-    const result = results[at];
-    const samples: readonly Sample[] =
-      typeof result === 'number' ? [{ labels: {}, value: result }] : textless(result);
-    for (const { labels, value } of samples) {
-      const key = keyOf(labels);
-      const row = rows.get(key) ?? { labels, times: [], values: [] };
-      rows.set(key, row);
-      row.times.push(atMs);
-      row.values.push(value);
-    }
-    if (options.pace.isDue(samples.length)) await options.pace.rest();
-  }
-  return new Matrix(limited(given, [...rows.values()]));
-}
-
-function textless(result: string | readonly Sample[] | undefined): readonly Sample[] {
-  if (typeof result !== 'string') return result ?? [];
-  throw invalid(
-    'invalid expression type "string" for range query, must be Scalar or instant Vector',
+/** Without what was written here: it would go round for ever with whoever scrapes. */
+async function scraped(core: MeteringCore, request: Request): Promise<ApiReply> {
+  const source = metricSource(core, request, false);
+  const page = await new RequestWork(core, request).run(
+    tasks.scrapePage,
+    viewOf(core, request),
+    source,
   );
-}
-
-/** The newest value of what the caller may see; what was written here by whoever scrapes would go round for ever. */
-async function scraped(core: MeteringCore, request: Request): Promise<string> {
-  const toMs = nowMs(core);
-  const all = await finder(core, request, { written: false })([], {
-    fromMs: toMs - lookbackMs,
-    toMs,
-  });
-  const lines = all.map(({ labels, times, values }) => {
-    const { [nameLabel]: name = '', ...rest } = labels;
-    const shown = Object.entries(rest).map(([label, value]) => `${label}=${quoted(value)}`);
-    return `${name}{${shown.join(',')}} ${numberText(values.at(-1) ?? Number.NaN)} ${Math.floor(times.at(-1) ?? 0)}\n`;
-  });
-  return lines.sort().join('');
-}
-
-const quoted = (text: string) =>
-  `"${text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')}"`;
-
-function page(text: string): ApiReply {
-  const bytes = Buffer.from(text);
-  return {
-    headers: {
-      'Content-Type': 'text/plain; version=0.0.4; charset=utf-8',
-      'Content-Length': String(bytes.length),
-    },
-    stream: async function* () {
-      yield bytes;
-    },
-  };
+  return core.buffers.reply(request, page, 'text/plain; version=0.0.4; charset=utf-8');
 }

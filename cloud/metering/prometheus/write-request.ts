@@ -1,9 +1,10 @@
 /** What Prometheus' remote write sends: series with labels and samples, in protobuf packed by snappy. */
 import { isUtf8 } from 'node:buffer';
-import { packSnappy, unpackSnappy, varintAt, varintOf } from '#common';
+import { type Budget, packSnappy, unpackSnappy, varintAt, varintOf } from '#common';
 import { invalid } from '../failures.ts';
 import type { Labels } from '../promql/series.ts';
 import { readValue, type Value, writeValue } from '../store/varints.ts';
+import { costs } from '../work/costs.ts';
 
 export interface WrittenSeries {
   readonly labels: Labels;
@@ -14,23 +15,41 @@ export interface WrittenSeries {
 }
 
 const unpackedMax = 32 * 2 ** 20;
+const fieldCost = 6;
+const fieldBytes = 160;
+/** Of what is kept until it is stored. */
+const seriesBytes = 400;
+const sampleBytes = 150;
 
-export function writtenIn(packed: Buffer): readonly WrittenSeries[] {
+export function writtenIn(packed: Buffer, budget: Budget): readonly WrittenSeries[] {
+  const length = Math.min(varintAt(packed, 0).value, unpackedMax);
+  budget.charge(packed.length / 4 + length / 8, length);
   const bytes = unpackSnappy(packed, unpackedMax);
   if (bytes === undefined) throw invalid('The body is not packed by snappy, or too large');
-  const fields = fieldsIn(bytes);
+  const fields = fieldsIn(bytes, budget);
   if (fields.some(({ number }) => number === symbolsOfVersion2))
     throw invalid('The body is a request of remote write 2.0; send prometheus.WriteRequest (1.0)');
   // The other fields describe metrics (type, help), and change no sample.
-  return only(fields, 1, delimited).map((one) => seriesIn(fieldsIn(one.bytes)));
+  return only(fields, 1, delimited).map((one) => {
+    const before = budget.used.bytes;
+    const series = seriesIn(fieldsIn(one.bytes, budget), budget);
+    // Its fields are not kept.
+    budget.release(budget.used.bytes - before);
+    budget.charge(
+      costs.row / 2,
+      seriesBytes + one.bytes.length * 2 + series.samples.length * sampleBytes,
+    );
+    return series;
+  });
 }
 
 /** Exemplars (field 3) are not stored, as by a Prometheus server without exemplar storage. */
-function seriesIn(fields: readonly Field[]): WrittenSeries {
+function seriesIn(fields: readonly Field[], budget: Budget): WrittenSeries {
   const labels = new Map<string, string>();
   let labelProblem: string | undefined;
   for (const label of only(fields, 1, delimited)) {
-    const parts = fieldsIn(label.bytes);
+    budget.charge(2 * costs.label + label.bytes.length / 8);
+    const parts = fieldsIn(label.bytes, budget);
     const [name = none, value = none] = [1, 2].map(
       (at) => only(parts, at, delimited).at(-1)?.bytes,
     );
@@ -41,7 +60,8 @@ function seriesIn(fields: readonly Field[]): WrittenSeries {
     labels.set(text, value.toString());
   }
   const samples = only(fields, 2, delimited).map((sample) => {
-    const parts = fieldsIn(sample.bytes);
+    const parts = fieldsIn(sample.bytes, budget);
+    budget.release(parts.length * fieldBytes);
     // Protobuf leaves out what is zero.
     const value = only(parts, 1, fixed64).at(-1);
     return {
@@ -76,9 +96,10 @@ function only(fields: readonly Field[], number: number, kind: number): readonly 
 const none = Buffer.alloc(0);
 const fixed: Readonly<Record<number, number>> = { 1: 8, 5: 4 };
 
-function fieldsIn(bytes: Buffer): readonly Field[] {
+function fieldsIn(bytes: Buffer, budget: Budget): readonly Field[] {
   const fields: Field[] = [];
   for (let at = 0; at < bytes.length; ) {
+    budget.charge(fieldCost, fieldBytes);
     const key = varintAt(bytes, at);
     const [number, kind] = [Math.floor(key.value / 8), key.value % 8];
     if (kind === varint) {

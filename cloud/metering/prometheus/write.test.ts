@@ -150,6 +150,6 @@ it('limit, start, end and timeout apply', async () => {
       warnings,
       data: { result: [{}] },
     });
-  const slow = 'query?query=max_over_time(vector(1)[1d:1s])&timeout=1ms';
+  const slow = 'query?query=max_over_time(vector(1)[10d:1s])&timeout=1ms';
   expect((await ask(slow)).errorType).toBe('timeout');
 });

@@ -1,6 +1,8 @@
 /** Values of several series put together, by some of their labels. */
 import { invalid } from '../failures.ts';
-import { keyOf, nameLabel, nameless, only, type Sample, without } from './series.ts';
+import { costs } from '../work/costs.ts';
+import type { LabelSets } from './label-sets.ts';
+import { nameLabel, only, type Sample, without } from './series.ts';
 import type { Grouping } from './tree.ts';
 import { exactSum, quantileOf, variance } from './windows.ts';
 
@@ -21,26 +23,43 @@ const together: Readonly<Record<string, Together>> = {
   quantile: quantileOf,
 };
 
+const costly = new Set(['topk', 'bottomk', 'quantile', 'count_values']);
+
 export function aggregated(
-  op: string,
+  { op, grouping }: { readonly op: string; readonly grouping: Grouping },
   samples: readonly Sample[],
-  { by, labels }: Grouping,
   parameter: number | string | undefined,
+  sets: LabelSets,
 ): readonly Sample[] {
-  const labelsOf = (sample: Sample) =>
-    by ? only(sample.labels, labels) : without(sample.labels, [...labels, nameLabel]);
-  const groups = Map.groupBy(samples, (sample) => keyOf(labelsOf(sample)));
-  return [...groups.values()].flatMap((group) => {
-    const [first] = group;
-    if (first === undefined) return [];
-    const own = labelsOf(first);
-    if (op === 'topk' || op === 'bottomk') return extremes(group, op === 'topk', Number(parameter));
-    if (op === 'count_values') return counted(group, own, String(parameter));
-    const reduce = Object.hasOwn(together, op) ? together[op] : undefined;
-    if (reduce === undefined) throw invalid(`${op} is not there yet`);
-    const values = group.map(({ value }) => value);
-    return [{ labels: own, value: reduce(values, Number(parameter)) }];
-  });
+  const { by, labels: names } = grouping;
+  const groupOf = sets.relabel(
+    grouping,
+    names.length,
+    () => (labels) => (by ? only(labels, names) : without(labels, [...names, nameLabel])),
+  );
+  const isCostly = costly.has(op);
+  sets.budget.charge(samples.length * (isCostly ? 2 * costs.groupedSample : costs.sample));
+  const results: Sample[] = [];
+  for (const [labels, group] of Map.groupBy(samples, (sample) => groupOf(sample.labels))) {
+    sets.budget.charge(costs.groupedSample);
+    if (op === 'topk' || op === 'bottomk')
+      for (const one of extremes(group, op === 'topk', Number(parameter))) results.push(one);
+    else if (op === 'count_values')
+      for (const one of counted(group, sets.nameless(labels), String(parameter)))
+        results.push({ labels: sets.intern(one.labels), value: one.value });
+    else {
+      const reduce = Object.hasOwn(together, op) ? together[op] : undefined;
+      if (reduce === undefined) throw invalid(`${op} is not there yet`);
+      results.push({
+        labels,
+        value: reduce(
+          group.map(({ value }) => value),
+          Number(parameter),
+        ),
+      });
+    }
+  }
+  return results;
 }
 
 /** Whole samples, the most extreme first; what is no number comes last. */
@@ -54,11 +73,9 @@ function extremes(group: readonly Sample[], isTop: boolean, count: number): read
   return sorted.slice(0, Math.max(0, Math.trunc(count)));
 }
 
-function counted(group: readonly Sample[], own: Sample['labels'], name: string) {
-  const byValue = Map.groupBy(group, ({ value }) => numberText(value));
-  return [...byValue].map(([value, some]) => ({
-    ...{ labels: { ...nameless(own), [name]: value }, value: some.length },
-  }));
+function* counted(group: readonly Sample[], own: Sample['labels'], name: string): Iterable<Sample> {
+  for (const [value, some] of Map.groupBy(group, ({ value }) => numberText(value)))
+    yield { labels: { ...own, [name]: value }, value: some.length };
 }
 
 /** As Prometheus writes numbers. */

@@ -1,12 +1,16 @@
 /** Computes a query: what its selectors name is read once, then each step is computed from that. */
+import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
+import { costs } from '../work/costs.ts';
 import { aggregated } from './aggregate.ts';
-import { each, histogramQuantile, labelJoin, labelReplace, ofTime, unique } from './functions.ts';
+import { absence, called, type Result, scalar, vector } from './calls.ts';
+import { unique } from './functions.ts';
+import { LabelSets } from './label-sets.ts';
 import { operated } from './match.ts';
-import type { Pace } from './pace.ts';
-import { keyOf, type Labels, nameless, type Sample, type Series } from './series.ts';
+import { merged } from './merge.ts';
+import type { Labels, Sample, Series } from './series.ts';
 import type { Call, Matcher, Node, Selector, Shift, Subquery, Window } from './tree.ts';
-import { keepsName, overTime, type Stretch } from './windows.ts';
+import { keepsName, overTime, pointCostOf, type Stretch } from './windows.ts';
 
 /** What there is of these series, behind `fromMs` and up to `toMs`. */
 export type Find = (
@@ -24,36 +28,41 @@ export interface EvaluateOptions extends Steps {
   readonly find: Find;
   /** How long a value lasts when no newer one comes. */
   readonly lookbackMs: number;
-  /** Values that are looked at, over all steps. */
-  readonly workMax: number;
-  readonly pace: Pace;
+  readonly budget: Budget;
 }
-
-export type Result = number | string | readonly Sample[];
 
 const stepsMax = 11_000;
 const usualStepMs = 60_000;
+const pointBytes = 16;
 
-export function stepsOf({ startMs, endMs, stepMs }: Steps): readonly number[] {
-  const count = stepMs <= 0 ? 1 : Math.floor((endMs - startMs) / stepMs) + 1;
-  if (count > stepsMax)
+/** At `endMs`. */
+export async function evaluateInstant(node: Node, options: EvaluateOptions): Promise<Result> {
+  return (await loaded(node, options)).result(node, options.endMs);
+}
+
+/** At each step. */
+export async function evaluateRange(
+  node: Node,
+  options: EvaluateOptions,
+): Promise<readonly Series[]> {
+  const { startMs, endMs, stepMs } = options;
+  const count = Math.floor((endMs - startMs) / stepMs) + 1;
+  if (!(count <= stepsMax))
     throw invalid(
       'exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)',
     );
-  return Array.from({ length: count }, (_, at) => startMs + at * stepMs);
-}
-
-/** One result for each step. */
-export async function evaluate(node: Node, options: EvaluateOptions): Promise<readonly Result[]> {
-  const steps = stepsOf(options);
-  const evaluation = new Evaluation(options);
-  await evaluation.load(node, { fromMs: options.startMs, toMs: options.endMs });
-  const results: Result[] = [];
-  for (const atMs of steps) {
-    const result = await evaluation.step(node, atMs);
-    results.push(typeof result === 'object' ? unique(result, 'the operation') : result);
+  const evaluation = await loaded(node, options);
+  const found: Collected = new Map();
+  for (let step = 0; step < count; step++) {
+    const atMs = startMs + step * stepMs;
+    const result = evaluation.result(node, atMs);
+    if (typeof result === 'string')
+      throw invalid(
+        'invalid expression type "string" for range query, must be Scalar or instant Vector',
+      );
+    evaluation.collect(found, result, atMs);
   }
-  return results;
+  return [...found.values()];
 }
 
 /** The values themselves, where a query asks for a range and nothing else. */
@@ -61,10 +70,16 @@ export async function stretchesOf(
   node: Window | Subquery,
   options: EvaluateOptions,
 ): Promise<readonly Series[]> {
+  return (await loaded(node, options)).stretches(node, options.endMs);
+}
+
+async function loaded(node: Node, options: EvaluateOptions): Promise<Evaluation> {
   const evaluation = new Evaluation(options);
   await evaluation.load(node, { fromMs: options.startMs, toMs: options.endMs });
-  return await evaluation.stretches(node, options.endMs);
+  return evaluation;
 }
+
+type Collected = Map<Labels, { labels: Labels; times: number[]; values: number[] }>;
 
 interface Span {
   readonly fromMs: number;
@@ -74,14 +89,13 @@ interface Span {
 class Evaluation {
   private readonly options: EvaluateOptions;
   private readonly loaded = new Map<Selector, readonly Series[]>();
-  /** The calls over ranges within an expression, innermost first. */
-  private readonly ranged = new Map<Node, readonly Call[]>();
-  /** What they came to at the step that is being computed. */
-  private readonly ready = new Map<Node, Result>();
-  private work = 0;
+  private readonly budget: Budget;
+  private readonly sets: LabelSets;
 
   constructor(options: EvaluateOptions) {
     this.options = options;
+    this.budget = options.budget;
+    this.sets = new LabelSets(options.budget);
   }
 
   /** For all that is asked of the expression within the span. */
@@ -114,7 +128,11 @@ class Evaluation {
   private async read(selector: Selector, span: Span, backMs: number): Promise<void> {
     const { fromMs, toMs } = this.moved(selector, span);
     const found = await this.options.find(selector.matchers, { fromMs: fromMs - backMs, toMs });
-    this.loaded.set(selector, found);
+    const equals = Map.groupBy(found, ({ labels }) => this.sets.intern(labels));
+    this.loaded.set(
+      selector,
+      [...equals].map(([labels, all]) => ({ ...merged(all, this.budget), labels })),
+    );
   }
 
   private moved(shift: Shift, { fromMs, toMs }: Span): Span {
@@ -128,18 +146,40 @@ class Evaluation {
     return base - offsetMs;
   }
 
-  /** Ranges first, with pauses, since they may be long; all the rest of a step is short. */
-  async step(node: Node, atMs: number): Promise<Result> {
-    const calls = this.ranged.get(node) ?? rangedIn(node);
-    this.ranged.set(node, calls);
-    for (const call of calls) this.ready.set(call, await this.over(call, atMs));
+  result(node: Node, atMs: number): Result {
     const result = this.at(node, atMs);
-    const { pace } = this.options;
-    if (pace.isDue(typeof result === 'object' ? result.length + 1 : 1)) await pace.rest();
+    if (typeof result !== 'object') return result;
+    this.budget.charge(result.length);
+    return unique(result, 'the operation');
+  }
+
+  /** Returns the bytes that it has charged. */
+  collect(found: Collected, result: Result, atMs: number): number {
+    const samples =
+      typeof result === 'number' ? [{ labels: this.sets.none, value: result }] : vector(result);
+    this.budget.charge(samples.length * costs.sample, samples.length * pointBytes);
+    for (const { labels, value } of samples) {
+      let series = found.get(labels);
+      if (series === undefined) {
+        this.budget.charge(costs.groupedSample);
+        series = { labels, times: [], values: [] };
+        found.set(labels, series);
+      }
+      series.times.push(atMs);
+      series.values.push(value);
+    }
+    return samples.length * pointBytes;
+  }
+
+  /** No node has more samples than its operands together, so each pays for handing its own to the next. */
+  private at(node: Node, atMs: number): Result {
+    const result = this.computed(node, atMs);
+    this.budget.charge((1 + (typeof result === 'object' ? result.length : 0)) * costs.sample);
     return result;
   }
 
-  private at(node: Node, atMs: number): Result {
+  private computed(node: Node, atMs: number): Result {
+    const { sets } = this;
     switch (node.kind) {
       case 'number':
       case 'text':
@@ -154,18 +194,27 @@ class Evaluation {
       case 'minus': {
         const value = this.at(node.of, atMs);
         if (typeof value === 'number') return -value;
-        return vector(value).map((one) => ({ labels: nameless(one.labels), value: -one.value }));
+        return vector(value).map((one) => ({
+          labels: sets.nameless(one.labels),
+          value: -one.value,
+        }));
       }
       case 'binary':
-        return operated(node, this.side(node.left, atMs), this.side(node.right, atMs));
+        return operated(node, this.side(node.left, atMs), this.side(node.right, atMs), sets);
       case 'aggregate': {
-        const { parameter: given, op, grouping } = node;
+        const { parameter: given, op } = node;
         const parameter = given === undefined ? undefined : this.at(given, atMs);
         if (typeof parameter === 'object') throw invalid(`expected type scalar in ${op}`);
-        return aggregated(op, vector(this.at(node.of, atMs)), grouping, parameter);
+        return aggregated(node, vector(this.at(node.of, atMs)), parameter, sets);
       }
-      case 'call':
-        return this.ready.get(node) ?? this.call(node, atMs);
+      case 'call': {
+        const range = node.of.find((one) => one.kind === 'window' || one.kind === 'subquery');
+        if (range !== undefined) return this.over(node, range, atMs);
+        return called(
+          node.of.map((one) => this.at(one, atMs)),
+          { node, atMs, sets },
+        );
+      }
     }
   }
 
@@ -177,129 +226,93 @@ class Evaluation {
   private present(selector: Selector, atMs: number): readonly Sample[] {
     const toMs = this.shifted(selector, atMs);
     const fromMs = toMs - this.options.lookbackMs;
-    return (this.loaded.get(selector) ?? []).flatMap(
-      ({ labels, times, values, staleTimes = [] }) => {
-        const at = lastAt(times, toMs);
-        const timeMs = times[at];
-        this.count(1);
-        if (timeMs === undefined || timeMs <= fromMs) return [];
-        if ((staleTimes[lastAt(staleTimes, toMs)] ?? fromMs) > timeMs) return [];
-        return [{ labels, value: values[at] ?? Number.NaN, timeMs }];
-      },
-    );
+    const all = this.loaded.get(selector) ?? [];
+    this.budget.charge(all.length * costs.sample);
+    const samples: Sample[] = [];
+    for (const { labels, times, values, staleTimes = [] } of all) {
+      const at = lastAt(times, toMs);
+      const timeMs = at < 0 ? undefined : times[at];
+      if (timeMs === undefined || timeMs <= fromMs) continue;
+      const stale = lastAt(staleTimes, toMs);
+      if (stale >= 0 && (staleTimes[stale] ?? fromMs) > timeMs) continue;
+      samples.push({ labels, value: values[at] ?? Number.NaN, timeMs });
+    }
+    return samples;
   }
 
-  async stretches(node: Window | Subquery, atMs: number): Promise<readonly Stretch[]> {
-    const toMs = this.shifted(node.kind === 'window' ? node.of : node, atMs);
-    const fromMs = toMs - node.rangeMs;
-    const all =
-      node.kind === 'window' ? this.loaded.get(node.of) : await this.steps(node, fromMs, toMs);
+  stretches(node: Window | Subquery, atMs: number): readonly Stretch[] {
     const found: Stretch[] = [];
-    for (const { labels, times, values } of all ?? []) {
-      const [from, to] = [lastAt(times, fromMs) + 1, lastAt(times, toMs) + 1];
-      this.count(to - from + 1);
-      if (this.options.pace.isDue(to - from + 1)) await this.options.pace.rest();
-      if (from >= to) continue;
-      const within = { times: times.slice(from, to), values: values.slice(from, to) };
-      found.push({ labels, ...within, fromMs, toMs, nowMs: atMs });
-    }
+    this.eachStretch(node, atMs, (stretch) => {
+      this.budget.charge(0, stretch.times.length * pointBytes);
+      found.push(stretch);
+    });
     return found;
   }
 
+  private eachStretch(node: Window | Subquery, nowMs: number, take: (one: Stretch) => void): void {
+    const toMs = this.shifted(node.kind === 'window' ? node.of : node, nowMs);
+    const fromMs = toMs - node.rangeMs;
+    const { all = [], bytes = 0 } =
+      node.kind === 'window' ? { all: this.loaded.get(node.of) } : this.steps(node, fromMs, toMs);
+    for (const { labels, times, values } of all) {
+      const from = lastAt(times, fromMs) + 1;
+      const to = lastAt(times, toMs) + 1;
+      this.budget.charge(costs.groupedSample + Math.max(0, to - from) / 8);
+      if (from < to)
+        take({
+          labels,
+          times: times.slice(from, to),
+          values: values.slice(from, to),
+          fromMs,
+          toMs,
+          nowMs,
+        });
+    }
+    this.budget.release(bytes);
+  }
+
   /** A subquery's steps stand at multiples of their length. */
-  private async steps(node: Subquery, fromMs: number, toMs: number): Promise<readonly Series[]> {
+  private steps(node: Subquery, fromMs: number, toMs: number) {
     const stepMs = node.stepMs ?? (this.options.stepMs > 0 ? this.options.stepMs : usualStepMs);
-    const found = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
-    for (let at = (Math.floor(fromMs / stepMs) + 1) * stepMs; at <= toMs; at += stepMs) {
-      const value = await this.step(node.of, at);
-      const samples = typeof value === 'number' ? [{ labels: {}, value }] : vector(value);
-      this.count(samples.length + 1);
-      for (const sample of samples) {
-        const key = keyOf(sample.labels);
-        const series = found.get(key) ?? { labels: sample.labels, times: [], values: [] };
-        found.set(key, series);
-        series.times.push(at);
-        series.values.push(sample.value);
-      }
-    }
-    return [...found.values()];
+    const found: Collected = new Map();
+    const firstMs = (Math.floor(fromMs / stepMs) + 1) * stepMs;
+    // In advance, so that far too many steps are refused at once.
+    if (firstMs <= toMs) this.budget.charge(((toMs - firstMs) / stepMs) * costs.sample);
+    let bytes = 0;
+    for (let at = firstMs; at <= toMs; at += stepMs)
+      bytes += this.collect(found, this.at(node.of, at), at);
+    return { all: [...found.values()], bytes };
   }
 
-  private count(values: number): void {
-    this.work += values;
-    if (this.work > this.options.workMax)
-      throw invalid(
-        'query processing would load too many samples: ask for a shorter time or fewer series',
-      );
-  }
-
-  private call({ name, of }: Call, atMs: number): Result {
-    const given = of.map((one) => this.at(one, atMs));
-    const [first] = given;
-    const perValue = Object.hasOwn(each, name) ? each[name] : undefined;
-    if (perValue !== undefined) {
-      const parameters = given.slice(1).map((one) => scalar(name, one));
-      const [min = 0, max = 0] = parameters;
-      if (name === 'clamp' && min > max) return [];
-      return vector(first).map(({ labels, value }) => ({
-        ...{ labels: nameless(labels), value: perValue(value, ...parameters) },
-      }));
+  private over(call: Call, range: Window | Subquery, atMs: number): Result {
+    const { name, of } = call;
+    if (name === 'absent_over_time') {
+      let isAbsent = true;
+      this.eachStretch(range, atMs, () => {
+        isAbsent = false;
+      });
+      return isAbsent ? absence(call, this.sets) : [];
     }
-    const read = Object.hasOwn(ofTime, name) ? ofTime[name] : undefined;
-    if (read !== undefined) {
-      const samples = first === undefined ? [{ labels: {}, value: atMs / 1_000 }] : vector(first);
-      return samples.map(({ labels, value }) => ({ labels: nameless(labels), value: read(value) }));
-    }
-    const whole = Object.hasOwn(wholes, name) ? wholes[name] : undefined;
-    if (whole === undefined) throw invalid(`The function ${name} is not there yet`);
-    return whole(given, atMs, of);
-  }
-
-  private async over({ name, of }: Call, atMs: number): Promise<Result> {
-    const range = rangeOf(of);
-    if (range === undefined) return [];
-    const stretches = await this.stretches(range, atMs);
-    if (name === 'absent_over_time')
-      return stretches.length > 0 ? [] : [{ labels: namedBy(range), value: 1 }];
     const compute = Object.hasOwn(overTime, name) ? overTime[name] : undefined;
     if (compute === undefined) throw invalid(`The function ${name} takes no range`);
     const other = of.find((one) => one !== range);
     const parameter = other === undefined ? Number.NaN : scalar(name, this.at(other, atMs));
+    const [pointCost, isNamed] = [pointCostOf(name), keepsName.has(name)];
     const samples: Sample[] = [];
-    for (const stretch of stretches) {
+    this.eachStretch(range, atMs, (stretch) => {
+      this.budget.charge(stretch.values.length * pointCost);
       const value = compute(stretch, parameter);
-      const labels = keepsName.has(name) ? stretch.labels : nameless(stretch.labels);
+      const labels = isNamed ? stretch.labels : this.sets.nameless(stretch.labels);
       if (value !== undefined) samples.push({ labels, value });
-      if (this.options.pace.isDue(stretch.values.length)) await this.options.pace.rest();
-    }
+    });
     return samples;
-  }
-}
-
-const rangeOf = (of: readonly Node[]) =>
-  of.find((one) => one.kind === 'window' || one.kind === 'subquery');
-
-/** Those within a subquery belong to its own steps. */
-function rangedIn(node: Node): readonly Call[] {
-  switch (node.kind) {
-    case 'call': {
-      const inner = node.of.flatMap(rangedIn);
-      return rangeOf(node.of) === undefined ? inner : [...inner, node];
-    }
-    case 'minus':
-      return rangedIn(node.of);
-    case 'binary':
-      return [...rangedIn(node.left), ...rangedIn(node.right)];
-    case 'aggregate':
-      return [...rangedIn(node.of), ...(node.parameter ? rangedIn(node.parameter) : [])];
-    default:
-      return [];
   }
 }
 
 /** The newest not behind `atMs`; -1 when all are. */
 function lastAt(times: readonly number[], atMs: number): number {
-  let [low, high] = [0, times.length];
+  let low = 0;
+  let high = times.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((times[middle] ?? 0) <= atMs) low = middle + 1;
@@ -307,57 +320,3 @@ function lastAt(times: readonly number[], atMs: number): number {
   }
   return low - 1;
 }
-
-function vector(value: Result | undefined): readonly Sample[] {
-  if (typeof value === 'object') return value;
-  throw invalid(
-    `expected type instant vector, got ${typeof value === 'number' ? 'scalar' : 'string'}`,
-  );
-}
-
-function scalar(name: string, value: Result | undefined): number {
-  if (typeof value === 'number') return value;
-  throw invalid(`expected type scalar in call to function "${name}"`);
-}
-
-/** The labels that a selector wants to be just so. */
-function namedBy(node: Node | undefined): Labels {
-  const selector = node?.kind === 'window' ? node.of : node;
-  if (selector?.kind !== 'selector') return {};
-  const plain = selector.matchers.filter(({ name }) => name !== '__name__');
-  const sure = plain.filter(
-    ({ name, op }) => op === '=' && plain.filter((other) => other.name === name).length === 1,
-  );
-  return Object.fromEntries(sure.map(({ name, value }) => [name, value]));
-}
-
-type Whole = (given: readonly Result[], atMs: number, of: readonly Node[]) => Result;
-
-const texts = (given: readonly Result[]): readonly string[] => given.map(String);
-const sorted = (samples: readonly Sample[], sign: number) =>
-  samples.toSorted((a, b) => {
-    if (Number.isNaN(a.value)) return 1;
-    return Number.isNaN(b.value) ? -1 : sign * (a.value - b.value);
-  });
-
-const wholes: Readonly<Record<string, Whole>> = {
-  time: (_, atMs) => atMs / 1_000,
-  pi: () => Math.PI,
-  vector: ([value]) => [{ labels: {}, value: scalar('vector', value) }],
-  scalar: ([value]) => {
-    const [only, ...more] = vector(value);
-    return only === undefined || more.length > 0 ? Number.NaN : only.value;
-  },
-  timestamp: ([value], atMs) =>
-    vector(value).map(({ labels, timeMs }) => ({
-      ...{ labels: nameless(labels), value: (timeMs ?? atMs) / 1_000 },
-    })),
-  absent: ([value], _, [node]) =>
-    vector(value).length > 0 ? [] : [{ labels: namedBy(node), value: 1 }],
-  sort: ([value]) => sorted(vector(value), 1),
-  sort_desc: ([value]) => sorted(vector(value), -1),
-  label_replace: ([value, ...rest]) => labelReplace(vector(value), texts(rest)),
-  label_join: ([value, ...rest]) => labelJoin(vector(value), texts(rest)),
-  histogram_quantile: ([share, value]) =>
-    histogramQuantile(scalar('histogram_quantile', share), vector(value)),
-};

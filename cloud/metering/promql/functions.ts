@@ -1,7 +1,8 @@
 /** Functions over values at one moment. */
 import { invalid } from '../failures.ts';
-import { patternOf } from './patterns.ts';
-import { keyOf, nameless, type Sample, without } from './series.ts';
+import { costs } from '../work/costs.ts';
+import type { LabelSets } from './label-sets.ts';
+import { type Labels, nameLabel, type Sample, without } from './series.ts';
 
 type Each = (value: number, ...parameters: readonly number[]) => number;
 
@@ -47,53 +48,10 @@ export const ofTime: Readonly<Record<string, (seconds: number) => number>> = {
   year: at((date) => date.getUTCFullYear()),
 };
 
-const labelName = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
-
-function labelled(sample: Sample, name: string, value: string): Sample {
-  const rest = without(sample.labels, [name]);
-  return { ...sample, labels: value === '' ? rest : { ...rest, [name]: value } };
-}
-
 export function unique(samples: readonly Sample[], name: string): readonly Sample[] {
-  if (new Set(samples.map(({ labels }) => keyOf(labels))).size < samples.length)
+  if (samples.length > 1 && new Set(samples.map(({ labels }) => labels)).size < samples.length)
     throw invalid(`vector cannot contain metrics with the same labelset after ${name}`);
   return samples;
-}
-
-export function labelReplace(
-  samples: readonly Sample[],
-  [target = '', replacement = '', source = '', pattern = '']: readonly string[],
-): readonly Sample[] {
-  if (!labelName.test(target))
-    throw invalid(`invalid destination label name in label_replace(): ${target}`);
-  const whole = patternOf(pattern);
-  const names = whole.namedGroups();
-  const changed = samples.map((sample) => {
-    const match = whole.matcher(sample.labels[source] ?? '');
-    if (!match.matches()) return sample;
-    const value = replacement.replace(
-      /\$(?:\$|(\d+)|\{(\w+)\}|([a-zA-Z_]\w*))/g,
-      (all, number, braced, name) => {
-        if (all === '$$') return '$';
-        const key = number ?? braced ?? name;
-        const group = /^\d+$/.test(key) ? Number(key) : names[key];
-        return group === undefined || group > match.groupCount() ? '' : (match.group(group) ?? '');
-      },
-    );
-    return labelled(sample, target, value);
-  });
-  return unique(changed, 'label_replace');
-}
-
-export function labelJoin(
-  samples: readonly Sample[],
-  [target = '', separator = '', ...sources]: readonly string[],
-): readonly Sample[] {
-  const changed = samples.map((sample) => {
-    const value = sources.map((name) => sample.labels[name] ?? '').join(separator);
-    return labelled(sample, target, value);
-  });
-  return unique(changed, 'label_join');
 }
 
 interface Bucket {
@@ -102,22 +60,33 @@ interface Bucket {
 }
 
 /** Buckets under `le`, each with what is in it and in all below. */
-export function histogramQuantile(share: number, samples: readonly Sample[]): readonly Sample[] {
-  const groups = Map.groupBy(
-    samples.filter(({ labels }) => labels.le !== undefined),
-    ({ labels }) => keyOf(without(nameless(labels), ['le'])),
+export function histogramQuantile(
+  share: number,
+  samples: readonly Sample[],
+  sets: LabelSets,
+): readonly Sample[] {
+  const histogramOf = sets.relabel(
+    histogramQuantile,
+    2,
+    () => (labels) => without(labels, [nameLabel, 'le']),
   );
-  return [...groups.values()].flatMap((group) => {
-    const [first] = group;
-    if (first === undefined) return [];
-    const buckets = group
-      .map(({ labels, value }) => ({
-        upper: Number((labels.le ?? '').replace(/^\+?Inf$/i, 'Infinity')),
-        count: value,
-      }))
-      .sort((a, b) => a.upper - b.upper);
-    return [{ labels: without(nameless(first.labels), ['le']), value: within(share, buckets) }];
-  });
+  const groups = new Map<Labels, Bucket[]>();
+  for (const { labels, value } of samples) {
+    const { le } = labels;
+    if (le === undefined) continue;
+    sets.budget.charge(2 * costs.groupedSample + le.length / 8);
+    const histogram = histogramOf(labels);
+    const buckets = groups.get(histogram) ?? [];
+    buckets.push({ upper: Number(le.replace(/^\+?Inf$/i, 'Infinity')), count: value });
+    groups.set(histogram, buckets);
+  }
+  return [...groups].map(([labels, buckets]) => ({
+    labels,
+    value: within(
+      share,
+      buckets.sort((a, b) => a.upper - b.upper),
+    ),
+  }));
 }
 
 function within(share: number, given: readonly Bucket[]): number {

@@ -1,5 +1,7 @@
 /** Two sides of an operator: which value of one belongs to which of the other. */
 import { invalid } from '../failures.ts';
+import { costs } from '../work/costs.ts';
+import type { LabelSets } from './label-sets.ts';
 import { keyOf, type Labels, nameLabel, nameless, only, type Sample, without } from './series.ts';
 import type { Binary, VectorMatching } from './tree.ts';
 
@@ -24,15 +26,15 @@ const comparisons: Readonly<Record<string, (a: number, b: number) => boolean>> =
   '>=': (a, b) => a >= b,
 };
 
-const sets = new Set(['and', 'or', 'unless']);
+const setOperators = new Set(['and', 'or', 'unless']);
 
 type Side = number | readonly Sample[];
 
-export function operated(node: Binary, left: Side, right: Side): Side {
-  if (sets.has(node.op)) {
+export function operated(node: Binary, left: Side, right: Side, sets: LabelSets): Side {
+  if (setOperators.has(node.op)) {
     if (typeof left === 'number' || typeof right === 'number')
       throw invalid(`set operator "${node.op}" not allowed in binary scalar expression`);
-    return joined(node, left, right);
+    return joined(node, left, right, sets);
   }
   if (typeof left === 'number' && typeof right === 'number') {
     const compare = comparisons[node.op];
@@ -40,15 +42,20 @@ export function operated(node: Binary, left: Side, right: Side): Side {
     if (!node.bool) throw invalid('comparisons between scalars must use BOOL modifier');
     return Number(compare(left, right));
   }
-  if (typeof left === 'number')
-    return (right as readonly Sample[]).flatMap((sample) =>
-      result(node, left, sample.value, { sample, value: sample.value }),
+  if (typeof left !== 'number' && typeof right !== 'number')
+    return matched(node, left, right, sets);
+  const operate = operatorOf(node);
+  const isFilter = keepsName(node);
+  const results: Sample[] = [];
+  for (const sample of (typeof left === 'number' ? right : left) as readonly Sample[]) {
+    const value = operate(
+      typeof left === 'number' ? left : sample.value,
+      typeof right === 'number' ? right : sample.value,
     );
-  if (typeof right === 'number')
-    return left.flatMap((sample) =>
-      result(node, sample.value, right, { sample, value: sample.value }),
-    );
-  return matched(node, left, right);
+    if (value !== undefined)
+      results.push(isFilter ? sample : { labels: sets.nameless(sample.labels), value });
+  }
+  return results;
 }
 
 function computed(op: string): Compute {
@@ -57,81 +64,99 @@ function computed(op: string): Compute {
   return compute;
 }
 
-interface Kept {
-  readonly sample: Sample;
-  /** What a comparison that holds lets through. */
-  readonly value: number;
-}
+/** A comparison without `bool` filters samples, and changes nothing of them. */
+const keepsName = (node: Binary): boolean => comparisons[node.op] !== undefined && !node.bool;
 
-function result(node: Binary, a: number, b: number, { sample, value }: Kept): readonly Sample[] {
+/** Undefined for a sample that a comparison drops. */
+function operatorOf(node: Binary): (a: number, b: number) => number | undefined {
   const compare = comparisons[node.op];
-  if (compare === undefined)
-    return [{ labels: nameless(sample.labels), value: computed(node.op)(a, b) }];
-  const holds = compare(a, b);
-  if (node.bool) return [{ labels: nameless(sample.labels), value: Number(holds) }];
-  return holds ? [{ ...sample, value }] : [];
+  if (compare === undefined) return computed(node.op);
+  return node.bool ? (a, b) => Number(compare(a, b)) : (a, b) => (compare(a, b) ? a : undefined);
 }
 
-const signatureOf =
-  ({ on, labels }: VectorMatching) =>
-  (sample: Sample): string =>
-    keyOf(on ? only(sample.labels, labels) : without(sample.labels, [...labels, nameLabel]));
+function signatureOf(matching: VectorMatching, sets: LabelSets) {
+  const { on, labels: names } = matching;
+  return sets.relabel(
+    matching,
+    names.length,
+    () => (labels) => (on ? only(labels, names) : without(labels, [...names, nameLabel])),
+  );
+}
 
-function joined(node: Binary, left: readonly Sample[], right: readonly Sample[]) {
-  const keyed = signatureOf(node.matching);
-  const there = new Set((node.op === 'or' ? left : right).map(keyed));
-  if (node.op === 'or') return [...left, ...right.filter((sample) => !there.has(keyed(sample)))];
-  return left.filter((sample) => there.has(keyed(sample)) === (node.op === 'and'));
+function joined(node: Binary, left: readonly Sample[], right: readonly Sample[], sets: LabelSets) {
+  sets.budget.charge((left.length + right.length) * costs.sample);
+  const signature = signatureOf(node.matching, sets);
+  const there = new Set((node.op === 'or' ? left : right).map(({ labels }) => signature(labels)));
+  const isThere = ({ labels }: Sample) => there.has(signature(labels));
+  if (node.op === 'or') return left.concat(right.filter((sample) => !isThere(sample)));
+  return left.filter((sample) => isThere(sample) === (node.op === 'and'));
 }
 
 function matched(
   node: Binary,
   left: readonly Sample[],
   right: readonly Sample[],
+  sets: LabelSets,
 ): readonly Sample[] {
+  sets.budget.charge((left.length + right.length) * costs.sample + costs.groupedSample);
   const { matching } = node;
-  const keyed = signatureOf(matching);
+  const signature = signatureOf(matching, sets);
   const isSwapped = matching.many === 'right';
   const [many, one] = isSwapped ? [right, left] : [left, right];
-  const byKey = new Map<string, Sample>();
+  const byKey = new Map<Labels, Sample>();
   for (const sample of one) {
-    const key = keyed(sample);
+    const key = signature(sample.labels);
     if (byKey.has(key))
       throw invalid(
-        `found duplicate series for the match group ${key} on the ${isSwapped ? 'left' : 'right'} hand-side of the operation: many-to-many matching not allowed: matching labels must be unique on one side`,
+        `found duplicate series for the match group ${keyOf(key).slice(0, 1_000)} on the ${isSwapped ? 'left' : 'right'} hand-side of the operation: many-to-many matching not allowed: matching labels must be unique on one side`,
       );
     byKey.set(key, sample);
   }
-  const isComparison = comparisons[node.op] !== undefined;
-  const seen = new Set<string>();
-  const refuseTwice = (key: string) => {
+  const seen = new Set<Labels>();
+  const refuseTwice = (key: Labels) => {
     if (seen.has(key))
       throw invalid(
         'multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)',
       );
     seen.add(key);
   };
-  return many.flatMap((sample) => {
-    const other = byKey.get(keyed(sample));
-    if (other === undefined) return [];
-    if (matching.many === undefined) refuseTwice(keyed(sample));
-    const [a, b] = isSwapped ? [other.value, sample.value] : [sample.value, other.value];
-    const labels = labelsOf(matching, sample, other, isComparison && !node.bool);
-    const [found] = result(node, a, b, { sample: { labels, value: 0 }, value: a });
-    if (found === undefined) return [];
-    if (matching.many !== undefined) refuseTwice(keyOf(found.labels));
-    return [found];
-  });
+  const operate = operatorOf(node);
+  const labelsOf = resultLabels(node, sets);
+  const results: Sample[] = [];
+  for (const sample of many) {
+    const key = signature(sample.labels);
+    const other = byKey.get(key);
+    if (other === undefined) continue;
+    if (matching.many === undefined) refuseTwice(key);
+    const value = isSwapped
+      ? operate(other.value, sample.value)
+      : operate(sample.value, other.value);
+    if (value === undefined) continue;
+    const labels = labelsOf(sample.labels, other.labels);
+    if (matching.many !== undefined) refuseTwice(labels);
+    results.push({ labels, value });
+  }
+  return results;
 }
 
-function labelsOf(
-  { on, labels, many, included }: VectorMatching,
-  sample: Sample,
-  other: Sample,
-  keepsName: boolean,
-): Labels {
-  const own = keepsName ? sample.labels : nameless(sample.labels);
-  if (many === undefined) return on ? only(own, labels) : without(own, labels);
-  const more = only(other.labels, included);
-  return { ...without(own, included), ...more };
+/** From the labels of a sample and of its match. */
+function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Labels) => Labels {
+  const { on, labels: names, many, included } = node.matching;
+  const named = (labels: Labels) => (keepsName(node) ? labels : nameless(labels));
+  if (many === undefined)
+    return sets.relabel(
+      node,
+      names.length,
+      () => (own) => (on ? only(named(own), names) : without(named(own), names)),
+    );
+  const kept = sets.relabel(node, included.length, () => (own) => without(named(own), included));
+  const taken = sets.relabel(
+    included,
+    included.length,
+    () => (other) => named(only(other, included)),
+  );
+  return (own, other) => {
+    const more = taken(other);
+    return sets.relabel(more, 0, () => (labels) => ({ ...labels, ...more }))(kept(own));
+  };
 }

@@ -1,10 +1,13 @@
 /** Different metrics can have the same labels, such as `a.b` and `a_b` of one resource. A query sees them as one series. */
+import type { Budget } from '#common';
 import { inOrder } from '../store/block.ts';
+import { costs } from '../work/costs.ts';
 import type { Series } from './series.ts';
 
-export function merged(equals: readonly Series[]): Series {
+export function merged(equals: readonly Series[], budget: Budget): Series {
   const [first] = equals;
   if (first !== undefined && equals.length === 1) return first;
+  for (const { times } of equals) budget.charge(times.length * 2 * costs.groupedSample);
   const { times, values } = inOrder({
     times: equals.flatMap((one) => one.times),
     values: equals.flatMap((one) => one.values),

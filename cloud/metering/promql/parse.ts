@@ -1,7 +1,9 @@
 /** Reads PromQL by Prometheus' own grammar. */
 import type { SyntaxNode } from '@lezer/common';
 import { parser } from '@prometheus-io/lezer-promql';
+import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
+import { costs } from '../work/costs.ts';
 import { checkArguments, checkModifiers } from './signatures.ts';
 import type {
   Binary,
@@ -17,8 +19,9 @@ import type {
 const queryMax = 16_384;
 const depthMax = 100;
 
-export function parseQuery(text: string): Node {
+export function parseQuery(text: string, budget: Budget): Node {
   if (text.length > queryMax) throw invalid(`A query has ${queryMax} characters at most`);
+  budget.charge(text.length * costs.queryCharacter);
   const tree = parser.parse(text);
   tree.iterate({
     enter: ({ type, from }) => {
@@ -40,7 +43,7 @@ const unitMs: Readonly<Record<string, number>> = {
 
 /** `5m`, `1h30m`, or plain seconds. */
 export function durationMs(text: string): number | undefined {
-  const parts = [...text.matchAll(/(\d+)(ms|[smhdwy])/g)];
+  const parts = [...text.matchAll(/(\d+)(ms|[smhdwy])/gy)];
   if (parts.length > 0 && parts.map(([all]) => all).join('') === text)
     return parts.reduce(
       (sum, [, count, unit = '']) => sum + Number(count) * (unitMs[unit] ?? 0),
@@ -119,7 +122,11 @@ class Reader {
       /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))/gs,
       (_, hex, short, long, octal, plain) => {
         const code = hex ?? short ?? long;
-        if (code !== undefined) return String.fromCodePoint(Number.parseInt(code, 16));
+        if (code !== undefined) {
+          const point = Number.parseInt(code, 16);
+          if (point > 0x10ffff) throw invalid(`parse error: \\U${code} is no Unicode character`);
+          return String.fromCodePoint(point);
+        }
         if (octal !== undefined) return String.fromCodePoint(Number.parseInt(octal, 8));
         return escapes[plain] ?? plain;
       },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { fits } from '../prometheus/find.ts';
-import { evaluate } from './evaluate.ts';
-import { Pace } from './pace.ts';
+import { Budget } from '#common';
+import { evaluateInstant } from './evaluate.ts';
+import { fits } from './matchers.ts';
 import { parseQuery } from './parse.ts';
 import { keyOf, type Labels, type Series } from './series.ts';
 
@@ -24,12 +24,18 @@ const stored: readonly Series[] = [
   series({ __name__: 'took', le: '+Inf' }, [40, 40, 40, 40, 40, 40]),
 ];
 
+const newBudget = () =>
+  new Budget({
+    ...{ subject: 'The query', remedy: '' },
+    ...{ valuesMax: 100_000, bytesMax: 1_000_000, processorMsMax: 600_000 },
+  });
+
 async function ask(query: string, atMinute = 5): Promise<unknown> {
   const atMs = atMinute * minuteMs;
-  const [result] = await evaluate(parseQuery(query), {
-    ...{ startMs: atMs, endMs: atMs, stepMs: 0, lookbackMs: 5 * minuteMs, workMax: 10_000 },
-    pace: new Pace(() => false),
-    find: async (matchers) => stored.filter(({ labels }) => fits(matchers)(labels)),
+  const budget = newBudget();
+  const result = await evaluateInstant(parseQuery(query, budget), {
+    ...{ startMs: atMs, endMs: atMs, stepMs: 0, lookbackMs: 5 * minuteMs, budget },
+    find: async (matchers) => stored.filter(({ labels }) => fits(matchers, budget)(labels)),
   });
   if (typeof result !== 'object') return result;
   return Object.fromEntries(
@@ -72,23 +78,12 @@ it('computes what Prometheus does', async () => {
       { '__name__=info host=a room=cellar floor=c-1': 1 },
     ],
     ['scalar(sum(sent)) / 5', 25],
+    ['label_join(vector(1), "a", "-", "constructor", "b")', { 'a=-': 1 }],
+    ['label_replace(vector(1), "a", "$$$x-$1$2$constructor", "", "(?P<x>b?)")', { 'a=$-': 1 }],
+    ['sum by (toString) (info)', { '': 2 }],
     ['clamp_max(vector(time()), 7)', { '': 7 }],
   ] as const)
     expect([query, await ask(query)]).toEqual([query, expected]);
-});
-
-it('lets others go on while it computes, and ends when nobody waits', async () => {
-  const asked = (hasLeft: () => boolean) =>
-    evaluate(parseQuery('max_over_time(vector(1)[400m:1s])'), {
-      ...{ startMs: 0, endMs: 0, stepMs: 0, lookbackMs: 1, workMax: 1_000_000 },
-      ...{ find: async () => [], pace: new Pace(hasLeft) },
-    });
-  let turns = 0;
-  const counting = setInterval(() => turns++, 0);
-  await asked(() => false);
-  clearInterval(counting);
-  expect(turns).toBeGreaterThan(0);
-  await expect(asked(() => true)).rejects.toThrow('Nobody waits');
 });
 
 it('refuses what says nothing clear, and what would take too long', async () => {
@@ -113,11 +108,12 @@ it('refuses what says nothing clear, and what would take too long', async () => 
     ['sent or on (host) group_left info', 'no grouping'],
     ['foreach(sent)', 'parse error'],
     ['sent{host=~"("}', 'parse error'],
-    ['avg_over_time(sum(sent)[1d:1s])', 'too many samples'],
+    ['avg_over_time(sum(sent)[1d:1s])', 'limit of 100,000 values'],
+    ['"\\UFFFFFFFF"', 'no Unicode character'],
   ] as const)
     await expect(ask(query), query).rejects.toThrow(why);
   // Where JavaScript's own patterns would go on for ever.
   const long = `${'a'.repeat(60)}!`;
-  expect(fits([{ name: 'x', op: '=~', value: '(a+)+' }])({ x: long })).toBe(false);
+  expect(fits([{ name: 'x', op: '=~', value: '(a+)+' }], newBudget())({ x: long })).toBe(false);
   expect(keyOf({ b: '1', a: '2' })).toBe(keyOf({ a: '2', b: '1' }));
 });

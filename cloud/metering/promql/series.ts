@@ -36,8 +36,8 @@ export function without(labels: Labels, names: readonly string[]): Labels {
 export const only = (labels: Labels, names: readonly string[]): Labels =>
   Object.fromEntries(
     names.flatMap((name) => {
-      const value = labels[name];
-      return value === undefined || value === '' ? [] : [[name, value]];
+      const value = labelOf(labels, name);
+      return value === '' ? [] : [[name, value]];
     }),
   );
 

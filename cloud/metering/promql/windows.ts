@@ -25,9 +25,10 @@ const sum = (values: readonly number[]): number => {
 /** By Welford's way, in which equal values differ by nothing. */
 export function variance(values: readonly number[]): number {
   let [mean, squares] = [0, 0];
-  for (const [at, value] of values.entries()) {
+  let count = 0;
+  for (const value of values) {
     const difference = value - mean;
-    mean += difference / (at + 1);
+    mean += difference / ++count;
     squares += difference * (value - mean);
   }
   return squares / values.length;
@@ -37,9 +38,9 @@ export function variance(values: readonly number[]): number {
 function growth({ values }: Series, isCounter: boolean): number {
   let resets = 0;
   if (isCounter)
-    for (const [at, value] of values.entries()) {
-      const before = values[at - 1] ?? value;
-      if (value < before) resets += before;
+    for (let at = 1; at < values.length; at++) {
+      const before = values[at - 1] ?? 0;
+      if ((values[at] ?? 0) < before) resets += before;
     }
   return (values.at(-1) ?? 0) - (values[0] ?? 0) + resets;
 }
@@ -97,6 +98,15 @@ const best = (values: readonly number[], isBetter: (a: number, b: number) => boo
 
 /** All but these drop the metric's name. */
 export const keepsName = new Set(['last_over_time', 'first_over_time']);
+
+const pointCosts: Readonly<Record<string, number>> = {
+  quantile_over_time: 8,
+  deriv: 3,
+  predict_linear: 3,
+};
+
+/** What a function costs for each point of its range. */
+export const pointCostOf = (name: string): number => pointCosts[name] ?? 0.5;
 
 export const overTime: Readonly<Record<string, Over>> = {
   rate: (stretch) => perSecond(extrapolated(stretch, true), stretch),

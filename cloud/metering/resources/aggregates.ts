@@ -12,6 +12,7 @@ import {
   route,
   uuidOf,
 } from '../caller.ts';
+import { inChunks, keysAtOnce } from '../chunks.ts';
 import type { MeteringCore } from '../core.ts';
 import { explained, invalid, meteringFailure, missing } from '../failures.ts';
 import { resourceTypeOf } from '../search/resource-types.ts';
@@ -22,13 +23,16 @@ import {
   parseOperations,
   refsIn,
 } from '../series/operations.ts';
-import type { ResourceRow } from '../tables.ts';
+import type { MetricRow, ResourceRow } from '../tables.ts';
+import { costs } from '../work/costs.ts';
+import { RequestWork } from '../work/request-work.ts';
+import { tasks } from '../work/tasks.ts';
 import { archivePolicies } from './archive-rows.ts';
-import { type Computation, computed, type Reference } from './compute.ts';
+import { computed, type Reference } from './compute.ts';
 import { fieldsOf, searched } from './list-resources.ts';
 import { granularitiesOf, resamplesNothing } from './measures.ts';
 import { listedMetricView, noMetric, visibleMetrics } from './metric-rows.ts';
-import { fits } from './patterns.ts';
+import { isLiteral } from './patterns.ts';
 import { attributesOf, metricsOf, resourceView } from './resource-rows.ts';
 import { filterIn } from './resources.ts';
 
@@ -53,7 +57,8 @@ export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         },
         { additionalProperties: false },
       ),
-      handle: (request) => aggregates(core, request, request.body),
+      handle: async (request) =>
+        core.buffers.reply(request, await aggregates(core, request, request.body)),
     }),
     ...(['GET', 'POST'] as const).map((method) =>
       route({
@@ -71,7 +76,9 @@ export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
             ids.map((id) => [id, methodIn(request)]),
             ([id = '']) => noMetric(id),
           );
-          return { body: await together(core, request, references) };
+          const work = new RequestWork(core, request);
+          const [text = '[]'] = await together(core, request, [references], work);
+          return core.buffers.reply(request, text);
         },
       }),
     ),
@@ -92,11 +99,12 @@ interface GivenAggregates {
   readonly search?: unknown;
 }
 
+/** Returns JSON. */
 export async function aggregates(
   core: MeteringCore,
   request: Asking,
   given: GivenAggregates,
-): Promise<ApiReply> {
+): Promise<string> {
   const operations = parseOperations(given.operations);
   const refs = refsIn(operations);
   if (refs.length === 0) throw invalid("Operations is invalid: At least one 'metric' is required");
@@ -104,38 +112,43 @@ export async function aggregates(
     throw meteringFailure('not-implemented', {
       why: 'Groups by former attributes are not there yet.',
     });
-  const computation = { operations, usualFill: 'dropna' } as const;
-  if (given.search === undefined) {
-    const references = await byIds(core, request, refs, noMetrics);
-    const measures = await computed(core, request, { ...computation, references });
-    const details = flagOf(request, 'details')
-      ? { references: await metricsIn(core, references) }
-      : {};
-    return { body: { measures, ...details } };
-  }
+  const work = new RequestWork(core, request);
+  const isDetailed = flagOf(request, 'details');
+  const answers = async (
+    all: readonly (readonly Reference[])[],
+    detailsOf: typeof metricsIn | typeof resourcesIn,
+  ) => {
+    const wanted = all.map((references) => ({ references, operations }));
+    const measures = await computed(core, request, wanted, { work, usualFill: 'dropna' });
+    const texts: string[] = [];
+    for (const [at, references] of all.entries()) {
+      const details = isDetailed
+        ? `,"references":${JSON.stringify(await detailsOf(core, references))}`
+        : '';
+      work.budget.charge(isDetailed ? costs.statement : 0, details.length);
+      texts.push(`{"measures":${measures[at]}${details}}`);
+    }
+    return texts;
+  };
+  if (given.search === undefined)
+    return (await answers([await byIds(core, request, refs, noMetrics)], metricsIn)).join();
   const typeName = given.resource_type ?? 'generic';
   const resources = await searchedResources(core, request, typeName, given.search);
-  const answerOf = async (found: readonly ResourceRow[]) => {
-    const references = await byNames(core, found, refs);
-    const measures = await computed(core, request, { ...computation, references });
-    const details = flagOf(request, 'details')
-      ? { references: await resourcesIn(core, references) }
-      : {};
-    return { measures, ...details };
-  };
   const groups = await groupsOf(core, request, typeName, resources);
-  if (groups === undefined) {
-    const references = await byNames(core, resources, refs);
-    if (references.length === 0) throw noneNamed(refs);
-    return { body: await answerOf(resources) };
-  }
-  const body = [];
-  for (const { group, resources: found } of groups)
-    if ((await byNames(core, found, refs)).length > 0)
-      body.push({ group, measures: await answerOf(found) });
-  if (body.length === 0) throw noneNamed(refs);
-  return { body };
+  const referencesOf = await byNames(core, resources, refs, work);
+  const found = (groups ?? [{ group: {}, resources }])
+    .map(({ group, resources: some }) => ({ group, references: referencesOf(some) }))
+    .filter(({ references }) => references.length > 0);
+  if (found.length === 0) throw noneNamed(refs);
+  const texts = await answers(
+    found.map(({ references }) => references),
+    resourcesIn,
+  );
+  return groups === undefined ? texts.join() : groupedText(found, texts);
 }
+
+const groupedText = (groups: readonly Pick<Group, 'group'>[], measures: readonly string[]) =>
+  `[${groups.map(({ group }, at) => `{"group":${JSON.stringify(group)},"measures":${measures[at]}}`).join()}]`;
 
 const noMetrics = (ids: readonly string[]) =>
   explained('missing', {
@@ -187,30 +200,49 @@ async function byIds(
   });
 }
 
-/** Names may be patterns: `disk.*`. */
+/** Names may be patterns: `disk.*`. Returns the references of any of these resources. */
 async function byNames(
   core: MeteringCore,
   resources: readonly ResourceRow[],
   refs: readonly MetricRef[],
-): Promise<Reference[]> {
-  if (resources.length === 0) return [];
-  const byId = new Map(resources.map((resource) => [resource.id, resource]));
-  const rows = await core.db
-    .selectFrom('metering_metric')
-    .selectAll()
-    .where('resource_id', 'in', [...byId.keys()])
-    .orderBy('resource_id')
-    .orderBy('name')
-    .execute();
-  return rows.flatMap((metric) =>
-    refs
-      .filter(([pattern]) => fits(pattern, metric.name ?? ''))
-      .map((ref) => ({
-        ...{ ref, metric, method: ref[1] },
-        resource: byId.get(metric.resource_id ?? ''),
-      })),
-  );
+  work: RequestWork,
+): Promise<(some: readonly ResourceRow[]) => readonly Reference[]> {
+  const patterns = refs.map(([pattern]) => pattern);
+  const rows: MetricRow[] = [];
+  for (const some of inChunks(resources, keysAtOnce)) {
+    const found = await core.db
+      .selectFrom('metering_metric')
+      .selectAll()
+      .where(
+        'resource_id',
+        'in',
+        some.map(({ id }) => id),
+      )
+      .$if(patterns.every(isLiteral), (all) => all.where('name', 'in', patterns))
+      .orderBy('resource_id')
+      .orderBy('name')
+      .limit(Math.floor(work.budget.valuesLeft / costs.row) + 1)
+      .execute();
+    work.budget.charge(costs.statement + found.length * costs.row, found.length * rowBytes);
+    for (const row of found) rows.push(row);
+  }
+  const names = [...new Set(rows.map(({ name }) => name ?? ''))];
+  const matches = await work.run(tasks.matchNames, { patterns, names });
+  const indexesOf = new Map(names.map((name, at) => [name, matches[at] ?? []]));
+  const byResource = Map.groupBy(rows, ({ resource_id }) => resource_id);
+  return (some) =>
+    some.flatMap((resource) =>
+      (byResource.get(resource.id) ?? []).flatMap((metric) => {
+        const indexes = indexesOf.get(metric.name ?? '') ?? [];
+        work.budget.charge(indexes.length * 2 * costs.row);
+        return indexes
+          .flatMap((at) => refs.slice(at, at + 1))
+          .map((ref) => ({ ref, metric, method: ref[1], resource }));
+      }),
+    );
 }
+
+const rowBytes = 500;
 
 async function searchedResources(
   core: MeteringCore,
@@ -267,8 +299,23 @@ async function groupsOf(
 const methodIn = ({ query }: Pick<Request, 'query'>) => query.get('aggregation') ?? 'mean';
 
 /** The older way to ask: one value for all metrics, with what they must have in common. */
-async function together(core: MeteringCore, request: Asking, references: readonly Reference[]) {
-  if (references.length === 0) return [];
+async function together(
+  core: MeteringCore,
+  request: Asking,
+  all: readonly (readonly Reference[])[],
+  work: RequestWork,
+): Promise<readonly string[]> {
+  const wanted = all
+    .filter((references) => references.length > 0)
+    .map((references) => ({ references, operations: operationsFor(request, references) }));
+  if (wanted.length === 0) return all.map(() => '[]');
+  const texts = (
+    await computed(core, request, wanted, { work, usualFill: 'overlap', flat: true })
+  ).values();
+  return all.map((references) => (references.length > 0 && texts.next().value) || '[]');
+}
+
+function operationsFor(request: Asking, references: readonly Reference[]): Node {
   const method = request.query.get('reaggregation') ?? methodIn(request);
   const all: Node = { kind: 'metric', refs: references.map(({ ref }) => ref) };
   const resample = request.query.get('resample');
@@ -284,9 +331,7 @@ async function together(core: MeteringCore, request: Asking, references: readonl
         ]);
   if (references.length > 1 && !acrossMethods.has(method))
     throw missing(`Aggregation method '${method.slice(0, 64)}' is not for several metrics`);
-  const operations: Node = references.length === 1 ? of : { kind: 'aggregate', method, of };
-  const computation: Computation = { references, operations, usualFill: 'overlap', flat: true };
-  return await computed(core, request, computation);
+  return references.length === 1 ? of : { kind: 'aggregate', method, of };
 }
 
 async function ofResources(core: MeteringCore, request: Request, body: unknown): Promise<ApiReply> {
@@ -295,11 +340,12 @@ async function ofResources(core: MeteringCore, request: Request, body: unknown):
   const refs: readonly MetricRef[] = [[parameter(request, 'metric_name'), methodIn(request)]];
   const resources = await searchedResources(core, request, typeName, filterIn(request, body) ?? {});
   const groups = await groupsOf(core, request, typeName, resources);
-  const of = async (found: readonly ResourceRow[]) =>
-    await together(core, request, await byNames(core, found, refs));
-  if (groups === undefined) return { body: await of(resources) };
-  const answers = [];
-  for (const { group, resources: found } of groups)
-    answers.push({ group, measures: await of(found) });
-  return { body: answers };
+  const work = new RequestWork(core, request);
+  const referencesOf = await byNames(core, resources, refs, work);
+  const all = (groups ?? [{ resources }]).map((group) => referencesOf(group.resources));
+  const texts = await together(core, request, all, work);
+  return core.buffers.reply(
+    request,
+    groups === undefined ? texts.join() : groupedText(groups, texts),
+  );
 }

@@ -1,14 +1,13 @@
-/** Reads the series that operations name, puts them side by side for each granularity that all have, and renders what comes out. */
+/** Prepares the computation of aggregates: the periods of each metric, and what is done about missing values. */
 import type { Asking } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { explained, invalid, invalidArgument, notAggregable } from '../failures.ts';
-import { methodsOf } from '../series/archive.ts';
-import { evaluate } from '../series/evaluate.ts';
-import { type Fill, fillOf, type Grid, gridOf, overlapping } from '../series/grid.ts';
+import { type ArchivePolicy, methodsOf } from '../series/archive.ts';
+import { type Fill, fillOf } from '../series/grid.ts';
 import type { MetricRef, Node } from '../series/operations.ts';
-import { readSeries, type Series } from '../series/read.ts';
-import { measureTime } from '../series/times.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
+import type { RequestWork } from '../work/request-work.ts';
+import { tasks } from '../work/tasks.ts';
 import { archivePolicies } from './archive-rows.ts';
 import { granularitiesOf, noMethod, periodsAsked, rangeOf } from './measures.ts';
 
@@ -20,80 +19,70 @@ export interface Reference {
   readonly resource?: ResourceRow | undefined;
 }
 
-export interface Computation {
+export interface Wanted {
   readonly references: readonly Reference[];
   readonly operations: Node;
+}
+
+export interface Manner {
+  readonly work: RequestWork;
   /** What is done about missing values when the request does not say. */
   readonly usualFill: 'dropna' | 'overlap';
   /** Answers with measures alone, as for one metric. */
   readonly flat?: boolean;
 }
 
-type Row = readonly [time: string, seconds: number, value: number | null];
-type Rows = Row[];
+type Policies = ReadonlyMap<string, ArchivePolicy & { readonly known: ReadonlySet<string> }>;
 
-const readsAtOnce = 8;
-
+/** The JSON of the measures for each of `all`. */
 export async function computed(
   core: MeteringCore,
   request: Asking,
-  { references, operations, usualFill, flat = false }: Computation,
-): Promise<unknown> {
+  all: readonly Wanted[],
+  { work, usualFill, flat = false }: Manner,
+): Promise<readonly string[]> {
   const { metricsPerAnswerMax, pointsMax } = core.settings;
-  if (references.length > metricsPerAnswerMax)
-    throw invalid(`More than ${metricsPerAnswerMax} metrics in one question`);
-  const wanted = await periodsOf(core, request, references, flat);
-  const range = rangeOf(core, request);
-  const read: (readonly Series[])[] = [];
-  let count = 0;
-  for (let at = 0; at < references.length; at += readsAtOnce) {
-    const some = await Promise.all(
-      references.slice(at, at + readsAtOnce).map(({ metric }, next) =>
-        readSeries(core.measures, {
-          place: { group: metric.series_group, series: metric.series },
-          ...{ wanted: wanted[at + next] ?? [], range, pointsMax, nowUs: core.nowUs() },
-        }),
-      ),
-    );
-    read.push(...some);
-    count += some.flat().reduce((sum, { times }) => sum + times.length, 0);
-    if (count > pointsMax) throw invalid(`More than ${pointsMax} values: ask for a shorter time`);
-  }
-  const bounded = { from: range.fromUs !== undefined, to: range.toUs !== undefined };
-  const how = fillingOf(request, usualFill);
-  const grids = (wanted[0] ?? []).map(({ granularityUs }, period) => {
-    const sources = references.map(({ ref }, at) => {
-      const { times = [], values = [] } = read[at]?.[period] ?? {};
-      return { ref, times, values };
-    });
-    const grid = gridOf(granularityUs, sources, how.fill);
-    const ready = how.fill.kind === 'overlap' ? overlapping(grid, how.needed, bounded) : grid;
-    return evaluate(operations, ready);
+  const policies: Policies = new Map(
+    [...(await archivePolicies(core.db))].map(([name, policy]) => [
+      name,
+      { ...policy, known: methodsOf(policy) },
+    ]),
+  );
+  const asked = granularitiesOf(request);
+  const computations = all.map(({ references, operations }) => {
+    if (references.length > metricsPerAnswerMax)
+      throw invalid(`More than ${metricsPerAnswerMax} metrics in one question`);
+    work.budget.charge(references.length * (asked?.length ?? 0) * 50);
+    const wanted = periodsOf(policies, asked, references, flat);
+    const sources = references.map(({ ref, metric, resource }, at) => ({
+      ...{ ref, wanted: wanted[at] ?? [] },
+      place: { group: metric.series_group, series: metric.series },
+      path: resource === undefined ? [metric.id] : [resource.id, metric.name ?? ''],
+    }));
+    return { sources, operations };
   });
-  const drops = /^dropna$|fill$/.test(how.fill.kind);
-  if (flat) return grids.flatMap((grid) => rowsIn(grid, 0, drops));
-  if (grids.some(({ aggregated }) => aggregated))
-    return { aggregated: grids.flatMap((grid) => rowsIn(grid, 0, drops)) };
-  return bySource(grids, references, drops);
+  const question = {
+    ...{ computations, range: rangeOf(core, request), pointsMax, nowUs: core.nowUs() },
+    ...{ ...fillingOf(request, usualFill), flat },
+  };
+  return await work.run(tasks.computeAggregates, question, core.measures.source);
 }
 
 /** Each reference's periods: those that are asked for, or all that every metric has. */
-async function periodsOf(
-  core: MeteringCore,
-  request: Asking,
+function periodsOf(
+  policies: Policies,
+  asked: readonly number[] | undefined,
   references: readonly Reference[],
   flat: boolean,
 ) {
-  const policies = await archivePolicies(core.db);
   const known = references.map(({ metric, method }) => {
     const policy = policies.get(metric.archive_policy_name);
-    if (policy !== undefined && methodsOf(policy).has(method)) return policy;
+    if (policy?.known.has(method) === true) return policy;
     if (flat) throw noMethod(metric.id, method);
     throw explained('missing', {
       ...{ cause: 'Metrics with unknown aggregation', detail: [[metric.id, method]] },
     });
   });
-  const asked = granularitiesOf(request);
   const lacking = references.flatMap(({ metric, method }, at) =>
     (asked ?? [])
       .filter((us) => !known[at]?.definition.some(({ granularityUs }) => granularityUs === us))
@@ -129,38 +118,4 @@ function fillingOf({ query }: Asking, usual: 'dropna' | 'overlap'): Filling {
     throw invalidArgument('needed_overlap', 'Must be a number');
   const fill = fillOf(query.get('fill')) ?? { kind: asked === null ? usual : 'overlap' };
   return { fill, needed };
-}
-
-function rowsIn(grid: Grid, column: number, drops: boolean): Rows {
-  const seconds = grid.granularityUs / 1_000_000;
-  const { values = [] } = grid.columns[column] ?? {};
-  return grid.times.flatMap((time, at): Row[] => {
-    const value = values[at] ?? Number.NaN;
-    if (Number.isFinite(value)) return [[measureTime(time), seconds, value]];
-    return drops ? [] : [[measureTime(time), seconds, null]];
-  });
-}
-
-/** By metric and method, or by resource, name and method. */
-function bySource(grids: readonly Grid[], references: readonly Reference[], drops: boolean) {
-  const answer: Record<string, Record<string, unknown>> = {};
-  for (const grid of grids)
-    for (const [place, { source }] of grid.columns.entries()) {
-      const reference = references[source];
-      if (reference === undefined) continue;
-      const { metric, method, resource } = reference;
-      const outer = resource?.id ?? metric.id;
-      answer[outer] ??= {};
-      let inner: Record<string, unknown> = answer[outer];
-      if (resource !== undefined) {
-        const name = metric.name ?? '';
-        inner[name] ??= {};
-        inner = inner[name] as Record<string, unknown>;
-      }
-      inner[method] = [
-        ...((inner[method] as Rows | undefined) ?? []),
-        ...rowsIn(grid, place, drops),
-      ];
-    }
-  return answer;
 }

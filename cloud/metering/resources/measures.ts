@@ -23,11 +23,13 @@ import {
   missing,
 } from '../failures.ts';
 import { type ArchivePolicy, methodsOf, secondsText } from '../series/archive.ts';
-import { type Range, readSeries, resamplingOf, type Series } from '../series/read.ts';
-import { decimalNumber, measureTime, timeOf, timespanOf } from '../series/times.ts';
+import type { Range } from '../series/read.ts';
+import { decimalNumber, timeOf, timespanOf } from '../series/times.ts';
 import type { Measure } from '../store/block.ts';
 import { timeUsMax } from '../store/parts.ts';
 import type { MetricRow } from '../tables.ts';
+import { RequestWork } from '../work/request-work.ts';
+import { tasks } from '../work/tasks.ts';
 import { findArchivePolicy } from './archive-rows.ts';
 import {
   type FoundMetric,
@@ -77,7 +79,7 @@ export function measureRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         target,
         handle: async (request) => {
           const { row } = await metricOf(core, request);
-          return { body: rowsOf(await seriesOf(core, request, row)) };
+          return core.buffers.reply(request, await measuresText(core, request, row));
         },
       }),
     ]),
@@ -169,7 +171,9 @@ async function addToMetrics(
     const metric = known.get(ids.get(text) ?? '');
     if (metric === undefined) continue;
     // An id has several spellings.
-    byMetric.set(metric.row, (byMetric.get(metric.row) ?? []).concat(measuresOf(added, nowUs)));
+    const all = byMetric.get(metric.row) ?? [];
+    for (const one of measuresOf(added, nowUs)) all.push(one);
+    byMetric.set(metric.row, all);
   }
   await add(core, byMetric);
   return { status: 202 };
@@ -201,13 +205,19 @@ async function addToResources(
       .selectAll()
       .where('resource_id', '=', resourceId)
       .execute();
-    const seen = (await withResources(core.db, rows)).filter((one) =>
-      request.may('get metric', metricTarget(one)),
+    const seen = new Map(
+      (await withResources(core.db, rows))
+        .filter(
+          (one) =>
+            Object.hasOwn(named, one.row.name ?? '') &&
+            request.may('get metric', metricTarget(one)),
+        )
+        .map((one) => [one.row.name, one]),
     );
     for (const [name, one] of Object.entries(named)) {
       const { measures: added, ...more } = 'measures' in one ? one : { measures: one };
       const parsed = measuresOf(added as readonly GivenMeasure[], nowUs);
-      const metric = seen.find(({ row }) => row.name === name);
+      const metric = seen.get(name);
       if (metric !== undefined) checkPosting(request, [metric]);
       const row =
         metric?.row ??
@@ -271,7 +281,7 @@ export function rangeOf(core: MeteringCore, { query }: Pick<Request, 'query'>): 
 export function granularitiesOf({ query }: Pick<Request, 'query'>): readonly number[] | undefined {
   const given = query.getAll('granularity').filter((text) => text !== '');
   if (given.length === 0) return undefined;
-  return given.map((text) => {
+  return [...new Set(given)].map((text) => {
     const us = timespanOf(text);
     if (us === undefined) throw invalidArgument('granularity', 'Unable to parse timespan');
     if (us <= 0) throw invalidArgument('granularity', 'Timespan must be positive');
@@ -319,29 +329,27 @@ export async function seriesWanted(
 
 export const resamplesNothing = () => invalid('A granularity must be specified to resample');
 
-async function seriesOf(
+async function measuresText(
   core: MeteringCore,
   request: Asking,
   metric: MetricRow,
-): Promise<readonly Series[]> {
+): Promise<string> {
   const { query } = request;
   const granularities = granularitiesOf(request);
   const resample = query.get('resample');
   if (resample !== null && granularities === undefined) throw resamplesNothing();
   const method = query.get('aggregation') ?? 'mean';
-  return await readSeries(core.measures, {
+  const question = {
     place: { group: metric.series_group, series: metric.series },
     wanted: await seriesWanted(core, metric, method, granularities),
     range: rangeOf(core, request),
-    resampling: resample === null ? undefined : resamplingOf(resample),
+    resample: resample ?? undefined,
     pointsMax: core.settings.pointsMax,
     nowUs: core.nowUs(),
-  });
+  };
+  return await new RequestWork(core, request).run(
+    tasks.measuresText,
+    question,
+    core.measures.source,
+  );
 }
-
-/** Time, seconds, value. */
-export const rowsOf = (all: readonly Series[]) =>
-  all.flatMap(({ granularity, times, values }) => {
-    const seconds = typeof granularity === 'number' ? granularity / 1_000_000 : granularity;
-    return times.map((time, at) => [measureTime(time), seconds, values[at] ?? null]);
-  });

@@ -8,6 +8,7 @@ import {
   type Request,
   uuidOf,
 } from '../caller.ts';
+import { inChunks, keysAtOnce } from '../chunks.ts';
 import { type Db, type MeteringCore, metricQuota, type Tx } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import { type ArchivePolicy, policyView } from '../series/archive.ts';
@@ -87,13 +88,15 @@ export async function visibleMetrics(
   request: Asking,
   ids: readonly string[],
 ): Promise<readonly FoundMetric[]> {
-  if (ids.length === 0) return [];
-  const rows = await core.db
-    .selectFrom('metering_metric')
-    .selectAll()
-    .where('id', 'in', ids)
-    .execute();
-  const found = await withResources(core.db, rows);
+  const found: FoundMetric[] = [];
+  for (const some of inChunks(ids, keysAtOnce)) {
+    const rows = await core.db
+      .selectFrom('metering_metric')
+      .selectAll()
+      .where('id', 'in', some)
+      .execute();
+    found.push(...(await withResources(core.db, rows)));
+  }
   return found.filter((one) => request.may('get metric', metricTarget(one)));
 }
 

@@ -1,9 +1,40 @@
 /** Patterns of a shell: `*`, `?`, `[abc]`, `[!a-z]`. The time that a match takes grows with the product of both lengths, never faster. */
 
+import type { TaskContext } from '#common';
+
 type Part = 'any' | ((character: string) => boolean);
 
-export function fits(pattern: string, text: string): boolean {
-  const parts = partsOf(pattern);
+export const fits = (pattern: string, text: string): boolean => matches(partsOf(pattern), text);
+
+export const isLiteral = (pattern: string): boolean => !/[*?[]/.test(pattern);
+
+/** A task: for each name, the indexes of the patterns that fit it. */
+export function matchNames(
+  { patterns, names }: { readonly patterns: readonly string[]; readonly names: readonly string[] },
+  { budget }: TaskContext,
+): readonly (readonly number[])[] {
+  const all = patterns.map((pattern) => {
+    budget.charge(pattern.length * 2, pattern.length * 64);
+    // Only a part that follows a star is tried more than once for a character.
+    const star = pattern.indexOf('*');
+    return {
+      parts: partsOf(pattern),
+      length: pattern.length,
+      retried: star < 0 ? 0 : pattern.length - star,
+    };
+  });
+  return names.map((name) => {
+    const found: number[] = [];
+    for (const [at, { parts, length, retried }] of all.entries()) {
+      budget.charge(2 + (length + name.length * retried) / 8);
+      if (matches(parts, name)) found.push(at);
+    }
+    budget.charge(0, found.length * 8);
+    return found;
+  });
+}
+
+function matches(parts: readonly Part[], text: string): boolean {
   let part = 0;
   let at = 0;
   let star = -1;
@@ -27,9 +58,10 @@ export function fits(pattern: string, text: string): boolean {
 
 function partsOf(pattern: string): Part[] {
   const parts: Part[] = [];
+  const lastEnd = pattern.lastIndexOf(']');
   for (let at = 0; at < pattern.length; at++) {
     const character = pattern.charAt(at);
-    const end = character === '[' ? pattern.indexOf(']', at + 2) : -1;
+    const end = character === '[' && at + 2 <= lastEnd ? pattern.indexOf(']', at + 2) : -1;
     if (end > 0) {
       parts.push(setOf(pattern.slice(at + 1, end)));
       at = end;

@@ -24,10 +24,13 @@ const names: Readonly<Record<string, string>> = {
 };
 
 const conditionsMax = 500;
+/** Of all lists together: each is a parameter of one statement. */
+const listedMax = 10_000;
 
 /** `{}` finds everything. */
 export function filterOf(tree: unknown, context: FilterContext): Condition {
   let count = 0;
+  let listed = 0;
   const build = (node: unknown, ...below: string[]): Condition => {
     if (++count > conditionsMax) throw invalid(`At most ${conditionsMax} conditions`);
     const [entry, ...others] = Object.entries(objectOf(node, ...below));
@@ -36,6 +39,8 @@ export function filterOf(tree: unknown, context: FilterContext): Condition {
     const [given, operand] = entry;
     const operator = Object.hasOwn(names, given) ? names[given] : undefined;
     if (operator === undefined) throw invalidInput('extra keys not allowed', given);
+    if (operator === 'in') listed += Object.values(objectOf(operand, given)).flat().length;
+    if (listed > listedMax) throw invalid(`At most ${listedMax} values in all lists of a filter`);
     if (operator === 'not') return sql<boolean>`(not coalesce(${build(operand, given)}, false))`;
     if (operator !== 'and' && operator !== 'or')
       return comparison(given, operator, operand, context);

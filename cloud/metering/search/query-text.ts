@@ -6,6 +6,8 @@ const word =
 
 const operators = new Set('>= <= != == = < > ≠ ≥ ≤ eq ne lt gt ge le in like'.split(' '));
 
+const negationsMax = 500;
+
 interface Word {
   readonly text: string;
   readonly quoted: boolean;
@@ -29,6 +31,7 @@ export function parseQuery(text: string): unknown {
     return parts.length === 1 ? parts[0] : { [name]: parts };
   };
   let depth = 0;
+  let negations = 0;
   const anyOf = (): unknown => {
     if (++depth > 32) throw refuse();
     const found = many('or', ['or', '∨'], () => many('and', ['and', '∧'], one));
@@ -38,6 +41,7 @@ export function parseQuery(text: string): unknown {
   const one = (): unknown => {
     if (isNext('not')) {
       at++;
+      if (++negations > negationsMax) throw refuse();
       return { not: one() };
     }
     if (!isNext('(')) return condition();

@@ -64,6 +64,9 @@ function reducerOf(method: string): Reduce {
   return plain[name] ?? (() => undefined);
 }
 
+/** Of one value that a method takes. Quantiles sort. */
+export const costOf = (method: string): number => (/median$|pct$/.test(method) ? 4 : 1);
+
 /** The beginning of the period that a time lies in. */
 export type Periods = (timeUs: number) => number;
 
@@ -96,6 +99,8 @@ export const calendar: Readonly<Record<string, Periods>> = {
 export class Aggregator {
   readonly times: number[] = [];
   readonly values: number[] = [];
+  /** In a request's budget, for each measure. */
+  readonly cost: number;
   private readonly periods: Periods;
   private readonly reduce: Reduce;
   private readonly ofRates: boolean;
@@ -104,6 +109,7 @@ export class Aggregator {
   private before: number | undefined;
 
   constructor(method: string, periods: Periods) {
+    this.cost = costOf(method);
     this.periods = periods;
     this.reduce = reducerOf(method);
     this.ofRates = method.startsWith(rate);

@@ -1,42 +1,51 @@
 /** Evaluates operations over a grid of series. */
+import type { Budget } from '#common';
 import { invalidInput, notAggregable } from '../failures.ts';
-import { every, quantile } from './aggregate.ts';
-import { type Column, type Grid, refsOf, slice } from './grid.ts';
+import { costOf, every, quantile } from './aggregate.ts';
+import { type Column, chargeCells, type Grid, refsOf, slice } from './grid.ts';
 import type { Node } from './operations.ts';
 import { resampled } from './read.ts';
 
 /** Numbers stand for themselves until they meet a series. */
 type Result = Grid | number;
 
-export function evaluate(node: Node, grid: Grid): Grid {
-  const result = resultOf(node, grid);
+export function evaluate(node: Node, grid: Grid, budget: Budget): Grid {
+  const result = resultOf(node, grid, budget);
   if (typeof result === 'number') throw invalidInput('at least one metric is needed', 'operations');
   return result;
 }
 
-function resultOf(node: Node, grid: Grid): Result {
-  switch (node.kind) {
-    case 'number':
-      return node.value;
-    case 'metric':
-      return {
-        ...grid,
-        columns: grid.columns.filter(({ ref }) =>
-          node.refs.some(([name, method]) => name === ref[0] && method === ref[1]),
-        ),
-      };
-    case 'call':
-      return call(
-        node.name,
-        node.of.map((one) => resultOf(one, grid)),
-      );
-    case 'aggregate':
-      return aggregated(evaluate(node.of, grid), node.method);
-    case 'rolling':
-      return rolling(evaluate(node.of, grid), node.method, node.window);
-    case 'resample':
-      return longer(evaluate(node.of, grid), node.method, node.spanUs);
+/** With what a column and a time cost by themselves. */
+const cellsOf = (result: Result): number =>
+  typeof result === 'number' ? 1 : (result.times.length + 8) * (result.columns.length + 1);
+
+function resultOf(node: Node, grid: Grid, budget: Budget): Result {
+  if (node.kind === 'number') return node.value;
+  if (node.kind === 'metric') {
+    budget.charge((node.refs.length + grid.columns.length) * 2);
+    const methods = Map.groupBy(node.refs, ([name]) => name);
+    const columns = grid.columns.filter(({ ref }) =>
+      methods.get(ref[0])?.some(([, method]) => method === ref[1]),
+    );
+    return { ...grid, columns };
   }
+  if (node.kind === 'call') {
+    const operands = node.of.map((one) => resultOf(one, grid, budget));
+    for (const operand of operands) chargeCells(cellsOf(operand), budget);
+    return call(node.name, operands);
+  }
+  const of = evaluate(node.of, grid, budget);
+  const cells = cellsOf(of) * costOf(node.method);
+  if (node.kind === 'aggregate') {
+    budget.charge(cells + of.times.length * 4 * costOf(node.method), of.times.length * 8);
+    return aggregated(of, node.method);
+  }
+  if (node.kind === 'rolling') {
+    budget.charge(cells * (4 + Math.min(node.window, of.times.length) / 2), cellsOf(of) * 8);
+    return rolling(of, node.method, node.window);
+  }
+  budget.charge(cells * 10, cellsOf(of) * 24);
+  return longer(of, node.method, node.spanUs);
 }
 
 const flag = (holds: boolean) => (holds ? 1 : 0);
@@ -158,7 +167,7 @@ const across: Readonly<Record<string, (values: readonly number[]) => number>> = 
 /** Of what there is; a count or a sum of nothing is 0, anything else of nothing is nothing. */
 function together(method: string, values: readonly number[]): number {
   const there = values.filter((value) => !Number.isNaN(value));
-  const name = method.replace(/^rate:/, '');
+  const name = method.startsWith('rate:') ? method.slice('rate:'.length) : method;
   if (name === 'count') return there.length;
   if (name === 'sum') return total(there);
   return there.length === 0 ? Number.NaN : (across[name]?.(there) ?? Number.NaN);

@@ -1,4 +1,5 @@
 /** Series side by side: one row a time, one column a series; what a series lacks at a time is NaN, or filled in. */
+import type { Budget } from '#common';
 import { invalidArgument, notAggregable } from '../failures.ts';
 import type { MetricRef } from './operations.ts';
 
@@ -48,8 +49,18 @@ export interface GridSource {
   readonly values: readonly number[];
 }
 
-export function gridOf(granularityUs: number, sources: readonly GridSource[], fill: Fill): Grid {
-  const times = [...new Set(sources.flatMap((source) => [...source.times]))].sort((a, b) => a - b);
+/** Pays for cells of a grid that is about to be made. */
+export const chargeCells = (cells: number, budget: Budget): void => budget.charge(cells, cells * 8);
+
+export interface Period {
+  readonly granularityUs: number;
+  /** Those of all sources. */
+  readonly times: ReadonlySet<number>;
+  readonly sources: readonly GridSource[];
+}
+
+export function gridOf({ granularityUs, sources, times: all }: Period, fill: Fill): Grid {
+  const times = Array.from(Float64Array.from(all).sort());
   const placeOf = new Map(times.map((time, at) => [time, at]));
   const nothing = fill.kind === 'value' ? fill.value : Number.NaN;
   const columns = sources.map(({ ref, times: own, values: given }, source) => {

@@ -1,6 +1,8 @@
 /** Series as an archive policy has them: computed from the measures themselves, which are read once for all that is asked of them. */
+import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
-import type { MeasureStore } from '../store/measure-store.ts';
+import type { MeasureReader } from '../store/measure-reader.ts';
+import type { Value } from '../store/varints.ts';
 import { Aggregator, calendar, every, type Periods } from './aggregate.ts';
 import { timespanOf } from './times.ts';
 
@@ -57,28 +59,22 @@ export interface ReadOptions {
 
 const hourUs = 3_600_000_000;
 
-export async function readSeries(store: MeasureStore, options: ReadOptions): Promise<Series[]> {
+export async function readSeries(reader: MeasureReader, options: ReadOptions): Promise<Series[]> {
   const { place, wanted, range, resampling, nowUs } = options;
-  const newestUs = await store.newest(place.group, place.series);
+  const newestUs = await reader.newest(place.group, place.series);
   // A measure from the future is shown, and pushes no other out of the policy's window.
   const presentUs =
     newestUs !== undefined && newestUs > nowUs
-      ? ((await store.newest(place.group, place.series, nowUs)) ?? nowUs)
+      ? ((await reader.newest(place.group, place.series, nowUs)) ?? nowUs)
       : newestUs;
   const parts = wanted.map((one) => partOf(one, range, presentUs ?? 0, resampling));
   if (newestUs !== undefined) {
     const fromUs = Math.min(...parts.map((part) => part.readFromUs));
     const toUs = Math.min(newestUs + 1, Math.max(...parts.map((part) => part.readToUs)));
     if (fromUs < toUs)
-      for await (const day of store.days(place.group, { fromUs, toUs }, new Set([place.series]))) {
+      for await (const day of reader.days(place.group, { fromUs, toUs }, new Set([place.series]))) {
         const { times = [], values = [] } = day.get(place.series) ?? {};
-        for (const { aggregator, readFromUs, readToUs } of parts)
-          for (const [at, timeUs] of times.entries()) {
-            // Remote write also stores NaN, infinities and stale markers, which Gnocchi's JSON cannot show.
-            const value = values[at] ?? Number.NaN;
-            if (timeUs >= readFromUs && timeUs < readToUs && Number.isFinite(value))
-              aggregator.add(timeUs, value);
-          }
+        for (const part of parts) take(part, times, values, reader.budget);
         refuseMany(parts, options.pointsMax);
       }
   }
@@ -119,6 +115,24 @@ function partOf(
   };
 }
 
+function take(
+  { aggregator, readFromUs, readToUs }: Part,
+  times: readonly number[],
+  values: readonly Value[],
+  budget: Budget,
+): void {
+  budget.charge(times.length * aggregator.cost);
+  const before = aggregator.times.length;
+  times.forEach((timeUs, at) => {
+    // Remote write also stores NaN, infinities and stale markers, which Gnocchi's JSON cannot show.
+    const value = values[at] ?? Number.NaN;
+    if (timeUs >= readFromUs && timeUs < readToUs && Number.isFinite(value))
+      aggregator.add(timeUs, value);
+  });
+  const added = aggregator.times.length - before;
+  budget.charge(added * aggregator.cost * 3, added * 16);
+}
+
 function refuseMany(parts: readonly Part[], pointsMax: number): void {
   const count = parts.reduce((sum, { aggregator }) => sum + aggregator.times.length, 0);
   if (count > pointsMax)
@@ -152,7 +166,7 @@ export function resampled(series: Plain, method: string, { periods }: Resampling
 }
 
 function within({ times, values }: Plain, fromUs: number, toUs: number): Plain {
-  const kept = times.flatMap((timeUs, at) => (timeUs >= fromUs && timeUs < toUs ? [at] : []));
-  if (kept.length === times.length) return { times, values };
-  return { times: kept.map((at) => times[at] ?? 0), values: kept.map((at) => values[at] ?? 0) };
+  const from = times.findIndex((timeUs) => timeUs >= fromUs);
+  const to = from < 0 ? from : times.findLastIndex((timeUs) => timeUs < toUs) + 1;
+  return { times: times.slice(from, to), values: values.slice(from, to) };
 }

@@ -14,7 +14,7 @@ const units: readonly (readonly [name: RegExp, us: number])[] = [
   [/^(s|secs?|seconds?)$/, secondUs],
 ];
 
-export const decimalNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+export const decimalNumber = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Seconds, `5 minutes`, `1h30m`, `1 day, 2:00:00`; undefined when it is none of them. */
 export function timespanOf(value: unknown): number | undefined {
@@ -22,10 +22,14 @@ export function timespanOf(value: unknown): number | undefined {
   if (typeof value !== 'string') return undefined;
   const text = value.trim().toLowerCase();
   if (decimalNumber.test(text)) return micros(Number(text));
+  // The patterns below take quadratic time.
+  if (text.length > spanTextMax) return undefined;
   const sign = text.startsWith('-') ? -1 : 1;
   const span = unsignedSpan(text.replace(/^[+-]\s*/, ''));
   return span === undefined ? undefined : sign * span;
 }
+
+const spanTextMax = 100;
 
 const micros = (seconds: number) => Math.round(seconds * secondUs);
 

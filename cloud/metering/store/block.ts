@@ -5,7 +5,16 @@
 import { Buffer } from 'node:buffer';
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { RowValue, StoredRow } from '#cluster';
-import { type Points, readTimes, readValues, writeTimes, writeValues } from './columns.ts';
+import type { Budget } from '#common';
+import { costs } from '../work/costs.ts';
+import {
+  type Points,
+  readTimes,
+  readValues,
+  skipValues,
+  writeTimes,
+  writeValues,
+} from './columns.ts';
 import { ByteReader, ByteWriter, damaged, type Value } from './varints.ts';
 
 export interface Measure {
@@ -29,7 +38,10 @@ const openBytesMax = 16 * 1024;
 const runBytes = 1_024;
 /** Of one append: each measure has 18 bytes at most. */
 export const appendMax = 1_000;
-const unpackedBytesMax = 4 * 1024 * 1024;
+/** Regular measures pack to almost nothing. Without this limit their block would never be full, and each append would unpack more. */
+const plainBytesMax = 64 * 1024;
+/** Earlier versions let a block grow to 4 MiB and one more append. */
+const unpackedBytesMax = 5 * 1024 * 1024;
 
 const magic = 0x6d;
 const version = 1;
@@ -77,7 +89,7 @@ export function withLoose(block: Block, loose: Buffer, originUs: number): Block 
   const full = grown.packed.length + grown.loose.length > openBytesMax;
   // History that is loaded comes in long runs, to days that may never see another measure.
   if (!full && loose.length < runBytes) return grown;
-  return { ...packedBlock(grown, originUs), full };
+  return packedBlock({ ...grown, full }, originUs);
 }
 
 /** The same measures in a tenth of the space. */
@@ -92,7 +104,9 @@ export function packedBlock(block: Block, originUs: number): Block {
     writeTimes(out, times, originUs);
   }
   for (const [, { values }] of all) writeValues(out, values);
-  return { full: block.full, packed: zstdCompressSync(out.done()), loose: nothing };
+  const plain = out.done();
+  const full = block.full || plain.length > plainBytesMax;
+  return { full, packed: zstdCompressSync(plain), loose: nothing };
 }
 
 /** By series; `wanted` leaves out the others. A later measure of the same moment stands for the earlier one. */
@@ -100,6 +114,7 @@ export function pointsIn(
   block: Block,
   originUs: number,
   wanted?: ReadonlySet<number>,
+  budget?: Budget,
 ): Map<number, Points> {
   const found = new Map<number, { times: number[]; values: Value[] }>();
   const of = (series: number) => {
@@ -108,8 +123,9 @@ export function pointsIn(
     return known;
   };
   if (block.packed.length > 0)
-    for (const [series, points] of unpacked(block.packed, originUs))
-      if (wanted?.has(series) !== false) found.set(series, points);
+    for (const [series, points] of unpacked(block.packed, originUs, { wanted, budget }))
+      found.set(series, points);
+  budget?.charge(block.loose.length / 8);
   const loose = new ByteReader(block.loose);
   let timeUs = originUs;
   while (!loose.ended) {
@@ -125,21 +141,33 @@ export function pointsIn(
   return new Map([...found].map(([series, points]) => [series, inOrder(points)]));
 }
 
-function unpacked(packed: Buffer, originUs: number) {
+function unpacked(
+  packed: Buffer,
+  originUs: number,
+  { wanted, budget }: { wanted: ReadonlySet<number> | undefined; budget: Budget | undefined },
+) {
   let plain: Buffer;
   try {
     plain = zstdDecompressSync(packed, { maxOutputLength: unpackedBytesMax });
   } catch (error) {
     throw damaged(error instanceof Error ? error.message : 'it does not unpack');
   }
+  budget?.charge(plain.length / 8);
   const from = new ByteReader(plain);
   const heads = Array.from({ length: from.whole() }, () => {
-    const series = from.whole();
-    return { series, times: readTimes(from, from.whole(), originUs) };
+    const [series, count] = [from.whole(), from.whole()];
+    if (wanted?.has(series) === false) {
+      from.skipWholes(count);
+      return { series, count, times: undefined };
+    }
+    budget?.charge(count * costs.point);
+    return { series, count, times: readTimes(from, count, originUs) };
   });
-  return heads.map(
-    ({ series, times }) => [series, { times, values: readValues(from, times.length) }] as const,
-  );
+  const found = new Map<number, { times: number[]; values: Value[] }>();
+  for (const { series, count, times } of heads)
+    if (times === undefined) skipValues(from, count);
+    else found.set(series, { times, values: readValues(from, count) });
+  return found;
 }
 
 /** By time, and of equal times the last that came. */

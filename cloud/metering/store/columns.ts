@@ -77,6 +77,14 @@ export function readValues(from: ByteReader, count: number): Value[] {
   return values;
 }
 
+export function skipValues(from: ByteReader, count: number): void {
+  if (from.whole() === asTheyAre) from.take(count * 8);
+  else if (count > 0) {
+    from.take(8);
+    from.skipWholes(count - 1);
+  }
+}
+
 /** How many decimal places make all of them whole, so that they come back to the last bit; undefined for none. */
 function digitsOf(values: readonly number[]): number | undefined {
   let digits = 0;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
+import { unlimited } from '../work/costs.ts';
 import {
   blockOf,
   dayUs,
@@ -15,6 +16,7 @@ import {
   rowOf,
   withLoose,
 } from './block.ts';
+import { MeasureReader } from './measure-reader.ts';
 import { MeasureStore } from './measure-store.ts';
 
 const day = 20_000;
@@ -30,9 +32,11 @@ const sample: readonly Measure[] = [
   { series: 200, timeUs: originUs + dayUs - 1, value: -7.5 },
 ];
 
+const readerOf = (store: MeasureStore) => new MeasureReader(store.source, unlimited());
+
 async function read(store: MeasureStore, series: number): Promise<[number, number][]> {
   const found: [number, number][] = [];
-  for await (const points of store.days('g', all, new Set([series]))) {
+  for await (const points of readerOf(store).days('g', all, new Set([series]))) {
     const { times = [], values = [] } = points.get(series) ?? {};
     for (const [at, time] of times.entries()) found.push([time, values[at] ?? Number.NaN]);
   }
@@ -40,6 +44,19 @@ async function read(store: MeasureStore, series: number): Promise<[number, numbe
 }
 
 describe('blocks', () => {
+  it('are full after a bounded number of measures, however well these pack', () => {
+    let [block, count] = [emptyBlock, 0];
+    for (; !block.full && count < 100_000; count += 1_000) {
+      const same = Array.from({ length: 1_000 }, (_, at) => ({
+        series: 0,
+        timeUs: count + at,
+        value: 1,
+      }));
+      block = withLoose(block, looseOf(same, 0), 0);
+    }
+    expect([count, pointsIn(block, 0).get(0)?.times.length]).toEqual([33_000, 33_000]);
+  });
+
   const golden = (name: string) => fs.readFileSync(join(import.meta.dirname, 'golden', name));
   const whole = ({ meta, body }: { meta: Buffer; body: Buffer }) => Buffer.concat([meta, body]);
   const opened = (bytes: Buffer) =>
@@ -112,8 +129,8 @@ describe('stored measures', () => {
     // Said again, as by a client that missed the answer.
     for (const batch of batches.slice(0, 50)) await store.append('g', batch);
     expect(await read(store, 3)).toEqual([...wanted].sort(([a], [b]) => a - b));
-    expect(await store.newest('g', 3)).toBe(Math.max(...wanted.keys()));
-    expect(await store.newest('g', 4)).toBeUndefined();
+    expect(await readerOf(store).newest('g', 3)).toBe(Math.max(...wanted.keys()));
+    expect(await readerOf(store).newest('g', 4)).toBeUndefined();
     expect(cluster.rows.get('measure/g')?.size).toBeLessThan(10);
   });
 
@@ -183,7 +200,7 @@ describe('stored measures', () => {
         { table: 'measure', partition: 'g', sort },
         rowOf({ ...emptyBlock, loose: looseOf([{ series: 0, timeUs: 1, value: 2 }], 0) }),
       );
-    expect(await store.newest('g', 0)).toBe(originUs);
+    expect(await readerOf(store).newest('g', 0)).toBe(originUs);
     await store.forget('g');
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });

@@ -89,6 +89,15 @@ export class ByteReader {
     throw damaged('a number is too long');
   }
 
+  /** Signed numbers too. */
+  skipWholes(count: number): void {
+    for (let left = count; left > 0; ) {
+      const byte = this.bytes[this.at++];
+      if (byte === undefined) throw damaged('a number is cut off');
+      if (byte < 128) left--;
+    }
+  }
+
   signed(): number {
     const value = this.whole();
     return value % 2 === 0 ? value / 2 : -(value + 1) / 2;

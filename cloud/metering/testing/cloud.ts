@@ -1,6 +1,6 @@
 /** The metering service on a scratch database, with measures in memory. */
 import type { Operations } from '#cloud/operations';
-import { type Clock, defaultsOf, systemClock } from '#common';
+import { type Clock, defaultsOf, systemClock, type TaskPool, threadPool } from '#common';
 import {
   createMemoryCluster,
   type MemoryCluster,
@@ -11,7 +11,8 @@ import type { MeteringCaller } from '../caller.ts';
 import { MeteringCore } from '../core.ts';
 import { meteringMigrations } from '../migrations/index.ts';
 import { meteringService } from '../service.ts';
-import { meteringSettings } from '../settings.ts';
+import { type MeteringSettings, meteringSettings } from '../settings.ts';
+import { asked, type MeteringRequest } from './oversized.ts';
 
 export { type Answer, projects } from '../../api/testing/service-cloud.ts';
 
@@ -31,20 +32,29 @@ export interface MeteringCloud {
     end: string,
     form: Readonly<Record<string, string>>,
   ): Promise<Pick<Answer, 'status' | 'body'>>;
+  send(token: string, request: MeteringRequest): Promise<Pick<Answer, 'status' | 'text'>>;
   close(): Promise<void>;
 }
 
 export async function startMeteringCloud(
   engine: EngineName = 'sqlite',
   clock: Clock = systemClock,
+  { pool = threadPool, ...changed }: Partial<MeteringSettings> & { readonly pool?: TaskPool } = {},
 ): Promise<MeteringCloud> {
   const cluster = createMemoryCluster();
   const cloud = await startServiceCloud({
     ...{ engine, clock, migrations: [meteringMigrations] },
     start: async (parts) => {
-      const settings = defaultsOf(meteringSettings);
+      // Only counts refuse a request here: processor time depends on the machine.
+      const settings = { ...defaultsOf(meteringSettings), requestProcessorMs: 600_000, ...changed };
       const holdsDeletions = () => parts.operations.restore.holdsDeletions();
-      const core = new MeteringCore({ ...parts, tables: cluster.tables, settings, holdsDeletions });
+      const core = new MeteringCore({
+        ...parts,
+        tables: cluster.tables,
+        settings,
+        holdsDeletions,
+        pool,
+      });
       return { core, services: { '': meteringService(core, async (token) => callerOf(token)) } };
     },
   });
@@ -56,15 +66,20 @@ export async function startMeteringCloud(
       body,
       type === undefined ? {} : { 'Content-Type': type },
     );
+  const send: MeteringCloud['send'] = async (token, { method, path, type, body }) => {
+    const response = await fetch(`${cloud.server.url}${path}`, {
+      ...{ method, body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null) },
+      headers: { 'X-Auth-Token': token, ...(type === undefined ? {} : { 'Content-Type': type }) },
+    });
+    return { status: response.status, text: await response.text() };
+  };
   return {
     ...{ url: cloud.server.url, core: cloud.made.core, cluster, call, close: cloud.close },
     operations: cloud.operations,
+    send,
     prometheus: async (token, end, form) => {
-      const response = await fetch(`${cloud.server.url}/prometheus/api/v1/${end}`, {
-        ...{ method: 'POST', headers: { 'X-Auth-Token': token } },
-        body: new URLSearchParams(form),
-      });
-      return { status: response.status, body: await response.json() };
+      const { status, text } = await send(token, asked(end, form));
+      return { status, body: JSON.parse(text) };
     },
     get: async (token, path) => {
       const { status, body } = await call(token, 'GET', path);

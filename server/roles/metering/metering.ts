@@ -3,7 +3,7 @@ import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor } from '#cloud/metering';
 import type { Tables } from '#cluster';
-import { systemClock, type Undo } from '#common';
+import { systemClock, threadPool, type Undo } from '#common';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import { tokensByCredential } from './log-in.ts';
@@ -22,6 +22,7 @@ export function openMetering(parts: MeteringParts, context: RoleContext, opened:
     ...{ state, quotas, tables },
     settings: context.settings.metering,
     holdsDeletions: () => parts.operations.restore.holdsDeletions(),
+    pool: threadPool,
     clock: systemClock,
     random: context.random,
     log: context.log.child({ room: 'metering' }),

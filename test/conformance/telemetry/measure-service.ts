@@ -1,10 +1,10 @@
 /** The service of measures by itself, as Gnocchi's functional files want one: users without passwords, short pages, nothing in it. */
 import { apiService, Policy } from '#cloud/api';
-import { defaultsOf } from '#common';
+import { defaultsOf, threadPool } from '#common';
 import { startServiceCloud } from '../../../cloud/api/testing/service-cloud.ts';
 import type { MeteringCaller } from '../../../cloud/metering/caller.ts';
 import { MeteringCore } from '../../../cloud/metering/core.ts';
-import { meteringDialect } from '../../../cloud/metering/failures.ts';
+import { meteringDialect } from '../../../cloud/metering/dialect.ts';
 import { meteringMigrations } from '../../../cloud/metering/migrations/index.ts';
 import { meteringRules } from '../../../cloud/metering/policies.ts';
 import { meteringApiRoutes } from '../../../cloud/metering/service.ts';
@@ -34,7 +34,12 @@ export async function startMeasureService(): Promise<MeasureService> {
     migrations: [meteringMigrations],
     start: async (parts) => {
       const settings = { ...defaultsOf(meteringSettings), limitMax: 7 };
-      const core = new MeteringCore({ ...parts, tables: cluster.tables, settings });
+      const core = new MeteringCore({
+        ...parts,
+        tables: cluster.tables,
+        settings,
+        pool: threadPool,
+      });
       const service = apiService<MeteringCaller>({
         name: 'metering',
         dialect: meteringDialect,

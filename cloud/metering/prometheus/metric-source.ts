@@ -1,0 +1,52 @@
+/** What a query reads of the database: the metrics and resources that its caller may see. */
+import type { Asking } from '../caller.ts';
+import { creatorOf } from '../caller.ts';
+import type { MeteringCore } from '../core.ts';
+import { allowedBy } from '../resources/list-resources.ts';
+import type { MetricSource } from './find.ts';
+import { labelledType } from './labelled.ts';
+
+/** With or without what Prometheus servers have written. */
+export function metricSource(core: MeteringCore, asking: Asking, written = true): MetricSource {
+  const reader = creatorOf(asking).projectId;
+  const visible = core.db
+    .selectFrom('metering_resource as resource')
+    .where('resource.revision', '=', 0)
+    .where(allowedBy(asking, 'search resource', 'resource'))
+    .$if(!written, (some) => some.where('resource.type', '<>', labelledType));
+  const metricsOf = (projectId: string | undefined) =>
+    visible
+      .innerJoin('metering_metric as metric', 'metric.resource_id', 'resource.id')
+      // The reader's own series may have any label.
+      .$if(projectId !== undefined, (all) =>
+        all.where((where) =>
+          where.or([
+            where('resource.project_id', 'in', [projectId ?? '', reader]),
+            where('resource.creator_project_id', 'in', [projectId ?? '', reader]),
+          ]),
+        ),
+      );
+  return {
+    ...core.measures.source,
+    metricNames: async ({ projectId, limit }) => {
+      const rows = await metricsOf(projectId)
+        .select('metric.name')
+        .distinct()
+        .limit(limit)
+        .execute();
+      return rows.flatMap(({ name }) => name ?? []);
+    },
+    metrics: ({ projectId, limit }, names) =>
+      metricsOf(projectId)
+        .select(['metric.id', 'metric.name', 'metric.unit', 'metric.resource_id'])
+        .select(['metric.series_group', 'metric.series'])
+        .$if(names !== undefined, (all) => all.where('metric.name', 'in', names ?? []))
+        .limit(limit)
+        .execute(),
+    resources: (ids) =>
+      visible
+        .select(['id', 'type', 'project_id', 'creator_project_id', 'original_id', 'attributes'])
+        .where('id', 'in', ids)
+        .execute(),
+  };
+}

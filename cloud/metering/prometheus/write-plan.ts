@@ -1,0 +1,86 @@
+/** The task that turns the body of a remote write into what is to be stored. It charges for the storing, too. */
+import { createHash } from 'node:crypto';
+import type { Budget, TaskContext } from '#common';
+import { keyOf, nameLabel, nameless } from '../promql/series.ts';
+import { dayOf, timeUsMax } from '../store/parts.ts';
+import type { Value } from '../store/varints.ts';
+import { costs } from '../work/costs.ts';
+import { type WrittenSeries, writtenIn } from './write-request.ts';
+
+/** Series that have the same labels but for their names. */
+export interface WrittenGroup {
+  readonly id: string;
+  /** As JSON. */
+  readonly labels: string;
+  readonly series: readonly {
+    readonly name: string;
+    readonly timesUs: readonly number[];
+    readonly values: readonly Value[];
+  }[];
+}
+
+export interface WritePlan {
+  readonly groups: readonly WrittenGroup[];
+  /** Why some samples are left out. */
+  readonly refusal: string | undefined;
+}
+
+const labelsMax = 4_096;
+/** Of storing one sample. */
+const sampleCost = 60;
+
+export function planWrite(body: Uint8Array, { budget }: TaskContext): WritePlan {
+  const packed = Buffer.from(body.buffer, body.byteOffset, body.length);
+  const checked = writtenIn(packed, budget).map(check);
+  const written = checked.filter(({ samples }) => samples.length > 0);
+  const groups = [...Map.groupBy(written, ({ key }) => key)].map(([key, all]) =>
+    groupOf(key, all, budget),
+  );
+  const refused = checked.filter(({ problem }) => problem !== undefined);
+  const [first] = refused;
+  const refusal =
+    first &&
+    `Samples of ${refused.length} series were refused, and all others stored. Series ${JSON.stringify(first.labels).slice(0, 200)}: ${first.problem?.slice(0, 200)}`;
+  return { groups, refusal };
+}
+
+function groupOf(key: string, all: readonly Checked[], budget: Budget): WrittenGroup {
+  const days = new Set<number>();
+  const series = all.map(({ labels, samples }) => {
+    budget.charge(samples.length * sampleCost);
+    const timesUs = samples.map(({ timeMs }) => timeMs * 1_000);
+    for (const timeUs of timesUs) days.add(dayOf(timeUs));
+    return { name: labels[nameLabel] ?? '', timesUs, values: samples.map(({ value }) => value) };
+  });
+  budget.charge(days.size * costs.partWrite);
+  const labels = JSON.stringify(nameless(all[0]?.labels ?? {}));
+  return { id: createHash('sha256').update(key).digest('hex'), labels, series };
+}
+
+interface Checked extends WrittenSeries {
+  /** Of its labels without the name. */
+  readonly key: string;
+  readonly problem: string | undefined;
+}
+
+/** Leaves the samples that can be stored. */
+function check(series: WrittenSeries): Checked {
+  const { labels } = series;
+  const key = keyOf(nameless(labels));
+  const labelProblem = series.labelProblem ?? limitProblem(labels[nameLabel] ?? '', key);
+  if (labelProblem !== undefined) return { labels, key, samples: [], problem: labelProblem };
+  const samples = series.samples.filter(({ timeMs }) => timeMs * 1_000 <= timeUsMax);
+  const problem =
+    samples.length < series.samples.length
+      ? 'a timestamp is out of bounds; send milliseconds since 1970'
+      : series.hasHistograms
+        ? 'native histograms are not supported; send classic ones'
+        : undefined;
+  return { labels, key, samples, problem };
+}
+
+function limitProblem(name: string, key: string): string | undefined {
+  if (name === '' || name.includes('/') || name.includes('\0'))
+    return `it needs a label ${nameLabel} without "/" or NUL`;
+  return key.length > labelsMax ? `labels have ${labelsMax} characters at most` : undefined;
+}

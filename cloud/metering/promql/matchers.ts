@@ -1,0 +1,19 @@
+/** Which label sets a selector names. */
+import type { Budget } from '#common';
+import { fitter } from './patterns.ts';
+import { type Labels, labelOf } from './series.ts';
+import type { Matcher } from './tree.ts';
+
+/** Whether labels fit; a label that is not there is an empty one. */
+export function fits(matchers: readonly Matcher[], budget: Budget): (labels: Labels) => boolean {
+  const checks = matchers.map(({ name, op, value }) => {
+    const isSame =
+      op === '=' || op === '!=' ? (text: string) => text === value : fitter(value, budget);
+    const wanted = op === '=' || op === '=~';
+    return (labels: Labels) => isSame(labelOf(labels, name)) === wanted;
+  });
+  return (labels) => {
+    budget.charge(checks.length);
+    return checks.every((check) => check(labels));
+  };
+}

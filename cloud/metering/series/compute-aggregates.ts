@@ -1,0 +1,131 @@
+/** The task that reads the series which operations name, puts them side by side for each granularity, and renders what comes out. */
+import type { Budget, TaskContext } from '#common';
+import { invalid } from '../failures.ts';
+import { MeasureReader, type PartSource } from '../store/measure-reader.ts';
+import { evaluate } from './evaluate.ts';
+import { chargeCells, type Fill, type Grid, type GridSource, gridOf, overlapping } from './grid.ts';
+import type { MetricRef, Node } from './operations.ts';
+import { type ReadOptions, readSeries } from './read.ts';
+import { chargeRows } from './read-metric.ts';
+import { measureTime } from './times.ts';
+
+export interface Source extends Pick<ReadOptions, 'place' | 'wanted'> {
+  readonly ref: MetricRef;
+  /** The keys under which its rows stand in an answer that is not aggregated. */
+  readonly path: readonly string[];
+}
+
+export interface Computation {
+  readonly sources: readonly Source[];
+  readonly operations: Node;
+}
+
+export interface AggregatesQuestion extends Pick<ReadOptions, 'range' | 'pointsMax' | 'nowUs'> {
+  /** One for each group of resources. */
+  readonly computations: readonly Computation[];
+  readonly fill: Fill;
+  /** Percent of the times at which all must have a value. */
+  readonly needed: number;
+  /** Answers with measures alone, as for one metric. */
+  readonly flat: boolean;
+}
+
+type Row = readonly [time: string, seconds: number, value: number | null];
+
+const readsAtOnce = 8;
+
+/** The JSON of each computation. */
+export async function computeAggregates(
+  question: AggregatesQuestion,
+  { host, budget }: TaskContext<PartSource>,
+): Promise<readonly string[]> {
+  const { fill, needed, range, flat } = question;
+  const reader = new MeasureReader(host, budget);
+  const bounded = { from: range.fromUs !== undefined, to: range.toUs !== undefined };
+  const drops = /^dropna$|fill$/.test(fill.kind);
+  const texts: string[] = [];
+  for (const { sources, operations } of question.computations) {
+    const grids = (await periodsOf(sources, question, reader)).map((period) => {
+      const grid = gridOf(period, fill);
+      const ready = fill.kind === 'overlap' ? overlapping(grid, needed, bounded) : grid;
+      return evaluate(operations, ready, budget);
+    });
+    const rows = (grid: Grid, column = 0) => rowsIn(grid, column, drops, budget);
+    const all = () => grids.flatMap((grid) => rows(grid));
+    if (flat) texts.push(JSON.stringify(all()));
+    else if (grids.some((one) => one.aggregated)) texts.push(JSON.stringify({ aggregated: all() }));
+    else texts.push(JSON.stringify(bySource(grids, sources, rows)));
+  }
+  return texts;
+}
+
+/** Pays for each grid as its times become known, so that one that is too large is refused before all is read. */
+async function periodsOf(
+  sources: readonly Source[],
+  { range, pointsMax, nowUs }: AggregatesQuestion,
+  reader: MeasureReader,
+) {
+  const periods = (sources[0]?.wanted ?? []).map(({ granularityUs }) => ({
+    ...{ granularityUs, times: new Set<number>(), sources: [] as GridSource[] },
+  }));
+  let count = 0;
+  for (let at = 0; at < sources.length; at += readsAtOnce) {
+    const read = sources.slice(at, at + readsAtOnce).map(async ({ ref, place, wanted }) => ({
+      ...{ ref, series: await readSeries(reader, { place, wanted, range, pointsMax, nowUs }) },
+    }));
+    for (const { ref, series } of await Promise.all(read))
+      for (const [place, period] of periods.entries()) {
+        const { times = [], values = [] } = series[place] ?? {};
+        const known = period.times.size;
+        for (const time of times) period.times.add(time);
+        chargeCells((period.times.size - known) * (sources.length + timeCells), reader.budget);
+        period.sources.push({ ref, times, values });
+        count += times.length;
+      }
+    if (count > pointsMax) throw invalid(`More than ${pointsMax} values: ask for a shorter time`);
+  }
+  return periods;
+}
+
+/** What it costs to sort and index one time of a grid. */
+const timeCells = 6;
+
+function rowsIn(grid: Grid, column: number, drops: boolean, budget: Budget): Row[] {
+  const seconds = grid.granularityUs / 1_000_000;
+  const { values = [] } = grid.columns[column] ?? {};
+  budget.charge(grid.times.length);
+  const rows: Row[] = [];
+  grid.times.forEach((time, at) => {
+    const value = values[at] ?? Number.NaN;
+    if (drops && !Number.isFinite(value)) return;
+    chargeRows(1, budget);
+    rows.push([measureTime(time), seconds, Number.isFinite(value) ? value : null]);
+  });
+  return rows;
+}
+
+interface Tree {
+  [key: string]: Tree | Row[];
+}
+
+/** Users name metrics, so the objects have no prototype: `__proto__` is a name like any other. */
+function bySource(
+  grids: readonly Grid[],
+  sources: readonly Source[],
+  rows: (grid: Grid, column: number) => Row[],
+): Tree {
+  const answer: Tree = Object.create(null);
+  for (const grid of grids)
+    for (const [place, { source }] of grid.columns.entries()) {
+      const { path = [], ref: [, method] = ['', ''] } = sources[source] ?? {};
+      let inner = answer;
+      for (const key of path) {
+        inner[key] ??= Object.create(null) as Tree;
+        inner = inner[key] as Tree;
+      }
+      const known = (inner[method] ?? []) as Row[];
+      for (const row of rows(grid, place)) known.push(row);
+      inner[method] = known;
+    }
+  return answer;
+}

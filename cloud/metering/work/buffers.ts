@@ -1,0 +1,37 @@
+/** Memory for large bodies and answers. A slow client holds it for long, so projects share it. */
+import { Readable } from 'node:stream';
+import { type ApiReply, callerOf, tenantOf } from '#cloud/api';
+import { Failure, Shares } from '#common';
+import type { Asking } from '../caller.ts';
+
+const unitBytes = 2 ** 18;
+const bytesMax = 256 * 2 ** 20;
+const chunkBytes = 2 ** 16;
+
+export class Buffers {
+  private readonly shares = new Shares(bytesMax / unitBytes);
+
+  /** Until the returned function is called. Less than one unit is not counted. */
+  hold(asking: Asking, bytes: number): () => void {
+    const tenant = tenantOf(callerOf(asking));
+    const units = Math.floor(bytes / unitBytes);
+    if (units === 0) return () => {};
+    if (this.shares.tryTake(tenant, units)) return () => this.shares.release(tenant, units);
+    const why = 'The project has too many large requests or unread answers. Retry later.';
+    throw new Failure('busy', 'overloaded', why, { facts: { why }, worded: true });
+  }
+
+  reply(asking: Asking, text: string | Uint8Array, type = 'application/json'): ApiReply {
+    const bytes = typeof text === 'string' ? Buffer.from(text) : text;
+    const release = this.hold(asking, bytes.length);
+    return {
+      headers: { 'Content-Type': type, 'Content-Length': String(bytes.length) },
+      stream: () => Readable.from(chunksOf(bytes), { objectMode: false }),
+      done: release,
+    };
+  }
+}
+
+function* chunksOf(bytes: Uint8Array): Iterable<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes);
+}

@@ -1,0 +1,82 @@
+/** The one budget of a request, and its tasks. */
+import { callerOf, tenantOf } from '#cloud/api';
+import {
+  Budget,
+  Failure,
+  type RepeatableTask,
+  runInlineFirst,
+  type TaskHost,
+  type TaskPool,
+} from '#common';
+import type { Asking } from '../caller.ts';
+import type { MeteringCore } from '../core.ts';
+
+/** Who may read all projects has that many more series to compute with. */
+const operatorFactor = 10;
+const checkEveryMs = 50;
+
+const wordings = {
+  query: { subject: 'The query', remedy: 'Ask for a shorter time or fewer series.' },
+  write: { subject: 'The write request', remedy: 'Send fewer series and samples at a time.' },
+};
+
+export class RequestWork {
+  readonly budget: Budget;
+  private readonly core: MeteringCore;
+  private readonly asking: Asking;
+  private readonly untilMs: number;
+
+  constructor(
+    core: MeteringCore,
+    asking: Asking,
+    kind: keyof typeof wordings = 'query',
+    timeoutMs = Number.POSITIVE_INFINITY,
+  ) {
+    const { requestValuesMax, requestBytesMax, requestProcessorMs } = core.settings;
+    const factor = kind === 'query' && asking.may('search resource', {}) ? operatorFactor : 1;
+    this.core = core;
+    this.asking = asking;
+    this.untilMs = core.clock.monotonicMs() + timeoutMs;
+    this.budget = new Budget({
+      ...wordings[kind],
+      valuesMax: factor * requestValuesMax,
+      bytesMax: requestBytesMax,
+      processorMsMax: factor * requestProcessorMs,
+    });
+  }
+
+  run<Input, Output, Host>(
+    task: RepeatableTask<Input, Output, Host>,
+    input: Input,
+    host?: Host & TaskHost<Host>,
+  ): Promise<Output> {
+    const options = { project: tenantOf(callerOf(this.asking)), budget: this.budget };
+    return runInlineFirst(this.watched, task, input, { ...options, ...(host && { host }) });
+  }
+
+  /** The pool, with tasks that end when nobody waits for them any more. */
+  private readonly watched: TaskPool = {
+    run: async (task, input, options) => {
+      const { clock, pool } = this.core;
+      const ending = new AbortController();
+      const check = () => {
+        const leftMs = this.untilMs - clock.monotonicMs();
+        if (this.asking.hasLeft?.() === true)
+          ending.abort(new Failure('closed', 'client-left', 'The client has disconnected'));
+        else if (leftMs <= 0)
+          ending.abort(
+            new Failure('busy', 'query-timeout', 'query timed out in expression evaluation'),
+          );
+        else timer = clock.after(Math.min(checkEveryMs, leftMs), check);
+      };
+      let timer = clock.after(0, check);
+      try {
+        return await pool.run(task, input, { ...options, signal: ending.signal });
+      } catch (error) {
+        throw ending.signal.aborted ? ending.signal.reason : error;
+      } finally {
+        timer.cancel();
+      }
+    },
+  };
+}

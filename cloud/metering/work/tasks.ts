@@ -1,0 +1,21 @@
+/** The computations on users' input. Each charges its work in advance and only reads. */
+import type { RepeatableTask, TaskFunction } from '#common';
+import { inlineMax } from './costs.ts';
+import * as exported from './thread.ts';
+
+const module = new URL('./thread.ts', import.meta.url);
+
+const task = <Input, Output, Host>(
+  name: keyof typeof exported,
+  run: TaskFunction<Input, Output, Host>,
+): RepeatableTask<Input, Output, Host> => ({ module, name, run, inlineMax });
+
+export const tasks = {
+  answerQuestion: task('answerQuestion', exported.answerQuestion),
+  scrapePage: task('scrapePage', exported.scrapePage),
+  planWrite: task('planWrite', exported.planWrite),
+  matchNames: task('matchNames', exported.matchNames),
+  computeAggregates: task('computeAggregates', exported.computeAggregates),
+  measuresText: task('measuresText', exported.measuresText),
+  readMetric: task('readMetric', exported.readMetric),
+};

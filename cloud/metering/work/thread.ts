@@ -1,0 +1,7 @@
+/** What a worker thread loads. It imports neither the API server nor the database. */
+export { answerQuestion } from '../prometheus/answer.ts';
+export { scrapePage } from '../prometheus/scrape.ts';
+export { planWrite } from '../prometheus/write-plan.ts';
+export { matchNames } from '../resources/patterns.ts';
+export { computeAggregates } from '../series/compute-aggregates.ts';
+export { measuresText, readMetric } from '../series/read-metric.ts';
