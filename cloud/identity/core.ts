@@ -159,9 +159,20 @@ export class IdentityCore {
     });
   }
 
-  /** Inside a change: refuses every token this user has got until now. */
-  revokeUser(transaction: Tx, userId: string): Promise<void> {
-    return this.revoke(transaction, { userId, issuedBeforeUs: this.clock.nowUs() });
+  /** Inside a change: refuses every token this user has got until now, and every delegation made with one. */
+  async revokeUser(transaction: Tx, userId: string): Promise<void> {
+    const issuedBeforeUs = this.clock.nowUs();
+    await this.revoke(transaction, { userId, issuedBeforeUs });
+    await transaction
+      .insertInto('identity_user_cutoff')
+      .values({ user_id: userId, issued_before_us: issuedBeforeUs })
+      .onConflict((conflict) =>
+        conflict
+          .column('user_id')
+          .doUpdateSet({ issued_before_us: issuedBeforeUs })
+          .where('identity_user_cutoff.issued_before_us', '<', issuedBeforeUs),
+      )
+      .execute();
   }
 
   /** Signs with a new key from now on; nobody is logged out. */

@@ -151,6 +151,9 @@ export type RevocationRow = {
   forget_at_us: number;
 };
 
+/** The last revocation of all tokens of a user. It outlives its `RevocationRow`, for delegations, which never expire. */
+export type UserCutoffRow = { user_id: string; issued_before_us: number };
+
 /** What one user may do as, or for, another in a project. */
 export type TrustRow = {
   id: string;
@@ -304,6 +307,7 @@ export type IdentityTables = {
   identity_application_credential: ApplicationCredentialRow;
   identity_token_key: TokenKeyRow;
   identity_revocation: RevocationRow;
+  identity_user_cutoff: UserCutoffRow;
   identity_epoch: EpochRow;
   identity_directory_user: DirectoryUserRow;
   identity_trust: TrustRow;

@@ -6,6 +6,7 @@ import { createDelegationTables } from './0002-delegation-and-federation.ts';
 import { createDirectoryUsers } from './0003-directory-users.ts';
 import { addOrderOfRules } from './0004-order-of-rules.ts';
 import { createChangeLog } from './0005-change-log.ts';
+import { createUserCutoffs } from './0006-user-cutoffs.ts';
 
 export const identityMigrations: RoomMigrations = {
   room: 'identity',
@@ -15,5 +16,6 @@ export const identityMigrations: RoomMigrations = {
     { number: 3, name: 'directory-users', apply: createDirectoryUsers },
     { number: 4, name: 'order-of-rules', apply: addOrderOfRules },
     { number: 5, name: 'change-log', apply: createChangeLog },
+    { number: 6, name: 'user-cutoffs', apply: createUserCutoffs },
   ],
 };

@@ -1,8 +1,11 @@
 /** Acting for a user whose request is over. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { engines } from '../../state/testing/engines.ts';
 import type { Account } from '../index.ts';
+import { createUserCutoffs } from '../migrations/0006-user-cutoffs.ts';
 import { adminToken, call, inProject, logIn, textAt } from '../testing/client.ts';
 import { startTestCloud, type TestCloud } from '../testing/cloud.ts';
+import { shiftedClock } from '../testing/shifted-clock.ts';
 
 describe('a delegation', () => {
   let cloud: TestCloud;
@@ -140,5 +143,49 @@ describe('a delegation', () => {
     expect(await rolesOf(delegation)).toBeDefined();
     await asAdmin('DELETE', `/v3/users/${user.userId}`);
     expect(await cloud.identity.tokenOf(delegation)).toBeUndefined();
+  });
+});
+
+describe.each(engines)('a delegation that a revocation ended, on %s', (engine) => {
+  const weekS = 7 * 86_400;
+
+  async function delegationOf({ identity }: TestCloud, name: string, password: string) {
+    const issued = await identity.authenticatePassword(`${name}:${name}`, password);
+    return identity.delegate(String(issued?.token));
+  }
+
+  it('stays ended when the revocation is forgotten', async () => {
+    const clock = shiftedClock();
+    const cloud = await startTestCloud({ clock, engine });
+    onTestFinished(() => cloud.close());
+    const { identity } = cloud;
+    await identity.createUser({ project: 'ann', name: 'ann', password: 'first' });
+    const ended = await delegationOf(cloud, 'ann', 'first');
+    await identity.setPassword('ann', 'second');
+    clock.skip(1);
+    const later = await delegationOf(cloud, 'ann', 'second');
+    clock.skip(weekS);
+    await identity.endLogIn(await adminToken(cloud));
+    expect(await identity.tokenOf(ended)).toBeUndefined();
+    expect(await identity.tokenOf(later)).toBeDefined();
+  });
+
+  it('is ended by the upgrade if an earlier release forgot the revocation', async () => {
+    const clock = shiftedClock();
+    const cloud = await startTestCloud({ clock, engine });
+    onTestFinished(() => cloud.close());
+    const { identity, state } = cloud;
+    for (const name of ['ann', 'bob'])
+      await identity.createUser({ project: name, name, password: 'first' });
+    const ended = await delegationOf(cloud, 'ann', 'first');
+    const kept = await delegationOf(cloud, 'bob', 'first');
+    clock.skip(1);
+    await identity.setPassword('ann', 'second');
+    clock.skip(weekS);
+    await identity.endLogIn(await adminToken(cloud));
+    await state.db.schema.dropTable('identity_user_cutoff').execute();
+    await state.transaction(createUserCutoffs);
+    expect(await identity.tokenOf(ended)).toBeUndefined();
+    expect(await identity.tokenOf(kept)).toBeDefined();
   });
 });

@@ -48,6 +48,7 @@ export class LentTokens {
     const { applicationCredentialId, trustId } = standing;
     // A password that was changed ends what it was good for; other credentials outlive it, and what they are good for does, too.
     const outlivesPassword = applicationCredentialId !== undefined || trustId !== undefined;
+    if (!outlivesPassword && (await this.isCutOff(standing))) return undefined;
     this.lent.set(token, {
       standing,
       auditId: digest.slice(0, 22),
@@ -82,5 +83,16 @@ export class LentTokens {
       expiresAtUs: Math.min(lent.expiresAtUs, context.expiresAtUs ?? Number.POSITIVE_INFINITY),
       federated: standing.federated,
     };
+  }
+
+  /** `validate` need not ask: a revocation is remembered for longer than a lent token lives. */
+  private async isCutOff({ userId, issuedAtUs }: Standing): Promise<boolean> {
+    const cutoff = await this.core.db
+      .selectFrom('identity_user_cutoff')
+      .select('user_id')
+      .where('user_id', '=', userId)
+      .where('issued_before_us', '>=', issuedAtUs)
+      .executeTakeFirst();
+    return cutoff !== undefined;
   }
 }
