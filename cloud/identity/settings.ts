@@ -29,8 +29,7 @@ export const identitySettings = declareSettings({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about:
-      'Users in a scope, and S3 keys, whose names and roles are remembered until anything changes.',
+    about: 'Users in a scope whose names and roles are remembered until anything changes.',
   },
   followMs: {
     type: 'integer',
