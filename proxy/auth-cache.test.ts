@@ -17,6 +17,7 @@ const identity: Identity = {
 
 let clock: VirtualClock;
 let asked: number;
+let isCurrent: boolean;
 let revoke: () => void;
 let known: Map<string, Identity>;
 let gate: Promise<void>;
@@ -25,6 +26,7 @@ let cached: ReturnType<typeof cacheAuthenticator>;
 beforeEach(() => {
   clock = new VirtualClock();
   asked = 0;
+  isCurrent = true;
   revoke = () => undefined;
   known = new Map([['good', identity]]);
   gate = Promise.resolve();
@@ -41,6 +43,8 @@ beforeEach(() => {
       const found = known.get(key);
       return found && { secret: 's', identity: found };
     },
+    findOwner: async ({ id }) => known.get(id) && { id, displayName: id },
+    isCurrent: () => isCurrent,
     isProjectOpen: async () => true,
     onRevoked: (listener) => {
       revoke = listener;
@@ -87,6 +91,19 @@ test('a revocation is in force at once, even for a validation under way', async 
   open?.();
   await underWay;
   expect(await cached.validateToken('good')).toBeUndefined();
+});
+
+test('nothing is answered from memory while a revocation may be unheard of', async () => {
+  const answers = async () => [
+    await cached.validateToken('good'),
+    await cached.s3Secret('good'),
+    await cached.findOwner?.({ id: 'good' }),
+  ];
+  const before = await answers();
+  known.delete('good');
+  expect(await answers()).toEqual(before);
+  isCurrent = false;
+  expect(await answers()).toEqual([undefined, undefined, undefined]);
 });
 
 test('an expired token is refused though it is remembered', async () => {

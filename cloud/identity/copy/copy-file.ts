@@ -99,6 +99,17 @@ export async function readEntries(
   return records.flat();
 }
 
+/** What entries amount to, whatever the order of their rows. */
+export function contentOf(entries: readonly FactEntry[]): Map<string, string> {
+  const content = new Map<string, string>();
+  for (const [kind, key, rows] of entries) {
+    const texts = rows.map((row) => JSON.stringify(row)).sort();
+    if (rows.length === 0) content.delete(`${kind} ${key}`);
+    else content.set(`${kind} ${key}`, texts.join());
+  }
+  return content;
+}
+
 async function readExactly(file: DiskFile, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
   if ((await file.read(bytes, position)) < length) throw damaged(file, 'it is cut short');

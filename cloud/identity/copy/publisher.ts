@@ -26,6 +26,7 @@ import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from '../facts
 import type { IdentityTables } from '../tables.ts';
 import {
   type CopyHeader,
+  contentOf,
   encodeHeader,
   encodeRecords,
   fileIdBytes,
@@ -238,14 +239,3 @@ export class Publisher {
 }
 
 const endMaxFor = (liveBytes: number) => 2 * liveBytes + slackBytes;
-
-/** What entries amount to, whatever the order of their rows. */
-function contentOf(entries: readonly FactEntry[]): Map<string, string> {
-  const content = new Map<string, string>();
-  for (const [kind, key, rows] of entries) {
-    const texts = rows.map((row) => JSON.stringify(row)).sort();
-    if (rows.length === 0) content.delete(`${kind} ${key}`);
-    else content.set(`${kind} ${key}`, texts.join());
-  }
-  return content;
-}

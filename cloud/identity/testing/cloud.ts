@@ -41,6 +41,7 @@ export interface TestCloudOptions {
   /** Another database than SQLite in the folder. */
   readonly state?: StateSettings;
   readonly notify?: NonNullable<CoreOptions['notify']>;
+  readonly copy?: NonNullable<CoreOptions['copy']>;
   /** The same, by the engine's name. */
   readonly engine?: EngineName;
 }
@@ -68,6 +69,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
   const identity = await createIdentity({
     state,
     ...(options.notify === undefined ? {} : { notify: options.notify }),
+    ...(options.copy === undefined ? {} : { copy: options.copy }),
     sealingKey: await ensureSealingKey(systemDisk, join(folder, 'sealing.key'), random),
     settings: { ...defaultsOf(identitySettings), ...cheap, ...options.settings },
     clock,
