@@ -61,7 +61,8 @@ export function listenFailure(error: unknown, address: Address): Failure {
 
 /** Fails with `address-in-use` unless the address is free now; to say so before anything is started. */
 export async function ensureFree(net: Net, address: Address): Promise<void> {
-  const probe = nodeNet.createServer();
+  // A client that is already polling the port must not keep the probe from closing.
+  const probe = nodeNet.createServer((socket) => socket.resetAndDestroy());
   await net.listen(probe, address);
   await new Promise<void>((resolve) => probe.close(() => resolve()));
 }
