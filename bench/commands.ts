@@ -4,6 +4,7 @@ import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
+import { benchStart, type StartBenchOptions } from './start-bench.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import {
@@ -84,6 +85,17 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
         ]);
         print(renderWithRatios(await measure(targets, measureOptions(options, say))));
       }),
+  );
+  program.addCommand(
+    new Command('start')
+      .description('time of a second start, and idle memory, of a cloud of its own')
+      .addOption(
+        new Option('--only <services>', 'as for `up`').choices(['storage', 'all']).default('all'),
+      )
+      .option('--port-base <n>', 'first of the ports', within(1_024, 65_000), 18_080)
+      .option('--rounds <n>', 'starts that are timed', within(1, 100), 5)
+      .option('--idle <seconds>', 'wait before memory is read', within(0, 3_600), 45)
+      .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
   program.addCommand(
     new Command('show')

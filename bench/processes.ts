@@ -38,7 +38,7 @@ export function parseStat(stat: string, ticksEach: number): ProcessTime {
   };
 }
 
-function readProcesses(): Processes {
+export function readProcesses(): Processes {
   const found = new Map<number, ProcessTime>();
   for (const entry of fs.readdirSync('/proc')) {
     if (!/^\d+$/.test(entry)) continue;
