@@ -1,6 +1,7 @@
 /** Who a node is to others: a certificate of the cluster's authority, shown and demanded by both ends. */
-import * as grpc from '@grpc/grpc-js';
+
 import { Failure } from '#common';
+import { type Grpc, grpc } from './grpc/library.ts';
 
 export interface TlsIdentity {
   /** The authority's certificate, PEM. */
@@ -45,17 +46,17 @@ export function tlsMaterial(tls: Tls): TlsMaterial | undefined {
   return { ca: tls.authority, cert: tls.certificate, key: tls.key, minVersion: 'TLSv1.3' };
 }
 
-export function serverCredentials(tls: Tls): grpc.ServerCredentials {
+export function serverCredentials(tls: Tls): Grpc.ServerCredentials {
   const material = grpcMaterial(tls);
-  if (material === undefined) return grpc.ServerCredentials.createInsecure();
+  if (material === undefined) return grpc().ServerCredentials.createInsecure();
   const pair = { private_key: Buffer.from(material.key), cert_chain: Buffer.from(material.cert) };
-  return grpc.ServerCredentials.createSsl(Buffer.from(material.ca), [pair], true);
+  return grpc().ServerCredentials.createSsl(Buffer.from(material.ca), [pair], true);
 }
 
-export function clientCredentials(tls: Tls): grpc.ChannelCredentials {
+export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {
   const material = grpcMaterial(tls);
-  if (material === undefined) return grpc.credentials.createInsecure();
-  return grpc.credentials.createSsl(
+  if (material === undefined) return grpc().credentials.createInsecure();
+  return grpc().credentials.createSsl(
     Buffer.from(material.ca),
     Buffer.from(material.key),
     Buffer.from(material.cert),

@@ -41,9 +41,11 @@ export async function migrate(
     .addColumn('applied_at_us', 'bigint', (column) => column.notNull())
     .addPrimaryKeyConstraint('state_migration_pk', ['room', 'number'])
     .execute();
-  await refuseNewer(db, rooms);
+  const applied = await appliedSteps(db);
+  refuseNewer(applied, rooms);
   for (const room of rooms) {
-    for (const step of room.steps) await applyOnce(db, room.room, step, clock);
+    for (const step of room.steps.slice(applied.get(room.room) ?? 0))
+      await applyOnce(db, room.room, step, clock);
   }
 }
 
@@ -56,14 +58,19 @@ function checkNumbers(room: RoomMigrations): void {
   });
 }
 
-async function refuseNewer(db: Kysely<unknown>, rooms: readonly RoomMigrations[]): Promise<void> {
+/** The number of each room's last applied step. */
+async function appliedSteps(db: Kysely<unknown>): Promise<Map<string, number>> {
   const tables = db.$extendTables<MigrationTables>();
   const applied = await tables
     .selectFrom('state_migration')
     .select((select) => ['room', select.fn.max('number').as('newest')])
     .groupBy('room')
     .execute();
-  for (const { room, newest } of applied) {
+  return new Map(applied.map(({ room, newest }) => [room, newest]));
+}
+
+function refuseNewer(applied: ReadonlyMap<string, number>, rooms: readonly RoomMigrations[]): void {
+  for (const [room, newest] of applied) {
     const known = rooms.find((other) => other.room === room)?.steps.length ?? 0;
     if (newest > known) {
       throw new Failure(

@@ -19,7 +19,6 @@ import {
 } from '#common';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
-import { AcmeCertificate } from '../acme/certificate.ts';
 import { findPair, writePair } from '../certificate-files.ts';
 import type { Place } from '../start-check.ts';
 import type { RoleContext } from './context.ts';
@@ -59,7 +58,12 @@ export async function openPublicTls(
   const acme =
     api.acmeDirectory === '' || api.certificateFile !== ''
       ? undefined
-      : new AcmeCertificate({ ...parts, settings: api, clock: systemClock, log: context.log });
+      : new (await import('../acme/certificate.ts')).AcmeCertificate({
+          ...parts,
+          settings: api,
+          clock: systemClock,
+          log: context.log,
+        });
   const look = (): Promise<PublicTls> => acme?.find() ?? publicTls(parts, context);
   const { key, certificate, authority } = await look();
   const tls = new ServerTls({ key, cert: certificate });

@@ -94,7 +94,8 @@ async function joinInto(target: string): Promise<void> {
     fs.rmSync(link, { force: true });
     if (fs.existsSync(packages)) fs.symlinkSync(packages, link);
   }
-  await build({
+  const { outputFiles } = await build({
+    write: false,
     absWorkingDir: root,
     entryPoints: Object.fromEntries(entries.map((entry) => [entry.replace(/\.ts$/, ''), entry])),
     outdir: folder,
@@ -110,6 +111,10 @@ async function joinInto(target: string): Promise<void> {
     plugins: [places(folder), packages],
     logLevel: 'warning',
   });
+  for (const { path, text } of outputFiles) {
+    fs.mkdirSync(dirname(path), { recursive: true });
+    fs.writeFileSync(path, asAscii(text));
+  }
   const current = join(target, 'current');
   const previous = fs.existsSync(current) ? fs.readFileSync(current, 'utf8').trim() : '';
   // A source that changed while it was read is newer than this.
@@ -118,6 +123,13 @@ async function joinInto(target: string): Promise<void> {
   fs.renameSync(join(folder, 'current'), current);
   removeUnused(target, [name, previous]);
 }
+
+/** V8 keeps every file's text, at two bytes a character if one character needs them. esbuild leaves some in comments and regular expressions. */
+const asAscii = (text: string): string =>
+  text.replace(
+    /[\u0080-\uffff]/g,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 
 /** A process goes on loading from the files it was started from. */
 function removeUnused(target: string, kept: readonly string[]): void {

@@ -1,10 +1,11 @@
 /** gRPC as a link: a bidirectional stream whose messages are batches of frames. */
-import * as grpc from '@grpc/grpc-js';
+
 import type { Address, Failure } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
 import type { Link, LinkEvents, Sent } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { clientCredentials, nodeServerName, type Tls } from '../tls.ts';
+import { type Grpc, grpc } from './library.ts';
 
 export interface GrpcTarget {
   readonly address: Address;
@@ -13,7 +14,7 @@ export interface GrpcTarget {
 }
 
 export function dialGrpc({ address, tls, settings }: GrpcTarget): Link {
-  const client = new grpc.Client(targetOf(address), clientCredentials(tls), {
+  const client = new (grpc().Client)(targetOf(address), clientCredentials(tls), {
     ...channelOptions(settings),
     ...(tls === 'plaintext' ? {} : { 'grpc.ssl_target_name_override': nodeServerName }),
   });
@@ -35,7 +36,7 @@ export function dialGrpc({ address, tls, settings }: GrpcTarget): Link {
 }
 
 export function servedLink(
-  call: grpc.ServerDuplexStream<Buffer, Buffer>,
+  call: Grpc.ServerDuplexStream<Buffer, Buffer>,
   settings: WireSettings,
 ): Link {
   return {
@@ -49,14 +50,14 @@ export function servedLink(
     },
     refuse: (why: Failure) => {
       const garbled = why.code === 'bad-message';
-      const code = garbled ? grpc.status.INVALID_ARGUMENT : grpc.status.FAILED_PRECONDITION;
+      const code = garbled ? grpc().status.INVALID_ARGUMENT : grpc().status.FAILED_PRECONDITION;
       call.emit('error', { code, details: why.message });
     },
     destroy: () => call.end(),
   };
 }
 
-type AnyCall = grpc.ServerDuplexStream<Buffer, Buffer> | grpc.ClientDuplexStream<Buffer, Buffer>;
+type AnyCall = Grpc.ServerDuplexStream<Buffer, Buffer> | Grpc.ClientDuplexStream<Buffer, Buffer>;
 
 function basics(call: AnyCall, settings: WireSettings) {
   return {
@@ -88,7 +89,7 @@ function targetOf(address: Address): string {
     : `dns:${address.host}:${address.port}`;
 }
 
-function channelOptions(settings: WireSettings): grpc.ChannelOptions {
+function channelOptions(settings: WireSettings): Grpc.ChannelOptions {
   return {
     'grpc-node.flow_control_window': settings.flowWindowBytes,
     'grpc.max_receive_message_length': messageBytesMax,

@@ -1,5 +1,5 @@
 /** Serves devices over gRPC: one method, a link per stream. */
-import * as grpc from '@grpc/grpc-js';
+
 import { type Address, type Logger, listenFailure } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
 import type { Link } from '../link.ts';
@@ -7,6 +7,7 @@ import type { WireSettings } from '../settings.ts';
 import { serverCredentials, type Tls } from '../tls.ts';
 import { same, servedLink } from './grpc-links.ts';
 import { widenWindow } from './http2-window.ts';
+import { type Grpc, grpc } from './library.ts';
 
 export interface ListenGrpcParts {
   readonly address: Address;
@@ -18,13 +19,13 @@ export interface ListenGrpcParts {
 
 export async function listenGrpc(parts: ListenGrpcParts) {
   const { settings, log, address } = parts;
-  const server = new grpc.Server({
+  const server = new (grpc().Server)({
     'grpc.max_receive_message_length': messageBytesMax,
     'grpc.max_send_message_length': messageBytesMax,
     'grpc.keepalive_time_ms': settings.keepaliveMs,
     'grpc.keepalive_timeout_ms': settings.keepaliveMs,
   });
-  const exchange = (call: grpc.ServerDuplexStream<Buffer, Buffer>) => {
+  const exchange = (call: Grpc.ServerDuplexStream<Buffer, Buffer>) => {
     if (!widenWindow(call, settings.flowWindowBytes))
       log.warn('the HTTP/2 window could not be widened: uploads will be slow');
     parts.serve(servedLink(call, settings));
@@ -37,7 +38,7 @@ export async function listenGrpc(parts: ListenGrpcParts) {
   };
 }
 
-const definition: grpc.ServiceDefinition = {
+const definition: Grpc.ServiceDefinition = {
   exchange: {
     path: exchangePath,
     requestStream: true,
@@ -49,7 +50,7 @@ const definition: grpc.ServiceDefinition = {
   },
 };
 
-function bind(server: grpc.Server, parts: ListenGrpcParts): Promise<number> {
+function bind(server: Grpc.Server, parts: ListenGrpcParts): Promise<number> {
   const { address } = parts;
   const target = 'path' in address ? `unix:${address.path}` : hostAndPort(address);
   return new Promise((resolve, reject) => {

@@ -1,7 +1,7 @@
 /** The additional checksums of S3, computed piece by piece. */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { createXXHash3, createXXHash64, createXXHash128, type IHasher } from 'hash-wasm';
+import type { IHasher } from 'hash-wasm';
 import { Crc64Nvme, crc32c } from '#common';
 
 export const checksumAlgorithms = [
@@ -83,9 +83,9 @@ function runningCrc(step: (data: Buffer, state: number) => number): RunningCheck
 }
 
 const makers = {
-  xxhash64: () => createXXHash64(),
-  xxhash3: () => createXXHash3(),
-  xxhash128: () => createXXHash128(),
+  xxhash64: async () => (await import('hash-wasm')).createXXHash64(),
+  xxhash3: async () => (await import('hash-wasm')).createXXHash3(),
+  xxhash128: async () => (await import('hash-wasm')).createXXHash128(),
 } as const;
 
 type EngineName = keyof typeof makers;

@@ -1,5 +1,4 @@
 /** Where notifications go: a webhook takes a POST, a Redis stream an entry. */
-import { request } from 'undici';
 import { Failure } from '#common';
 
 export interface Target {
@@ -35,6 +34,7 @@ export function parseTargets(setting: string): ReadonlyMap<string, Target> {
 function webhook(url: string): Target {
   return {
     send: async (document) => {
+      const { request } = await import('undici');
       const answer = await request(url, {
         method: 'POST',
         headers: { 'content-type': 'application/json' },

@@ -6,7 +6,7 @@
  */
 
 import { Readable } from 'node:stream';
-import { Agent, request } from 'undici';
+import type { Agent } from 'undici';
 import {
   type BackgroundWork,
   isFailure,
@@ -77,7 +77,8 @@ class ContainerSync implements BackgroundWork {
     "correct the container's X-Container-Sync-To and X-Container-Sync-Key, or bring back the target";
   lastError: unknown;
   private readonly random: Random;
-  private readonly agent = new Agent({ connections: inFlightMax, connectTimeout: 10_000 });
+  /** Made at the first request, since undici is large. */
+  private agent: Agent | undefined;
 
   constructor(services: SwiftServices, random: Random) {
     this.services = services;
@@ -85,7 +86,7 @@ class ContainerSync implements BackgroundWork {
   }
 
   async close(): Promise<void> {
-    await this.agent.destroy();
+    await this.agent?.destroy();
   }
 
   /** Looks at all synced containers. */
@@ -224,7 +225,9 @@ class ContainerSync implements BackgroundWork {
       realmKey,
       userKey,
     });
-    const answer = await request(target.url + at + what.query, {
+    const undici = await import('undici');
+    this.agent ??= new undici.Agent({ connections: inFlightMax, connectTimeout: 10_000 });
+    const answer = await undici.request(target.url + at + what.query, {
       method: what.method,
       dispatcher: this.agent,
       headersTimeout: sendTimeoutMs,
