@@ -6,6 +6,7 @@
  *  2. Two quiet looks after a busy one the heap is collected, once: 289 → 205 MB in 0.2 s of processor time, which nobody waits for then.
  *  3. By the next quiet look V8's threads have freed the buffers, and what the C library's heap has free goes back to the system.
  */
+import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type Clock, returnFreeMemory, type Timer } from '#common';
@@ -73,6 +74,8 @@ export function watchIdleMemory(clock: Clock): IdleMemory {
     },
     collect: () => {
       dropAlignedMemory();
+      // Otherwise Node.js keeps the compile cache in memory until the process ends.
+      flushCompileCache();
       gc ??= findCollector();
       // Only this kind also gives back the pages of the young generation, which are most of it.
       gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });

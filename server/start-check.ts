@@ -54,10 +54,11 @@ export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): O
   );
 }
 
-export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<void> {
+/** Returns which services will run. */
+export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<Only> {
   keepFiles(folder);
   const cluster = findCluster(folder);
-  onlyOf(cluster, choice);
+  const only = onlyOf(cluster, choice);
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
   const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
@@ -70,6 +71,7 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
   const isChosen = place.portBase !== cluster?.portBase;
   for (const service of isChosen ? [...essential, ...optional] : essential)
     await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
+  return only;
 }
 
 async function refuseTaken(address: { readonly host: string; readonly port: number }) {

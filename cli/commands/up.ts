@@ -43,6 +43,10 @@ const memoryFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
 if (process.versions.v8.startsWith('13.6.'))
   memoryFlags.push('--external-memory-accounted-in-global-limit');
 
+/** Idle work slowly fills both halves of the young generation, so a storage-only cloud lets V8 shrink them; under load they grow. */
+const memoryFlagsFor = (only: Only): string[] =>
+  memoryFlags.filter((flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'));
+
 interface UpOptions extends DataOptions {
   readonly portBase?: number;
   readonly host?: string;
@@ -102,13 +106,13 @@ export function upCommand(): Command {
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         if (findRunning(folder) === undefined) {
           const { checkStart } = await import('#server/start-check');
-          await checkStart(folder, choice);
+          const only = await checkStart(folder, choice);
           if (options.foreground === true) {
             // Every room is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
             return runCloud(folder, choice, show);
           }
-          await startDetached(folder, options);
+          await startDetached(folder, options, only);
         } else {
           await waitUntilHealthy(folder);
           // A service that finds another one's cloud here has nothing to do, and has not failed.
@@ -147,7 +151,7 @@ function showing(options: UpOptions, wishes: Wishes) {
   };
 }
 
-async function startDetached(folder: DataFolder, options: UpOptions): Promise<void> {
+async function startDetached(folder: DataFolder, options: UpOptions, only: Only): Promise<void> {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
   const words = folder.path('log', 'start.log');
   // Why the last one ended by itself, if it did, stands there and nowhere else.
@@ -159,7 +163,7 @@ async function startDetached(folder: DataFolder, options: UpOptions): Promise<vo
   if (options.only !== undefined) args.push('--only', options.only);
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
   // Last, the operator's own: of two values of one flag the later counts.
-  const flags = [...memoryFlags, ...process.execArgv];
+  const flags = [...memoryFlagsFor(only), ...process.execArgv];
   const child = runDetached([...flags, process.argv[1] ?? '', ...args], output);
   fs.closeSync(output);
   await waitUntilHealthy(folder, child);
