@@ -4,7 +4,7 @@ import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
-import { benchStart, type StartBenchOptions } from './start-bench.ts';
+import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { renderRows } from './table.ts';
 import { type Dialect, dialects, parseTarget, type Target } from './target.ts';
 import {

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import aws4 from 'aws4';
 import { Failure, systemCodeOf } from '#common';
 import type { CloudInfo } from '#server/cloud-types';
-import { family, readProcesses } from './processes.ts';
+import { family, readProcesses } from '../processes.ts';
 
 export interface StartBenchOptions {
   readonly only: 'all' | 'storage';
@@ -17,7 +17,7 @@ export interface StartBenchOptions {
   readonly idle: number;
 }
 
-const launcher = join(import.meta.dirname, '../pileus');
+const launcher = join(import.meta.dirname, '../../pileus');
 const answerMsMax = 60_000;
 
 export async function benchStart(options: StartBenchOptions): Promise<string> {
