@@ -1,4 +1,6 @@
 /** Who is disabled, or whose token is revoked, is refused at every endpoint within a second. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
 import aws4 from 'aws4';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestCloud } from '../support/cloud.ts';
@@ -76,12 +78,14 @@ async function byToken({ token, projectId, id }: User): Promise<Record<string, n
   return answers;
 }
 
-async function byKey({ key }: User): Promise<number> {
+const byKey = async (user: User) => (await listBuckets(user)).status;
+
+function listBuckets({ key }: User): Promise<Response> {
   const { s3 } = cloud.info.endpoints;
   const { host } = new URL(s3);
   const request = { host, path: '/', service: 's3', region: 'RegionOne', headers: { host } };
   const { headers } = aws4.sign(request, key);
-  return (await fetch(s3, { headers: { ...headers } as Record<string, string> })).status;
+  return fetch(s3, { headers: { ...headers } as Record<string, string> });
 }
 
 const good = { swift: 204, image: 200, identity: 200 };
@@ -95,6 +99,23 @@ async function withinASecond<T>(ask: () => Promise<T>, wanted: T): Promise<void>
     answer = await ask();
   expect(answer).toEqual(wanted);
 }
+
+it('S3 and Swift answer 503 while their copy of identity is missing, and then go on', async () => {
+  const user = await newUser('dan');
+  const account = `${cloud.info.endpoints.swift}/AUTH_${user.projectId}`;
+  const listContainers = () => fetch(account, { headers: { 'x-auth-token': user.token } });
+  for (const ask of [() => listBuckets(user), listContainers]) {
+    fs.rmSync(join(cloud.data, 'state', 'identity.copy'));
+    const failures = new Set<string>();
+    const hasRecovered = async () => {
+      const { ok, status, headers } = await ask();
+      if (!ok) failures.add(`${status}, retry after ${headers.get('retry-after')}`);
+      return ok && failures.size > 0;
+    };
+    await expect.poll(hasRecovered).toBe(true);
+    expect([...failures]).toEqual(['503, retry after 1']);
+  }
+});
 
 describe('within a second', () => {
   it('a revoked token is refused at every endpoint, and no other', async () => {
