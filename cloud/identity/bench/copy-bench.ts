@@ -1,5 +1,5 @@
 /**
- * What the data plane's copy costs with USERS users, each with a project, a role and an S3 key. On SQLite.
+ * What the data plane's copy costs with USERS users, each with a project, a role and an S3 key. On SQLite; times are processor time.
  *
  *     node --expose-gc cloud/identity/bench/copy-bench.ts [USERS]
  */
@@ -13,13 +13,14 @@ import { startTestCloud, type TestCloud } from '../testing/cloud.ts';
 const users = Number(process.argv[2] ?? 10_000);
 const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-copy-bench-'));
 const path = join(folder, 'identity.copy');
-const settings = { passwordCostLog2: 1 };
+const settings = { passwordCostLog2: 4 };
 const keys: string[] = [];
 
 async function timed(work: () => unknown): Promise<number> {
-  const startMs = systemClock.monotonicMs();
+  const before = process.cpuUsage();
   await work();
-  return systemClock.monotonicMs() - startMs;
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1000;
 }
 
 async function changeMs({ identity }: TestCloud): Promise<string> {
