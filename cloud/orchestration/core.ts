@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache';
 import type { Operations } from '#cloud/operations';
 import { roomOf, type State } from '#cloud/state';
 import { type Clock, type Logger, type Random, randomUuid, type TaskPool } from '#common';
+import type { Hidden } from './jobs/mask.ts';
 import type { OrchestrationSettings } from './settings.ts';
 import type { Content } from './stacks/content.ts';
 import type { TemplateStore } from './stacks/fetched.ts';
@@ -132,6 +133,11 @@ export class StackCore {
   readonly defined = new LRUCache<string, Defined>({
     ...{ max: 1_000, maxSize: 16 * 2 ** 20 },
     sizeCalculation: ({ size }) => size,
+  });
+  /** The hidden parameters of revisions, by the same key. */
+  readonly hidden = new LRUCache<string, Hidden>({
+    ...{ max: 5_000, maxSize: 8 * 2 ** 20 },
+    sizeCalculation: (hidden) => JSON.stringify(hidden).length,
   });
   /** Stacks within resources are looked at as any other: the two would need each other to load. */
   readonly nestedStacks: NestedFactory;

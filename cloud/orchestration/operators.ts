@@ -45,7 +45,7 @@ export async function planned(
   return await withBudget(async () => {
     const { definition, content } = await preparedFor(view, wanted);
     const plan = await planChanges(view, definition, content, token);
-    return maskedChanges(plan, view.definition, definition);
+    return await maskedChanges(view, plan, content);
   });
 }
 

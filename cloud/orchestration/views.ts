@@ -67,7 +67,14 @@ export const stackDetail = (
   };
 };
 
-export async function outputOf(values: StackValues, output: OutputDefinition) {
+interface OutputView {
+  readonly output_key: string;
+  readonly description: string;
+  readonly output_value: Value;
+  readonly output_error?: string;
+}
+
+export async function outputOf(values: StackValues, output: OutputDefinition): Promise<OutputView> {
   const said = { output_key: output.name, description: output.description };
   try {
     return {
@@ -172,16 +179,8 @@ export const eventView = (
 });
 
 /** With `resources` in the registry, whether or not it says anything of them. */
-export const environmentView = (
-  environment: Environment,
-  hidden: ReadonlySet<string> = new Set(),
-) => ({
-  parameters: Object.fromEntries(
-    Object.entries(environment.parameters).map(([name, value]) => [
-      name,
-      hidden.has(name) ? '******' : value,
-    ]),
-  ),
+export const environmentView = (environment: Environment) => ({
+  parameters: environment.parameters,
   parameter_defaults: environment.parameter_defaults,
   resource_registry: { resources: {}, ...environment.resource_registry },
   event_sinks: environment.event_sinks,

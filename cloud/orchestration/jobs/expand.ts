@@ -81,7 +81,7 @@ export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansio
 }
 
 /** A mistake may be due to a value that is not known yet; if not, the nested stack fails with it. */
-function unlessWrong<T>(work: () => T): T | undefined {
+export function unlessWrong<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {

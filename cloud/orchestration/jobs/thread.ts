@@ -7,13 +7,14 @@ import { defineJob, interfacesJob, lineJob, weighJob } from './define.ts';
 import { doubtJob } from './doubt.ts';
 import { checkJob, evaluateJob, namedPropertiesJob } from './evaluate.ts';
 import type { Job } from './job.ts';
+import { hiddenJob, maskJob } from './mask.ts';
 import { exactJob, prepareJob } from './prepare.ts';
 import { packed, unpacked } from './transfer.ts';
 import { typeNamesJob, validateJob } from './validate.ts';
 
 const jobs: readonly Job<unknown, unknown>[] = [
   ...[exactJob, prepareJob, validateJob, typeNamesJob, doubtJob],
-  ...[defineJob, interfacesJob, lineJob, weighJob],
+  ...[defineJob, interfacesJob, lineJob, weighJob, hiddenJob, maskJob],
   ...[evaluateJob, checkJob, namedPropertiesJob, cloudConfigJob, fillJob],
 ];
 

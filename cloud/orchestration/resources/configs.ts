@@ -8,7 +8,14 @@ import { notFound } from '../failures.ts';
 import { projectOf } from '../stacks/find.ts';
 import type { ConfigRow } from '../tables.ts';
 import type { Value } from '../template/value.ts';
-import { configRow, configSummary, configView, findConfig } from '../things/configs.ts';
+import {
+  configForReader,
+  configRow,
+  configSummary,
+  configView,
+  findConfig,
+} from '../things/configs.ts';
+import { seesSecrets } from './screen.ts';
 
 const Body = Type.Object({
   name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
@@ -20,7 +27,6 @@ const Body = Type.Object({
 });
 
 export function configRoutes(core: StackCore): Route<StackCaller>[] {
-  const detail = (row: ConfigRow) => ({ software_config: configView(core, row) });
   const find = async (request: Request): Promise<ConfigRow> => {
     const id = parameter(request, 'config_id');
     const row = await findConfig(core, projectOf(request), id);
@@ -57,12 +63,15 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
           await checkQuota(core, tx, 'stack_config', row.project_id);
           await tx.insertInto('stack_config').values(row).execute();
         });
-        return { body: detail(row) };
+        return { body: { software_config: configView(core, row) } };
       },
     }),
     route({
       ...{ method: 'GET', path: '/software_configs/:config_id', policy: 'software_configs:show' },
-      handle: async (request) => ({ body: detail(await find(request)) }),
+      handle: async (request) => {
+        const view = configView(core, await find(request));
+        return { body: { software_config: seesSecrets(request) ? view : configForReader(view) } };
+      },
     }),
     route({
       ...{

@@ -8,8 +8,11 @@ import { numbered } from '../stacks/view.ts';
 import type { StackEventRow, StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
 import { directionOf, refuseUnknownFilters } from './query.ts';
+import { Screen } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
+
+const reason = ['resource_status_reason'] as const;
 
 /** Events are always in the order of their times. */
 const parameters = [
@@ -51,7 +54,9 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
           .executeTakeFirst();
         if (event === undefined)
           throw stackFailure('page-missing', { why: `No event ${id} found` });
-        return { body: { event: eventView(request, stack, event, {}) } };
+        const views = [eventView(request, stack, event, {})];
+        const [shown] = await new Screen(core, request, stack).rows(views, reason);
+        return { body: { event: shown } };
       },
     }),
   ];
@@ -100,10 +105,11 @@ async function list(core: StackCore, request: Request, resource: string | undefi
   const marker = query.get('marker');
   const from = marker === null ? 0 : found.findIndex(({ id }) => id === marker) + 1;
   const limit = countAsked(request, 'limit');
-  return found.slice(from, limit === undefined ? undefined : from + limit).map((event) => {
+  const views = found.slice(from, limit === undefined ? undefined : from + limit).map((event) => {
     const view = eventView(request, stacks.get(event.stack_id) ?? root, event);
     return depth === 0
       ? view
       : { ...view, links: [...view.links, linkTo(request, stackPath(root), 'root_stack')] };
   });
+  return await new Screen(core, request, root).rows(views, reason);
 }

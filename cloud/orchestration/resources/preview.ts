@@ -2,12 +2,16 @@
 import type { Route } from '#cloud/api';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
+import type { Prepared } from '../jobs/prepare.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
+import { masked, maskedFields } from '../stacks/masked.ts';
 import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { hiddenIn } from '../stacks/secrets.ts';
 import { validateStack } from '../stacks/validate.ts';
 import type { StackRow } from '../tables.ts';
+import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>
@@ -35,11 +39,27 @@ async function preview(core: StackCore, request: Request<StackRequest>) {
   };
   const prepared = await prepareStack(core, stack, body, { kind: 'preview' });
   await validateStack(core, caller.token, prepared);
-  const { definition, resources } = prepared;
+  const { definition } = prepared;
+  const resources = await withoutHidden(core, stack, prepared);
   const {
     stack_status: _,
     stack_status_reason: _reason,
     ...detail
   } = stackDetail(request, { stack, definition });
   return { body: { stack: { ...detail, resources } } };
+}
+
+/** A nested stack is the list of its resources. */
+async function withoutHidden(core: StackCore, stack: StackRow, { content, resources }: Prepared) {
+  const { texts: secrets } = await hiddenIn(core, stack, content);
+  const leavesOf = (one: Value): ValueMap[] =>
+    isList(one) ? one.flatMap(leavesOf) : isMap(one) ? [one] : [];
+  const mask = (values: readonly Value[]) =>
+    masked({ core, stack }, { secrets, masksCredentials: false }, values);
+  const shown = (
+    await maskedFields(mask, leavesOf(resources), ['properties', 'metadata'])
+  ).reverse();
+  const rebuilt = (one: Value): Value =>
+    isList(one) ? one.map(rebuilt) : isMap(one) ? (shown.pop() ?? null) : one;
+  return resources.map(rebuilt);
 }

@@ -22,7 +22,8 @@ import { statusOf } from '../stacks/status.ts';
 import { numbered } from '../stacks/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { authorOf } from '../things/rights.ts';
-import { environmentView, timeOf } from '../views.ts';
+import { timeOf } from '../views.ts';
+import { Screen } from './screen.ts';
 import { reviseFor } from './stack.ts';
 
 const own = '/stacks/:stack_name/:stack_id/snapshots';
@@ -46,7 +47,8 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         const stack = await stackOf(core, request);
         const rows = await snapshotsOf(core, stack.id);
         const snapshots = [];
-        for (const row of rows) snapshots.push(forAnswer(core, await viewOf(core, stack, row)));
+        for (const row of rows)
+          snapshots.push(forAnswer(core, await viewOf(core, request, stack, row)));
         return { body: { snapshots } };
       },
     }),
@@ -56,14 +58,14 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         const stack = await liveStackOf(core, request);
         const row = await take(core, request, stack, request.body?.name ?? null);
         // Bare, unlike that of every other answer: clients print its fields.
-        return { body: await viewOf(core, stack, row) };
+        return { body: await viewOf(core, request, stack, row) };
       },
     }),
     route({
       ...{ method: 'GET', path: one, policy: 'stacks:show_snapshot' },
       handle: async (request) => {
         const { stack, row } = await find(core, request);
-        return { body: { snapshot: await viewOf(core, stack, row) } };
+        return { body: { snapshot: await viewOf(core, request, stack, row) } };
       },
     }),
     route({
@@ -150,22 +152,27 @@ async function restore(core: StackCore, request: Request): Promise<void> {
   }));
 }
 
-async function viewOf(core: StackCore, stack: StackRow, row: SnapshotRow) {
+async function viewOf(core: StackCore, request: Request, stack: StackRow, row: SnapshotRow) {
   const { content, resources } = openSnapshot(core, row);
-  const { template } = await definedAsStored({ core, stack }, content);
-  const hidden = [...template.parameters.values()].filter((parameter_) => parameter_.hidden);
+  const definition = await definedAsStored({ core, stack }, content);
+  const screen = new Screen(core, request, stack, content);
   const all = Object.entries(resources).map(([name, { type, physicalId, kept }]) => [
     name,
     { name, type, resource_id: physicalId, resource_data: kept },
   ]);
   return {
-    ...{ id: row.id, name: row.name, status: row.status, status_reason: row.reason },
+    ...{
+      id: row.id,
+      name: row.name,
+      status: row.status,
+      status_reason: await screen.shown(row.reason),
+    },
     creation_time: timeOf(row.created_at_us),
     data: {
       ...{ id: stack.id, name: stack.name, action: 'SNAPSHOT', status: row.status },
-      template: template.data,
-      environment: environmentView(content.environment, new Set(hidden.map(({ name }) => name))),
-      files: content.files,
+      template: await screen.input(definition.template.data),
+      environment: await screen.environment(content.environment, definition),
+      files: await screen.shown(content.files),
       resources: Object.fromEntries(all),
       ...{ project_id: stack.project_id, stack_user_project_id: stack.project_id },
     },

@@ -12,7 +12,7 @@ import {
   type StackCaller,
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { deploymentsShown, isSetUp } from '../deployments/guests.ts';
+import { configsFor, deploymentsShown, isSetUp } from '../deployments/guests.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
 import { forAnswer } from '../jobs/compute.ts';
 import { currentOf, usersOf } from '../plan/order.ts';
@@ -25,15 +25,24 @@ import { statusOf } from '../stacks/status.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { isMap, type Value, type ValueMap } from '../template/value.ts';
+import { configForReader } from '../things/configs.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
-import { allOf, StackValues } from '../things/values.ts';
+import { allOf, type StackValues } from '../things/values.ts';
 import { awaitedView, resourceView } from '../views.ts';
 import { refuseUnknownFilters } from './query.ts';
+import { Screen, seesSecrets } from './screen.ts';
 
 const declare = routesFor<StackCaller>();
 const details = Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]);
 
 const own = '/stacks/:stack_name/:stack_id/resources';
+
+const withValues = ['attributes', 'resource_status_reason'] as const;
+
+interface Asker {
+  readonly request: Request;
+  readonly screen: Screen;
+}
 
 export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
   return [
@@ -42,8 +51,11 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       handle: async (request) => {
         const view = await viewFor(core, request);
         const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
-        const resources = (await listed(request, view, depth)).filter(filterOf(request.query));
-        return { body: { resources } };
+        const screen = new Screen(core, request, view.stack);
+        const found = (await listed({ request, screen }, view, depth)).filter(
+          filterOf(request.query),
+        );
+        return { body: { resources: await screen.rows(found, withValues) } };
       },
     }),
     route({
@@ -88,16 +100,17 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
   ];
 }
 
-/** Of a server that is set up by deployments with these, and with where answers go for those who may signal. */
+/** Of a server that is set up by deployments with these, and with where answers go for those who may see secrets. */
 async function metadataFor(core: StackCore, request: Request): Promise<Value> {
   const { view, thing } = await thingOf(core, request);
   const { metadata } = thing.state;
-  if (!isSetUp(thing) || thing.row.physical_id === null || !isMap(metadata)) return metadata;
+  const shown = await new Screen(core, request, view.stack).stored(metadata);
+  if (!isSetUp(thing) || thing.row.physical_id === null || !isMap(shown)) return shown;
   const guest = { serverId: thing.row.physical_id, projectId: view.stack.project_id };
-  const addressOf = request.may('resource:signal', { project_id: view.stack.project_id })
-    ? signalAddresses(core)
-    : async () => undefined;
-  return { ...metadata, deployments: await deploymentsShown(core, guest, addressOf) };
+  const deployments = seesSecrets(request)
+    ? await deploymentsShown(core, guest, signalAddresses(core))
+    : (await configsFor(core, guest)).map((one) => configForReader(one.view));
+  return { ...shown, deployments };
 }
 
 async function thingOf(
@@ -136,18 +149,19 @@ function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) 
 
 /** With those of the stacks within, as deep as is asked for. */
 async function listed(
-  request: Request,
+  asker: Asker,
   view: StackView,
   depth: number,
 ): Promise<ReturnType<typeof resourceView>[]> {
+  const { request } = asker;
   const { core, stack } = view;
   const all = [];
   const waiting = notBegun(view);
   const requiredBy = usersIn(view, waiting);
-  const withDetail = isAsked(request, 'with_detail');
+  const values = isAsked(request, 'with_detail') ? await asker.screen.values(view) : undefined;
   for (const thing of currentOf(view.things).values()) {
     const nested = await findStack(core, thing.id);
-    const detail = withDetail ? forAnswer(core, await attributesOf(request, view, thing)) : {};
+    const detail = values && forAnswer(core, await attributesOf(request, { view, values }, thing));
     all.push(
       resourceView(request, stack, thing, {
         nested,
@@ -156,7 +170,7 @@ async function listed(
       }),
     );
     if (nested !== undefined && depth > 0)
-      all.push(...(await listed(request, await viewOf(core, nested), depth - 1)));
+      all.push(...(await listed(asker, await viewOf(core, nested), depth - 1)));
   }
   const later = waiting.map((one) => awaitedView(request, stack, one, requiredBy(one.name)));
   return [...all, ...later];
@@ -183,8 +197,12 @@ function filterOf(query: URLSearchParams) {
   };
 }
 
-async function attributesOf(request: Request, view: StackView, thing: ThingRecord) {
-  const { type, thing: live } = new StackValues(view, callerOf(request).token).liveOf(thing.name);
+async function attributesOf(
+  request: Request,
+  { view, values }: { readonly view: StackView; readonly values: StackValues },
+  thing: ThingRecord,
+) {
+  const { type, thing: live } = values.liveOf(thing.name);
   const more: Record<string, Value> = {};
   for (const name of request.query.getAll('with_attr'))
     more[name] = (await type.attribute?.(live, name, [])) ?? null;
@@ -197,12 +215,14 @@ async function attributesOf(request: Request, view: StackView, thing: ThingRecor
 
 async function detailed(request: Request, view: StackView, thing: ThingRecord) {
   const nested = await findStack(view.core, thing.id);
+  const screen = new Screen(view.core, request, view.stack);
   const parts = {
     nested,
     requiredBy: usersIn(view, notBegun(view))(thing.name),
-    ...(await attributesOf(request, view, thing)),
+    ...(await attributesOf(request, { view, values: await screen.values(view) }, thing)),
   };
-  return resourceView(request, view.stack, thing, parts);
+  const [shown] = await screen.rows([resourceView(request, view.stack, thing, parts)], withValues);
+  return shown;
 }
 
 async function signal(core: StackCore, request: Request<Readonly<Record<string, unknown>> | null>) {

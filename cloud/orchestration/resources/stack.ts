@@ -15,11 +15,12 @@ import { maskedChanges } from '../stacks/masked.ts';
 import { type PlannedChange, planChanges } from '../stacks/plan.ts';
 import { StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
 import { refuseImmutable, validateStack } from '../stacks/validate.ts';
-import { numbered, viewOf, type WantedStack } from '../stacks/view.ts';
+import { numbered, type StackView, viewOf, type WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
+import type { OutputDefinition } from '../template/definition.ts';
 import { authorOf, tokenFor } from '../things/rights.ts';
-import { StackValues } from '../things/values.ts';
-import { environmentView, outputOf, stackDetail } from '../views.ts';
+import { outputOf } from '../views.ts';
+import { Screen } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 
@@ -42,7 +43,7 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
           method === 'PATCH',
         );
         const changes = await planChanges(view, definition, content, token);
-        const shown = maskedChanges(changes, view.definition, definition);
+        const shown = await maskedChanges(view, changes, content);
         return { body: { resource_changes: byEffect(view.stack, shown) } };
       },
     });
@@ -70,18 +71,22 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
 
 async function show(core: StackCore, request: Request) {
   const wanted = await wantedFor(core, request);
-  const detail = stackDetail(request, wanted);
+  const screen = new Screen(core, request, wanted.stack);
+  const detail = await screen.detail(wanted);
   if (
     wanted.stack.deleted_at_us !== null ||
     (request.query.has('resolve_outputs') && !isAsked(request, 'resolve_outputs'))
   )
     return { body: { stack: detail } };
   const view = await viewOf(core, wanted.stack);
-  const values = new StackValues(view, callerOf(request).token);
-  const outputs = await Promise.all(
-    [...view.definition.outputs.values()].map((one) => outputOf(values, one)),
-  );
+  const outputs = await outputsOf(screen, view, [...view.definition.outputs.values()]);
   return { body: { stack: { ...detail, outputs } } };
+}
+
+async function outputsOf(screen: Screen, view: StackView, outputs: readonly OutputDefinition[]) {
+  const values = await screen.values(view);
+  const found = await Promise.all(outputs.map((one) => outputOf(values, one)));
+  return await screen.rows(found, ['output_value', 'output_error']);
 }
 
 /** A change as a request wants it, looked over. */
@@ -190,20 +195,20 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 }
 
 function partRoutes(core: StackCore): Route<StackCaller>[] {
-  const part = (name: string, read: (wanted: WantedStack) => unknown) =>
+  const part = (name: string, read: (screen: Screen, wanted: WantedStack) => Promise<unknown>) =>
     route({
       ...{ method: 'GET', path: `${own}/${name}`, policy: `stacks:${name}` },
-      handle: async (request) => ({ body: read(await wantedFor(core, request)) }),
+      handle: async (request) => {
+        const wanted = await wantedFor(core, request);
+        return { body: await read(new Screen(core, request, wanted.stack), wanted) };
+      },
     });
   return [
-    part('template', ({ definition }) => definition.template.data),
-    part('files', ({ content }) => content.files),
-    part('environment', ({ content, definition }) => {
-      const hidden = [...definition.template.parameters.values()]
-        .filter((one) => one.hidden)
-        .map((one) => one.name);
-      return environmentView(content.environment, new Set(hidden));
-    }),
+    part('template', (screen, { definition }) => screen.input(definition.template.data)),
+    part('files', (screen, { content }) => screen.shown(content.files)),
+    part('environment', (screen, { content, definition }) =>
+      screen.environment(content.environment, definition),
+    ),
   ];
 }
 
@@ -227,9 +232,8 @@ function outputRoutes(core: StackCore): Route<StackCaller>[] {
         const key = parameter(request, 'output_key');
         const output = view.definition.outputs.get(key);
         if (output === undefined) throw notFound('Stack output', key);
-        return {
-          body: { output: await outputOf(new StackValues(view, callerOf(request).token), output) },
-        };
+        const [shown] = await outputsOf(new Screen(core, request, view.stack), view, [output]);
+        return { body: { output: shown } };
       },
     }),
   ];

@@ -1,5 +1,6 @@
 /** Stacks of a project: listed, created, previewed, and found by their names. */
 
+import { setImmediate } from 'node:timers/promises';
 import type { Route } from '#cloud/api';
 import {
   callerOf,
@@ -22,9 +23,10 @@ import { reasonOf, statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
 import { numbered, wantedOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
-import { linkTo, stackDetail, stackPath, stackSummary } from '../views.ts';
+import { linkTo, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
 import { directionOf, refuseUnknownFilters } from './query.ts';
+import { Screen } from './screen.ts';
 
 const pageMax = 1_000;
 
@@ -44,7 +46,9 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
         const rows = await select(core, request, false);
         const stacks = [];
         for (const row of rows.slice(0, 100))
-          stacks.push(forAnswer(core, stackDetail(request, await wantedOf(core, row))));
+          stacks.push(
+            forAnswer(core, await new Screen(core, request, row).detail(await wantedOf(core, row))),
+          );
         return { body: { stacks } };
       },
     }),
@@ -73,9 +77,15 @@ async function list(core: StackCore, request: Request) {
   const next = new URLSearchParams(request.query);
   next.set('marker', last?.id ?? '');
   const path = request.url.split('?', 1)[0] ?? '';
+  const stacks = [];
+  for (const row of page) {
+    stacks.push(await new Screen(core, request, row).summary(stackSummary(request, row, isAdmin)));
+    // Masking a reason may have read the stack's templates.
+    if (row.failure !== null || row.cause !== null) await setImmediate();
+  }
   return {
     body: {
-      stacks: page.map((row) => stackSummary(request, row, isAdmin)),
+      stacks,
       ...(limit && page.length === limit
         ? { links: [linkTo(request, `${path}?${next}`, 'next')] }
         : {}),

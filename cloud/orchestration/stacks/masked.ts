@@ -1,50 +1,51 @@
-/** Values for people to read: what hidden parameters gave them is not repeated. */
-import type { StackDefinition } from '../template/definition.ts';
-import { isList, isMap, textOf, type Value } from '../template/value.ts';
+/** Values of a stack without its secrets: parts of answers, and plans. */
+import { compute, type Owner } from '../jobs/compute.ts';
+import { maskJob } from '../jobs/mask.ts';
+import type { Masking } from '../template/mask.ts';
+import type { Value } from '../template/value.ts';
+import type { Content } from './content.ts';
 import type { PlannedChange } from './plan.ts';
+import { secretsOf } from './secrets.ts';
+import type { StackView } from './view.ts';
 
-const mask = '******';
-
-/** Short ones would hide half of the text, and are no secrets anyway. */
-const charactersMin = 3;
-
-function maskerOf(...definitions: readonly StackDefinition[]): (value: Value) => Value {
-  const secrets = definitions
-    .flatMap(({ template, parameters }) =>
-      [...template.parameters.values()].flatMap(({ name, hidden }) =>
-        hidden ? textsOf(parameters.get(name) ?? null) : [],
-      ),
-    )
-    .filter((text) => text.length >= charactersMin)
-    .sort((one, other) => other.length - one.length);
-  const masked = (value: Value): Value => {
-    if (isList(value)) return value.map(masked);
-    if (isMap(value))
-      return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, masked(one)]));
-    if (typeof value === 'string')
-      return secrets.reduce((text, secret) => text.replaceAll(secret, mask), value);
-    return secrets.includes(textOf(value)) ? mask : value;
-  };
-  return masked;
+/** The result has the shape of `value`, except that a number may have become the mask. */
+export async function masked<T extends Value>(
+  owner: Owner,
+  { secrets, masksCredentials }: Masking,
+  value: T,
+): Promise<T> {
+  if (secrets.length === 0 && !masksCredentials) return value;
+  return (await compute(owner, maskJob, { secrets, masksCredentials, value }, 'stored')) as T;
 }
 
-/** A plan as people may read it. */
-export function maskedChanges(
+/** Only these fields of each row: ids, names and statuses stay as they are, whatever a secret happens to be. */
+export async function maskedFields<T extends object>(
+  mask: (values: readonly Value[]) => Promise<readonly Value[]>,
+  rows: readonly T[],
+  fields: readonly (keyof T)[],
+): Promise<T[]> {
+  const places = rows.flatMap((row, at) =>
+    fields.flatMap((field) => (row[field] === undefined ? [] : [{ at, field }])),
+  );
+  const values = await mask(places.map(({ at, field }) => rows[at]?.[field] as Value));
+  const copies = rows.map((row) => ({ ...row }));
+  for (const [index, { at, field }] of places.entries())
+    Object.assign(copies[at] ?? {}, { [field]: values[index] });
+  return copies;
+}
+
+/** A plan without the values of hidden parameters, neither the present nor the `planned` ones. */
+export async function maskedChanges(
+  view: StackView,
   plan: readonly PlannedChange[],
-  ...definitions: readonly StackDefinition[]
-): PlannedChange[] {
-  const masked = maskerOf(...definitions);
-  return plan.map((change) => ({
+  planned: Content,
+): Promise<PlannedChange[]> {
+  const secrets = await secretsOf(view.core, view.stack, { which: 'hidden', also: planned });
+  const mask = (values: readonly Value[]) => masked(view, secrets, values);
+  const all = plan.flatMap(({ changes }) => changes);
+  const properties = (await maskedFields(mask, all, ['before', 'after'])).reverse();
+  return (await maskedFields(mask, plan, ['refusal'])).map((change) => ({
     ...change,
-    refusal: change.refusal && textOf(masked(change.refusal)),
-    changes: change.changes.map((one) => ({
-      ...{ ...one, before: masked(one.before) },
-      after: one.after === undefined ? undefined : masked(one.after),
-    })),
+    changes: change.changes.flatMap(() => properties.pop() ?? []),
   }));
-}
-
-function textsOf(value: Value): string[] {
-  if (isList(value)) return value.flatMap(textsOf);
-  return isMap(value) ? Object.values(value).flatMap(textsOf) : [textOf(value)];
 }

@@ -52,7 +52,7 @@ export async function checkNamedResources(
   lookups: Lookups,
   ask: Ask,
 ): Promise<void> {
-  for (const { name, constraints } of template.parameters.values())
+  for (const { name, constraints, hidden } of template.parameters.values())
     for (const { custom_constraint: named = '' } of constraints) {
       const value = parameters.get(name) ?? '';
       const listing = template.edition === 1 ? undefined : listings.get(named);
@@ -65,11 +65,10 @@ export async function checkNamedResources(
         }
       } catch (error) {
         if (!isFailure(error, 'invalid')) throw error;
-        throw problem(
-          `Parameter '${name}' is invalid: Error validating value '${textOf(value)}': ${messageOf(error)}`,
-          undefined,
-          [],
-        );
+        const why = hidden
+          ? `its value names no ${named}`
+          : `Error validating value '${textOf(value)}': ${messageOf(error)}`;
+        throw problem(`Parameter '${name}' is invalid: ${why}`, undefined, []);
       }
     }
 }

@@ -5,6 +5,7 @@ import { checkFormat } from './custom-constraints.ts';
 import type { Edition } from './edition.ts';
 import { partsOf } from './functions/text.ts';
 import { parseJson, withPlainNumbers } from './json.ts';
+import { mask } from './mask.ts';
 import { spend, spendOn } from './meter.ts';
 import { isLimit, placed, problem } from './problem.ts';
 import {
@@ -151,7 +152,7 @@ function typed({ type, constraints }: Parameter, value: Value, edition: Edition)
   return found;
 }
 
-function converted(type: ParameterType, value: Value): Value {
+export function converted(type: ParameterType, value: Value): Value {
   switch (type) {
     case 'string':
       return textOf(value);
@@ -210,7 +211,7 @@ export function asBoolean(value: Value): boolean {
 
 /** As clients read it: text, and nothing of what is hidden. */
 export function shownParameter(parameter: Parameter, value: Value): string {
-  if (parameter.hidden) return '******';
+  if (parameter.hidden) return mask;
   if (parameter.type === 'comma_delimited_list' && isList(value))
     return value.map(textOf).join(',');
   return parameter.type === 'json' ? jsonOf(value) : textOf(value);

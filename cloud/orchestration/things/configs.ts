@@ -2,6 +2,8 @@
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
+import { blanked, mask } from '../template/mask.ts';
+import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Config, Configs } from '../types/type.ts';
 import { timeOf } from '../views.ts';
 
@@ -68,6 +70,19 @@ export const configRow = (
 export function configView(core: Pick<StackCore, 'sealer'>, row: ConfigRow) {
   const { config, inputs, outputs, options } = openConfig(core, row);
   return { ...configSummary(row), config, inputs, outputs, options };
+}
+
+/** A reader gets no script and no value, just as the compute service shows readers no user data. */
+export function configForReader(view: ReturnType<typeof configView>) {
+  const { config, inputs, options } = view;
+  const withoutValue = (input: Value) =>
+    isMap(input)
+      ? { ...(blanked(input) as ValueMap), name: input.name ?? null, type: input.type ?? null }
+      : mask;
+  return {
+    ...{ ...view, config: blanked(config), options: blanked(options) },
+    inputs: isList(inputs) ? inputs.map(withoutValue) : [],
+  };
 }
 
 export const configSummary = ({

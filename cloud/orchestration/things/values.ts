@@ -16,7 +16,7 @@ import { authorOf, tokenFor } from './rights.ts';
 import type { ThingRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
-interface Live {
+export interface Live {
   readonly thing: LiveThing;
   readonly type: ResourceType;
 }
@@ -92,7 +92,7 @@ export class StackValues {
     return known;
   }
 
-  private newLive(name: string): Live {
+  protected newLive(name: string): Live {
     const record = this.current.get(name);
     if (record === undefined) throw new Unknown(`The resource ${name}`);
     const around = {

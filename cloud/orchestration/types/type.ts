@@ -220,6 +220,14 @@ export interface HeldData {
   overwritten?(before: ValueMap, after: ValueMap, changed: readonly string[]): string | undefined;
 }
 
+/** What readers do not get of a resource. */
+export interface SecretParts {
+  attribute?(name: string): boolean;
+  readonly reference?: true;
+  /** The key of a generated secret in its data, which is then masked wherever a template has put it. */
+  readonly data?: string;
+}
+
 export interface ResourceType {
   readonly name: string;
   readonly properties: Schema;
@@ -227,6 +235,10 @@ export interface ResourceType {
   readonly holds?: HeldData;
   /** Attributes, each with a sentence. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** Required of every type that gives out a secret without asking a service, which would check the caller's token. */
+  readonly secret?: SecretParts;
+  /** Its attributes repeat its properties, into which a template may have put a secret. */
+  readonly showsProperties?: true;
   readonly create: Act;
   /** Changes in place what `before` and `properties` differ in. */
   readonly update?: Act;

@@ -26,6 +26,7 @@ import type { StackRow, StackTables } from '../tables.ts';
 import { tokenFor } from '../things/rights.ts';
 import { actAll } from './act.ts';
 import { decide } from './decide.ts';
+import { maskedDecision, withMaskedFailures } from './reasons.ts';
 import { fail, record } from './record.ts';
 
 const input = Type.Object({ stackId: Type.String() });
@@ -87,9 +88,9 @@ async function advance(
   const stack = await findStack(core, stackId);
   if (stack === undefined || isAtRest(stack)) return undefined;
   const view = await viewOf(core, stack);
-  const acted = await actAll(view);
+  const acted = await withMaskedFailures(view, await actAll(view));
   const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
-  const decision = await withBudget(() => decide({ ...view, things }));
+  const decision = await maskedDecision(view, await withBudget(() => decide({ ...view, things })));
   const commit: StepResult['commit'] = (untyped) =>
     record(view, acted, decision, roomOf<StackTables>(untyped));
   // Nobody would find them after that.

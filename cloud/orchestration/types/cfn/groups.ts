@@ -194,6 +194,7 @@ export const awsScalingPolicy: ResourceType = {
     ScalingAdjustment: integer({ ...needed, ...inPlace }),
   },
   attributes: { AlarmUrl: 'The URL that an alarm signals.' },
+  secret: { attribute: () => true, reference: true },
   refuses: ({ AdjustmentType: type, MinAdjustmentStep: step }) =>
     step !== undefined && type !== 'PercentChangeInCapacity'
       ? 'MinAdjustmentStep property should only be specified for AdjustmentType with value PercentChangeInCapacity.'

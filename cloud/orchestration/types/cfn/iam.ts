@@ -33,6 +33,7 @@ export const iamAccessKey: ResourceType = {
     SecretAccessKey: 'Keypair secret key.',
     UserName: 'Username associated with the AccessKey.',
   },
+  secret: { attribute: (name) => name !== 'UserName', data: 'secret' },
   create: async (thing) =>
     done({
       physicalId: hexOf(thing, 'access-key'),

@@ -17,6 +17,7 @@ const plainly = (details: Value): Value =>
 
 const handle = (name: string): ResourceType => ({
   ...{ name, properties: {}, attributes: {} },
+  secret: { reference: true },
   create: waitConditionHandle.create,
   remove: waitConditionHandle.remove,
   reference: (thing) => thing.signalling().guestUrl,

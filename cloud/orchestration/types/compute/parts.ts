@@ -64,6 +64,7 @@ export const keyPair: ResourceType = {
     return done();
   },
   show: pairOf,
+  secret: { attribute: (name) => name === 'private_key', data: 'private_key' },
   attribute: async (thing, name) =>
     name === 'private_key'
       ? (at(thing.data, 'private_key') ?? '')

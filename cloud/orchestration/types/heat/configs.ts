@@ -34,6 +34,7 @@ function configType(
   return {
     ...declared,
     attributes: { config: 'The config value of the software config.' },
+    secret: { attribute: () => true },
     create: async (thing) => {
       const { properties } = thing;
       await thing.configs.ensure({

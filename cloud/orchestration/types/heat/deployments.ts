@@ -157,6 +157,7 @@ function deploymentType(
   return {
     ...{ name, attributes, anyAttribute: true, adopts: false, isDeployment: true },
     properties: { ...properties, server: text(needed) },
+    secret: { attribute: (attribute) => attribute !== 'deploy_status_code' },
     create: (thing) => deploy(thing, 'CREATE', filled),
     update: (thing) => deploy(thing, 'UPDATE', filled),
     renews: isOtherInput,

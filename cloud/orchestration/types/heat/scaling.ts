@@ -227,6 +227,7 @@ export const scalingPolicy: ResourceType = {
     alarm_url: 'A signed url to handle the alarm.',
     signal_url: 'A url to handle the alarm using native API.',
   },
+  secret: { attribute: (name) => name !== 'signal_url' },
   refuses: ({ adjustment_type: type, min_adjustment_step: step, ...rest }) =>
     step !== undefined && type !== 'percent_change_in_capacity'
       ? 'min_adjustment_step property should only be specified for adjustment_type with value percent_change_in_capacity.'

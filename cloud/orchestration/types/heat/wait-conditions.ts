@@ -27,6 +27,7 @@ export const waitConditionHandle: ResourceType = {
       'JSON serialized map that includes the endpoint, token and/or other attributes the client must use for signalling this handle.',
     token: 'Token for stack-user which can be used for signalling handle.',
   },
+  secret: { attribute: (name) => name !== 'endpoint' },
   create: async (thing) => done({ physicalId: thing.physicalName, data: { signals: {} } }),
   remove: async () => done(),
   reference: (thing) => thing.id,

@@ -29,6 +29,7 @@ export const swiftSignalHandle: ResourceType = {
     endpoint: 'The temporary URL that takes signals by PUT.',
     token: 'Empty: a temporary URL needs no token.',
   },
+  secret: { attribute: (name) => name !== 'token', reference: true },
   adopts: false,
   create: async (thing) => {
     const container = `signals-${thing.id}`;

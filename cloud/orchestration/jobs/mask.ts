@@ -1,0 +1,65 @@
+/** Jobs that find the values of hidden parameters, and mask secrets. */
+import type { Content } from '../stacks/content.ts';
+import { type Masking, maskerOf, textsIn } from '../template/mask.ts';
+import { spendOn, spendScan } from '../template/meter.ts';
+import { converted, type Parameter } from '../template/parameters.ts';
+import { readInterface } from '../template/template.ts';
+import { at, type Value } from '../template/value.ts';
+import { unlessWrong } from './expand.ts';
+import type { Job } from './job.ts';
+
+export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
+  name: 'mask',
+  run: ({ value, ...masking }) => maskerOf(masking)(value),
+};
+
+export interface Hidden {
+  /** Of the hidden parameters, in the template and in its files. */
+  readonly names: readonly string[];
+  /** Their values and defaults. */
+  readonly texts: readonly string[];
+  /** A template has a function that turns a secret into text that does not resemble it. */
+  readonly transforms: boolean;
+  /** A template may read a payload from the key manager, which the stack does not know. */
+  readonly readsPayloads: boolean;
+}
+
+type Source = Pick<Content, 'template' | 'environment' | 'files'>;
+
+export const hiddenJob: Job<Source, Hidden> = { name: 'hidden', run: hiddenIn };
+
+function hiddenIn({ template, environment, files }: Source): Hidden {
+  const ownText = typeof template === 'string' ? template : JSON.stringify(spendOn(template));
+  const sources = [ownText, ...Object.values(files)];
+  const own = hiddenOf(template, ownText);
+  const all = [...own, ...Object.values(files).flatMap((text) => hiddenOf(text, text))];
+  const values = [
+    ...own.map((one) => [one, at(environment.parameters, one.name)] as const),
+    ...all.map((one) => [one, at(environment.parameter_defaults, one.name)] as const),
+    ...all.map((one) => [one, one.default] as const),
+  ];
+  return {
+    names: all.map(({ name }) => name),
+    texts: [...new Set(values.flatMap(([parameter, value]) => textsOf(parameter, value)))],
+    transforms: sources.some((text) => mentions(text, /\b(?:yaql|str_split|digest|Fn::Split)\b/)),
+    readsPayloads: sources.some((text) => mentions(text, /decrypted_payload|Barbican::Order/)),
+  };
+}
+
+function mentions(text: string, words: RegExp): boolean {
+  spendScan(text.length);
+  return words.test(text);
+}
+
+/** Most files are not templates, and most templates hide nothing: those are not parsed. */
+function hiddenOf(template: Value, text: string): Parameter[] {
+  if (!mentions(text, /hidden|NoEcho/)) return [];
+  const declared = unlessWrong(() => [...readInterface(template).parameters.values()]) ?? [];
+  return declared.filter(({ hidden }) => hidden);
+}
+
+/** As it was given, and in the parameter's type: JSON and lists may be given as one string. */
+function textsOf({ type }: Parameter, given: Value | undefined): string[] {
+  if (given === undefined || given === null || type === 'boolean') return [];
+  return textsIn(spendOn([given, unlessWrong(() => converted(type, given)) ?? null]));
+}

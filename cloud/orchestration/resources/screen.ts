@@ -1,0 +1,123 @@
+/**
+ * What a caller sees of a stack's secrets.
+ *
+ * | | Parameters, environment, a nested stack's template | Outputs, attributes, metadata, reasons, template and files |
+ * |---|---|---|
+ * | who may export the stack | without hidden values | whole |
+ * | a reader | without any secret | without any secret |
+ */
+import { callerOf, type Request } from '../caller.ts';
+import type { StackCore } from '../core.ts';
+import { readingToken } from '../stacks/authors.ts';
+import type { Content } from '../stacks/content.ts';
+import { projectOf } from '../stacks/find.ts';
+import { masked, maskedFields } from '../stacks/masked.ts';
+import { type Secrets, secretsOf } from '../stacks/secrets.ts';
+import type { StackView, WantedStack } from '../stacks/view.ts';
+import type { StackRow } from '../tables.ts';
+import type { StackDefinition } from '../template/definition.ts';
+import type { Environment } from '../template/environment.ts';
+import { blanked, mask } from '../template/mask.ts';
+import type { Value, ValueMap } from '../template/value.ts';
+import { ReaderValues } from '../things/reader-values.ts';
+import { StackValues } from '../things/values.ts';
+import { environmentView, stackDetail } from '../views.ts';
+
+/** An export holds every secret of a stack, so nothing is gained by keeping one from those who may ask for it. */
+export const seesSecrets = (request: Request): boolean =>
+  request.may('stacks:export', { project_id: projectOf(request) });
+
+export class Screen {
+  readonly core: StackCore;
+  readonly stack: StackRow;
+  private readonly request: Request;
+  private readonly snapshot: Content | undefined;
+  private readonly isReader: boolean;
+  private known: Promise<Secrets> | undefined;
+
+  constructor(core: StackCore, request: Request, stack: StackRow, snapshot?: Content) {
+    this.core = core;
+    this.stack = stack;
+    this.request = request;
+    this.snapshot = snapshot;
+    this.isReader = !seesSecrets(request);
+  }
+
+  private secrets(): Promise<Secrets> {
+    const which = this.isReader ? 'all' : 'hidden';
+    this.known ??= secretsOf(this.core, this.stack, { which, also: this.snapshot });
+    return this.known;
+  }
+
+  private async isOpaque(): Promise<boolean> {
+    return this.isReader && (await this.secrets()).isOpaque;
+  }
+
+  /** Evaluates outputs and attributes for the caller. Pass what it returns through `shown` or `rows`. */
+  async values(view: StackView): Promise<StackValues> {
+    let token: Promise<string> | undefined;
+    const tokenOf = () => {
+      token ??= readingToken(this.core, callerOf(this.request), view);
+      return token;
+    };
+    return this.isReader
+      ? new ReaderValues(view, tokenOf, await this.isOpaque())
+      : new StackValues(view, tokenOf);
+  }
+
+  async shown<T extends Value>(value: T): Promise<T> {
+    return this.isReader ? await masked(this, await this.secrets(), value) : value;
+  }
+
+  async rows<T extends object>(rows: readonly T[], fields: readonly (keyof T)[]): Promise<T[]> {
+    if (!this.isReader) return [...rows];
+    return await maskedFields((values) => this.shown(values), rows, fields);
+  }
+
+  /** A value that the stack has computed and stored, such as a resource's metadata. */
+  async stored(value: Value): Promise<Value> {
+    return await this.shown((await this.isOpaque()) ? blanked(value) : value);
+  }
+
+  /** A template or parameters. Those of a root stack are as their author sent them, and clients send them back. */
+  async input(value: Value): Promise<Value> {
+    if (this.stack.parent_id === null) return await this.shown(value);
+    if (this.isReader) return await this.stored(value);
+    return await masked(this, await this.secrets(), value);
+  }
+
+  /** Masks the reason of a stack, which quotes others only after a failure. */
+  async summary<T extends { readonly stack_status_reason: string }>(summary: T): Promise<T> {
+    if (this.stack.failure === null && this.stack.cause === null) return summary;
+    return { ...summary, stack_status_reason: await this.shown(summary.stack_status_reason) };
+  }
+
+  async detail(wanted: WantedStack) {
+    const detail = await this.summary(stackDetail(this.request, wanted));
+    return { ...detail, parameters: await this.parameters(detail.parameters) };
+  }
+
+  /** By name. The names stay, and so do the pseudo parameters. */
+  private async parameters(given: ValueMap): Promise<ValueMap> {
+    const own = Object.entries(given).filter(([name]) => !/^(OS|AWS)::/.test(name));
+    const values = (await this.input(own.map(([, value]) => value))) as readonly Value[];
+    return { ...given, ...Object.fromEntries(own.map(([name], at) => [name, values[at] ?? null])) };
+  }
+
+  async environment(environment: Environment, { template }: StackDefinition) {
+    const own = [...template.parameters.values()].filter((one) => one.hidden);
+    const hidden = new Set(own.map(({ name }) => name));
+    const { parameters, parameter_defaults: defaults, ...rest } = environmentView(environment);
+    const { names } = await this.secrets();
+    return {
+      parameters: await this.parameters(withMasks(parameters, hidden)),
+      parameter_defaults: await this.shown(withMasks(defaults, names)),
+      ...rest,
+    };
+  }
+}
+
+const withMasks = (values: ValueMap, names: ReadonlySet<string>): ValueMap =>
+  Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [name, names.has(name) ? mask : value]),
+  );

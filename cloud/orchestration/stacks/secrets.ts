@@ -1,0 +1,120 @@
+/** The secrets that a stack may hold. Values pass between a stack and those nested in it, so these are the secrets of the whole tree. */
+import type { StackCore } from '../core.ts';
+import { compute } from '../jobs/compute.ts';
+import { type Hidden, hiddenJob } from '../jobs/mask.ts';
+import type { StackRow } from '../tables.ts';
+import { type Masking, textsIn } from '../template/mask.ts';
+import { at } from '../template/value.ts';
+import { openThing } from '../things/state.ts';
+import { resourceTypes } from '../types/all.ts';
+import { type Content, openContent } from './content.ts';
+import { findStack } from './view.ts';
+
+export interface Secrets extends Masking {
+  /** Of hidden parameters. */
+  readonly names: ReadonlySet<string>;
+  /** The stack may have stored a secret in a form that masking does not recognize. */
+  readonly isOpaque: boolean;
+}
+
+export interface SecretsWanted {
+  /** Only the values of `hidden` parameters, or `all`: also what resources have generated. */
+  readonly which: 'hidden' | 'all';
+  /** What is no revision of the stack: a snapshot's content, or a planned one. */
+  readonly also?: Content | undefined;
+}
+
+export async function secretsOf(
+  core: StackCore,
+  stack: StackRow,
+  { which, also }: SecretsWanted,
+): Promise<Secrets> {
+  const line = await withAncestors(core, stack);
+  const hidden = also === undefined ? [] : [await hiddenIn(core, stack, also)];
+  for (const one of line) hidden.push(...(await hiddenOfRevisions(core, one)));
+  const holders = which === 'all' ? await holdersIn(core, line.at(-1) ?? stack) : [];
+  const secrets = [...new Set([...hidden.flatMap(({ texts }) => texts), ...holders.flat()])];
+  const hasAny = secrets.length + holders.length > 0;
+  return {
+    ...{ secrets, masksCredentials: which === 'all' },
+    names: new Set(hidden.flatMap(({ names }) => names)),
+    isOpaque: hidden.some((one) => one.readsPayloads || (one.transforms && hasAny)),
+  };
+}
+
+async function withAncestors(core: StackCore, stack: StackRow): Promise<StackRow[]> {
+  const parent = stack.parent_id === null ? undefined : await findStack(core, stack.parent_id);
+  return [stack, ...(parent === undefined ? [] : await withAncestors(core, parent))];
+}
+
+/** Until an update is complete, resources hold the values of earlier revisions. Beside the last complete one, this many are read. */
+const revisionsMax = 8;
+
+async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidden[]> {
+  const { id, wanted, settled, committed } = stack;
+  const recent = Array.from({ length: revisionsMax }, (_, back) => wanted - back);
+  const numbers = new Set([...recent.filter((one) => one > settled), settled, committed]);
+  const found: Hidden[] = [];
+  for (const number of numbers) {
+    const known = core.hidden.get(`${id}/${number}`) ?? (await readHidden(core, stack, number));
+    if (known !== undefined) found.push(known);
+  }
+  return found;
+}
+
+/** Undefined for revision 0, and for one that has been deleted meanwhile. */
+async function readHidden(core: StackCore, stack: StackRow, number: number) {
+  const row = await core.db
+    .selectFrom('stack_revision')
+    .select('content')
+    .where('stack_id', '=', stack.id)
+    .where('number', '=', number)
+    .executeTakeFirst();
+  if (row === undefined) return undefined;
+  const content = openContent(core.sealer, stack.id, number, row.content);
+  // A nested stack has the files of the root.
+  const own = stack.parent_id === null ? content : { ...content, files: {} };
+  const hidden = await hiddenIn(core, stack, own);
+  core.hidden.set(`${stack.id}/${number}`, hidden);
+  return hidden;
+}
+
+export const hiddenIn = (
+  core: StackCore,
+  stack: StackRow,
+  { template, environment, files }: Content,
+): Promise<Hidden> =>
+  compute({ core, stack }, hiddenJob, { template, environment, files }, 'stored');
+
+/** For each resource of the tree whose type has secrets, those that it stores. */
+async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
+  const types = [...resourceTypes.values()].filter(({ secret }) => secret !== undefined);
+  const names = types.map(({ name }) => name);
+  const found: string[][][] = [];
+  for (let level = [root.id]; level.length > 0; level = await nestedIn(core, level)) {
+    const rows = await core.db
+      .selectFrom('stack_resource')
+      .selectAll()
+      .where('stack_id', 'in', level)
+      .where('stands_for', 'in', names)
+      .execute();
+    found.push(
+      rows.map((row) => {
+        const key = resourceTypes.get(row.stands_for)?.secret?.data;
+        if (key === undefined) return [];
+        return textsIn(at(openThing(core.sealer, row).state.data, key) ?? null);
+      }),
+    );
+  }
+  return found.flat();
+}
+
+async function nestedIn(core: StackCore, parents: readonly string[]): Promise<string[]> {
+  const rows = await core.db
+    .selectFrom('stack')
+    .select('id')
+    .where('parent_id', 'in', parents)
+    .where('deleted_at_us', 'is', null)
+    .execute();
+  return rows.map(({ id }) => id);
+}

@@ -1,0 +1,129 @@
+/**
+ * Replaces secrets in values, in time that is linear in the sizes of both.
+ *
+ * A secret is cut into pieces of 16 characters, and a text is masked wherever it holds a piece. That takes at most 14 lookups a character, however
+ * many secrets there are, and also finds a key that a message has truncated or a template has indented.
+ */
+import { spend, spendOn } from './meter.ts';
+import { isList, isMap, isNumber, jsonOf, textOf, type Value } from './value.ts';
+
+export const mask = '******';
+
+/** Shorter ones would mask half of any text. */
+const lengthMin = 3;
+/** The same for the keys of maps, which programs look for. */
+const keyLengthMin = 8;
+const pieceLength = 16;
+
+/** Signal tokens and the signatures of temporary URLs, of whichever stack. */
+const credentials = /signal\.[0-9a-f-]{36}\.[0-9a-f-]{36}\.[\w-]+|(?<=temp_url_sig=)[\w%:=-]+/g;
+
+export interface Masking {
+  readonly secrets: readonly string[];
+  /** Also masks what has the form of a credential that a stack issues. */
+  readonly masksCredentials: boolean;
+}
+
+export function maskerOf({ secrets, masksCredentials }: Masking): (value: Value) => Value {
+  const pieces = new Pieces(secrets);
+  const inText = (text: string, shortest: number) =>
+    pieces.masked(masksCredentials ? text.replace(credentials, mask) : text, shortest);
+  const masked = (value: Value): Value => {
+    if (typeof value === 'string') return inText(value, lengthMin);
+    if (isNumber(value)) return pieces.has(textOf(value).slice(0, pieceLength)) ? mask : value;
+    if (isList(value)) return value.map(masked);
+    if (!isMap(value)) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([key, one]) => [inText(key, keyLengthMin), masked(one)]),
+    );
+  };
+  return (value) => masked(spendOn(value));
+}
+
+/** The same lists and maps, with a mask for everything in them that is not empty. */
+export function blanked(value: Value): Value {
+  if (isList(value)) return value.map(blanked);
+  if (!isMap(value)) return value === null || value === '' ? value : mask;
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, blanked(one)]));
+}
+
+/** The strings and numbers in a value. */
+export function textsIn(value: Value): string[] {
+  const texts: string[] = [];
+  const visit = (one: Value): void => {
+    if (isList(one) || isMap(one)) for (const item of Object.values(one)) visit(item);
+    else if (typeof one === 'string' || isNumber(one)) texts.push(textOf(one));
+  };
+  visit(value);
+  return texts;
+}
+
+class Pieces {
+  private readonly all = new Set<string>();
+  /** By the first three characters of pieces: a bit for each length that they have. */
+  private readonly lengths = new Map<number, number>();
+
+  constructor(secrets: readonly string[]) {
+    for (const secret of new Set(spendOn(secrets)))
+      if (secret.length >= lengthMin) for (const form of formsOf(secret)) this.add(form);
+  }
+
+  private add(secret: string): void {
+    const length = Math.min(secret.length, pieceLength);
+    spend(secret.length / length);
+    for (let from = 0; from < secret.length; from += length) {
+      // The last piece overlaps the one before it.
+      const start = Math.min(from, secret.length - length);
+      const head = headOf(secret, start);
+      this.all.add(secret.slice(start, start + length));
+      this.lengths.set(head, (this.lengths.get(head) ?? 0) | (1 << length));
+    }
+  }
+
+  has(piece: string): boolean {
+    return this.all.has(piece);
+  }
+
+  /** Pieces that touch or overlap get one mask together. */
+  masked(text: string, shortest: number): string {
+    if (this.all.size === 0) return text;
+    spend(text.length / 32);
+    const parts: string[] = [];
+    let end = 0;
+    for (let at = 0; at + shortest <= text.length; at++) {
+      const length = this.longestAt(text, at);
+      if (length < shortest) continue;
+      if (at > end || parts.length === 0) parts.push(text.slice(end, at), mask);
+      end = Math.max(end, at + length);
+    }
+    return parts.join('') + text.slice(end);
+  }
+
+  private longestAt(text: string, at: number): number {
+    let lengths = this.lengths.get(headOf(text, at)) ?? 0;
+    while (lengths !== 0) {
+      const length = 31 - Math.clz32(lengths);
+      spend(1 / 8);
+      if (at + length <= text.length && this.all.has(text.slice(at, at + length))) return length;
+      lengths ^= 1 << length;
+    }
+    return 0;
+  }
+}
+
+/** Different characters may have the same number, which costs a lookup. */
+const headOf = (text: string, at: number): number =>
+  ((text.charCodeAt(at) << 20) ^ (text.charCodeAt(at + 1) << 10) ^ text.charCodeAt(at + 2)) &
+  0x3fffffff;
+
+/** As it is, within a JSON string, and as `make_url` writes it in a password and in a query. */
+function formsOf(secret: string): ReadonlySet<string> {
+  const escaped = encodeURIComponent(secret.toWellFormed()).replace(
+    /[!'()*]/g,
+    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+  return new Set([
+    ...[secret, JSON.stringify(secret).slice(1, -1), jsonOf(secret).slice(1, -1)],
+    ...[escaped, escaped.replaceAll('%20', '+').replaceAll('%2F', '/')],
+  ]);
+}

@@ -1,0 +1,52 @@
+/** A stack's values for a reader. Secrets are replaced before any function gets them, so that no output can give away a part of one. */
+import type { StackView } from '../stacks/view.ts';
+import { blanked, mask } from '../template/mask.ts';
+import type { ResourceType } from '../types/type.ts';
+import { type Live, StackValues } from './values.ts';
+
+export class ReaderValues extends StackValues {
+  private readonly isOpaque: boolean;
+
+  /** `isOpaque`: see `Secrets`. */
+  constructor(view: StackView, token: () => Promise<string>, isOpaque: boolean) {
+    super(withoutHidden(view, isOpaque), token);
+    this.isOpaque = isOpaque;
+  }
+
+  protected override newLive(name: string): Live {
+    const { thing, type } = super.newLive(name);
+    return { thing, type: withoutSecrets(type, this.isOpaque) };
+  }
+
+  protected override within(nested: StackView): StackValues {
+    return new ReaderValues(nested, this.token, this.isOpaque);
+  }
+}
+
+function withoutHidden(view: StackView, isOpaque: boolean): StackView {
+  const { definition, stack } = view;
+  const { template, inputs } = definition;
+  const areCopies = isOpaque && stack.parent_id !== null;
+  const parameters = [...inputs.parameters].map(([name, value]) => {
+    const declared = template.parameters.get(name);
+    const isSecret = declared !== undefined && (declared.hidden || areCopies);
+    return [name, isSecret ? blanked(value) : value] as const;
+  });
+  const facade = areCopies ? { ...inputs.facade, metadata: mask } : inputs.facade;
+  const shown = { ...inputs, parameters: new Map(parameters), facade };
+  return { ...view, definition: { ...definition, inputs: shown } };
+}
+
+function withoutSecrets(type: ResourceType, isOpaque: boolean): ResourceType {
+  const secret =
+    isOpaque && type.showsProperties === true ? { attribute: () => true } : type.secret;
+  if (secret === undefined) return type;
+  return {
+    ...type,
+    ...('reference' in secret && { reference: () => mask }),
+    attribute: async (thing, name, path) => {
+      const value = (await type.attribute?.(thing, name, path)) ?? null;
+      return secret.attribute?.(name) === true ? blanked(value) : value;
+    },
+  };
+}

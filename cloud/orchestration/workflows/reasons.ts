@@ -1,0 +1,48 @@
+/** A failure's reason quotes services and guests, who may quote a secret. Reasons are stored unencrypted and outlive the revision, so it is masked first. */
+import { masked } from '../stacks/masked.ts';
+import { secretsOf } from '../stacks/secrets.ts';
+import type { StackView } from '../stacks/view.ts';
+import { isLimit } from '../template/problem.ts';
+import { type ThingRecord, withChange } from '../things/state.ts';
+import type { Acted } from './act.ts';
+import type { Decision } from './decision.ts';
+
+export async function withMaskedFailures(view: StackView, acted: readonly Acted[]) {
+  const news = acted.filter(({ changed }) => changed).map(({ thing }) => thing);
+  const shown = await maskedReasons(view, failuresOf(news));
+  return acted.map((one) => (one.changed ? { ...one, thing: reworded(one.thing, shown) } : one));
+}
+
+export async function maskedDecision(view: StackView, decision: Decision): Promise<Decision> {
+  const { things, failure } = decision;
+  const own = failure === undefined ? [] : [failure];
+  const shown = await maskedReasons(view, [...failuresOf(things), ...own]);
+  return {
+    ...decision,
+    things: things.map((thing) => reworded(thing, shown)),
+    failure: failure && shown.get(failure),
+  };
+}
+
+const failuresOf = (things: readonly ThingRecord[]): string[] =>
+  things.filter(({ status }) => status === 'FAILED').map(({ row }) => row.reason);
+
+function reworded(thing: ThingRecord, shown: ReadonlyMap<string, string>): ThingRecord {
+  const reason = shown.get(thing.row.reason) ?? thing.row.reason;
+  return reason === thing.row.reason ? thing : withChange(thing, { reason });
+}
+
+async function maskedReasons(view: StackView, reasons: readonly string[]) {
+  const shown = reasons.length === 0 ? [] : await withoutSecrets(view, reasons);
+  return new Map(reasons.map((reason, at) => [reason, shown[at] ?? '']));
+}
+
+/** The failure is recorded, and rolled back, even if its reason cannot be told. */
+async function withoutSecrets(view: StackView, reasons: readonly string[]) {
+  try {
+    return await masked(view, await secretsOf(view.core, view.stack, { which: 'all' }), reasons);
+  } catch (error) {
+    if (!isLimit(error)) throw error;
+    return reasons.map(() => 'The reason is not shown: the stack is too large to mask its secrets');
+  }
+}
