@@ -1,6 +1,7 @@
 /** The one executable: parses the command line and runs one command. */
 import { CommanderError } from 'commander';
 import { isFailure, messageOf } from '#common/failure';
+import { printableText } from './commands/printable.ts';
 import { exitCodes } from './exit-codes.ts';
 import { program } from './program.ts';
 
@@ -10,7 +11,7 @@ async function main(): Promise<number> {
     return typeof process.exitCode === 'number' ? process.exitCode : 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    process.stderr.write(`pileus: ${messageOf(error)}\n`);
+    process.stderr.write(`pileus: ${printableText(messageOf(error))}\n`);
     if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
     return isFailure(error) ? exitCodes[error.kind] : 70;
   }

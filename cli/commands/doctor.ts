@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { Finding } from '../doctor/findings.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
+import { printable } from './printable.ts';
 
 interface DoctorOptions extends DataOptions {
   readonly json?: boolean;
@@ -20,7 +21,7 @@ export function doctorCommand(): Command {
       const folder = folderOf(options);
       const { findings } = await import('../doctor/findings.ts');
       const found = await findings(folder);
-      print(options.json === true ? found : renderFindings(found));
+      print(options.json === true ? found : renderFindings(printable(found)));
       if (options.bundle !== undefined) {
         const { writeBundle } = await import('../doctor/bundle.ts');
         await writeBundle(folder, options.bundle, found);

@@ -10,6 +10,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
 
 interface EventLine {
@@ -61,7 +62,7 @@ export function eventsCommand(): Command {
           cursor: string;
         };
         for (const event of page.events)
-          print(json === true ? JSON.stringify(event) : lineOf(event));
+          print(json === true ? JSON.stringify(event) : lineOf(printable(event)));
         after = page.cursor;
         if (follow !== true) return;
         if (page.events.length === 0) await sleep(followMs);
@@ -101,7 +102,7 @@ export function auditCommand(): Command {
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: AuditOptions) => {
       const found = (await call(folderOf({ data }), 'audit-list', args)) as AuditLine[];
-      print(json === true ? found : renderAudit(found));
+      print(json === true ? found : renderAudit(printable(found)));
     });
 }
 

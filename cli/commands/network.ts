@@ -10,6 +10,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { printable } from './printable.ts';
 
 export function networkCommand(): Command {
   const status = new Command('status')
@@ -18,7 +19,7 @@ export function networkCommand(): Command {
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
       const found = (await call(folderOf(options), 'network-status')) as NetworkStatus;
-      print(options.json === true ? found : renderNetworks(found));
+      print(options.json === true ? found : renderNetworks(printable(found)));
       if (found.state === 'missing') process.exitCode = 1;
     });
   return groupCommand('network', 'show the state of networks', [status]);

@@ -10,6 +10,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
 
 interface OperationLine {
@@ -61,7 +62,7 @@ export function operationCommand(): Command {
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: ListOptions) => {
       const found = (await call(folderOf({ data }), 'operation-list', args)) as OperationLine[];
-      print(json === true ? found : renderOperations(found));
+      print(json === true ? found : renderOperations(printable(found)));
     });
   const show = new Command('show')
     .description('show one operation and what it has done so far')
@@ -72,7 +73,7 @@ export function operationCommand(): Command {
       const found = (await call(folderOf(options), 'operation-show', { id })) as OperationLine & {
         steps: StepLine[];
       };
-      print(options.json === true ? found : renderOperation(found));
+      print(options.json === true ? found : renderOperation(printable(found)));
     });
   const cancel = new Command('cancel')
     .description('cancel an operation, and undo what it has done')

@@ -3,6 +3,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes } from '#common/amounts';
 import { type DataFolder, dataFolder } from '#membership/data-folder';
+import { printableText } from './printable.ts';
 
 export interface DataOptions {
   readonly data: string;
@@ -58,5 +59,6 @@ export function groupCommand(name: string, about: string, commands: readonly Com
 }
 
 export function print(value: unknown): void {
-  process.stdout.write(`${typeof value === 'string' ? value : JSON.stringify(value, null, 2)}\n`);
+  const text = typeof value === 'string' ? value : JSON.stringify(value, null, 2);
+  process.stdout.write(printableText(`${text}\n`));
 }

@@ -11,6 +11,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
 
 interface PlanOptions extends StackFileOptions {
@@ -34,7 +35,7 @@ export function stackCommand(): Command {
         stack,
         ...(await wantedBy(stack, options)),
       })) as StackPlanLine[];
-      print(options.json === true ? found : renderPlan(found));
+      print(options.json === true ? found : renderPlan(printable(found)));
     });
   const replay = withNews(new Command('replay'))
     .description('show what a scaling group would have done with the load of the last days')
@@ -46,7 +47,7 @@ export function stackCommand(): Command {
     .action(async (stack: string, group: string, options: ReplayOptions) => {
       const wanted = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
       const found = (await call(folderOf(options), 'stack-replay', wanted)) as StackReplay;
-      print(options.json === true ? found : renderReplay(found));
+      print(options.json === true ? found : renderReplay(printable(found)));
     });
   const explain = new Command('explain')
     .description('show what a stack waits for, or why it failed')
@@ -55,7 +56,7 @@ export function stackCommand(): Command {
     .addOption(jsonOption())
     .action(async (stack: string, options: DataOptions & { json?: boolean }) => {
       const found = (await call(folderOf(options), 'stack-explain', { stack })) as StackExplanation;
-      print(options.json === true ? found : renderExplanation(found));
+      print(options.json === true ? found : renderExplanation(printable(found)));
     });
   return groupCommand(
     'stack',

@@ -1,8 +1,11 @@
+import { printableLine } from './printable.ts';
+
 /** Rows of text under their headings, as wide as they must be. */
 export function renderTable(
   headings: readonly string[],
-  rows: readonly (readonly string[])[],
+  given: readonly (readonly string[])[],
 ): string {
+  const rows = given.map((row) => row.map(printableLine));
   const widths = headings.map((heading, at) =>
     Math.max(heading.length, ...rows.map((row) => (row[at] ?? '').length)),
   );

@@ -11,6 +11,7 @@ import {
   jsonOption,
   print,
 } from './options.ts';
+import { printable } from './printable.ts';
 
 interface CreateOptions extends DataOptions {
   readonly project: string;
@@ -52,7 +53,11 @@ export function userCommand(): Command {
         domain: string;
       }[];
       print(
-        options.json === true ? users : users.map((user) => `${user.id}  ${user.name}`).join('\n'),
+        options.json === true
+          ? users
+          : printable(users)
+              .map((user) => `${user.id}  ${user.name}`)
+              .join('\n'),
       );
     });
   const password = new Command('password')

@@ -12,6 +12,7 @@ import {
   jsonOption,
   print,
 } from '../options.ts';
+import { printable } from '../printable.ts';
 import { renderTable } from '../table.ts';
 
 interface Options extends DataOptions {
@@ -31,7 +32,7 @@ export function recoveryCommand(): Command {
     'compare the database with the store; list held operations, differences and repairs',
   ).action(async (options: Options) => {
     const report = (await call(folderOf(options), 'recovery-list')) as RecoveryReport;
-    print(options.json === true ? report : renderReport(report));
+    print(options.json === true ? report : renderReport(printable(report)));
   });
   const decide = (name: string, about: string) =>
     command(name, about)
@@ -101,7 +102,9 @@ function chosen(
 
 async function act(name: string, args: Record<string, unknown>, options: Options): Promise<void> {
   const done = (await call(folderOf(options), `recovery-${name}`, args)) as ActionLine[];
-  print(options.json === true ? done : done.map(renderAction).join('\n') || 'Nothing to do.');
+  print(
+    options.json === true ? done : printable(done).map(renderAction).join('\n') || 'Nothing to do.',
+  );
   if (done.some(({ ok }) => !ok)) process.exitCode = 1;
 }
 
