@@ -30,6 +30,6 @@ export function csvOf(content: Content, terms: Terms, number: number | undefined
 
 /** RFC 4180; what a spreadsheet would take for a formula is text. */
 function cell(text: string): string {
-  const safe = /^[=+@\t\r]/.test(text) ? `'${text}` : text;
+  const safe = /^(?:[=+@\t\r]|-(?![\d.]+$))/.test(text) ? `'${text}` : text;
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
