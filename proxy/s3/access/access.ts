@@ -17,7 +17,7 @@ import { aclField, decodeAcl, isGranted } from './acl.ts';
 import { type AclPermission, type Action, ruleOf } from './actions.ts';
 import { aclsCount, policyConfirmedField, rightsOf } from './bucket-rights.ts';
 import { evaluatePolicy, type Verdict } from './evaluate-policy.ts';
-import { Effort } from './glob.ts';
+import { Effort, effortOf } from './glob.ts';
 import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';
 import { type AskedObject, contextOf, principalOf } from './request-context.ts';
@@ -97,14 +97,13 @@ export function mayDo(
   const { caller } = request;
   const rights = rightsOf(container);
   if (rights.policy.length === 0 && isPlainMember(caller, container, action)) return true;
-  const verdict = policyVerdict(rights.policy, { request, container, action, object });
+  const question = { request, container, action, object, effort: effortOf(request.head) };
+  const verdict = policyVerdict(rights.policy, question);
   if (verdict === 'deny') return mayUnlock(caller, container, action);
   const own = caller === undefined ? [] : identityPolicies(caller);
-  const ownVerdicts = own.map((policy) =>
-    policyVerdict(policy, { request, container, action, object }),
-  );
+  const ownVerdicts = own.map((policy) => policyVerdict(policy, question));
   if (ownVerdicts.includes('deny')) return false;
-  if (!withinSession(caller, { request, container, action, object })) return false;
+  if (!withinSession(caller, question)) return false;
   const isOurs = caller !== undefined && caller.account === container.account;
   if (isOurs || caller?.identity.reseller === true) {
     if (caller.identity.policies !== undefined)
@@ -142,7 +141,7 @@ export function mayTagNew(request: S3Request, container: Container, key: string)
   if (mayDo(request, container, action, { key })) return true;
   const { caller } = request;
   if (caller?.identity.policies !== undefined) return false;
-  const question = { request, container, action, object: { key } };
+  const question = { request, container, action, object: { key }, effort: effortOf(request.head) };
   const lists = [
     rightsOf(container).policy,
     ...(caller === undefined ? [] : identityPolicies(caller)),
@@ -169,20 +168,25 @@ interface Question {
   readonly container: Container;
   readonly action: Action;
   readonly object: AskedObject | undefined;
+  readonly effort: Effort;
 }
 
 function policyVerdict(
   statements: readonly Statement[],
-  { request, container, action, object }: Question,
+  { request, container, action, object, effort }: Question,
 ): Verdict {
   if (statements.length === 0) return 'silent';
   const path = object === undefined ? '' : `/${object.key}`;
-  return evaluatePolicy(statements, {
-    principal: request.caller === undefined ? undefined : principalOf(request.caller),
-    action,
-    resource: `arn:aws:s3:::${container.name}${path}`,
-    context: contextOf(request, container, object),
-  });
+  return evaluatePolicy(
+    statements,
+    {
+      principal: request.caller === undefined ? undefined : principalOf(request.caller),
+      action,
+      resource: `arn:aws:s3:::${container.name}${path}`,
+      context: contextOf(request, container, object),
+    },
+    effort,
+  );
 }
 
 const parsed = new WeakMap<readonly string[], readonly (readonly Statement[])[]>();

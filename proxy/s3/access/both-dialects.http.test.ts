@@ -1,4 +1,5 @@
 /** One place decides about a bucket's objects: what S3 refuses is refused by way of Swift as well. */
+import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { blueReader, type S3World, startS3World } from '../testing/s3-world.ts';
 import { type Call, send } from '../testing/signed-client.ts';
@@ -162,4 +163,29 @@ test('requests and bytes are counted for the container and its owner, whoever as
   expect(Object.fromEntries(counted.get('AUTH_blue') ?? [])).toEqual({
     counted: { requests: 6, incomingBytes: 200_000, outgoingBytes: 200_010 },
   });
+});
+
+test('the keys of a bulk deletion share the effort of one request', async () => {
+  await s3('PUT', '/costly');
+  const Resource = [0, 1, 2, 3, 4].map((at) => `arn:aws:s3:::costly/*${'a'.repeat(500)}${at}`);
+  const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:DeleteObject', Resource }];
+  const policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  expect((await s3('PUT', '/costly?policy', { body: policy })).status).toBe(204);
+  const keys = ['x', 'y', 'z'].map((end) => `${'a'.repeat(1_000)}${end}`);
+  expect((await s3('DELETE', `/costly/${keys[2]}`)).status).toBe(204);
+
+  const body = `<Delete>${keys.map((key) => `<Object><Key>${key}</Key></Object>`).join('')}</Delete>`;
+  const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
+  const { text } = await s3('POST', '/costly?delete', { body, headers });
+  expect(text.match(/<Deleted>|AccessDenied/g)).toEqual([
+    '<Deleted>',
+    'AccessDenied',
+    'AccessDenied',
+  ]);
+
+  const bulk = await fetch(`${world.swift}/AUTH_blue?bulk-delete`, {
+    ...{ method: 'POST', body: keys.map((key) => `costly/${key}`).join('\n') },
+    headers: { 'x-auth-token': 'token-blue', 'content-type': 'text/plain' },
+  });
+  expect((await bulk.text()).match(/403 Forbidden/g)).toHaveLength(2);
 });

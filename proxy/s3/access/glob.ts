@@ -25,6 +25,22 @@ export class Effort {
   }
 }
 
+/** Enough for 45 patterns with a `*` in front on the longest key. */
+const stepsPerDecision = 50_000;
+
+const efforts = new WeakMap<object, Effort>();
+
+/**
+ * The effort for the next decision of a request, which all policies share. A bulk request decides on thousands of keys: each adds what an ordinary
+ * policy needs, so only a costly one runs out.
+ */
+export function effortOf(request: object): Effort {
+  const effort = efforts.get(request) ?? new Effort();
+  efforts.set(request, effort);
+  effort.steps = Math.min(stepsMax, Math.max(effort.steps, 0) + stepsPerDecision);
+  return effort;
+}
+
 /** Text to be found as it is, whoever chose it: not as a pattern. */
 export function literally(text: string): string {
   return text.replace(/[*?]/g, (wildcard) => literal[wildcard] ?? wildcard);

@@ -4,6 +4,7 @@ import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
 import { policyField, rightsOf } from '../../s3/access/bucket-rights.ts';
 import { evaluatePolicy } from '../../s3/access/evaluate-policy.ts';
+import { effortOf } from '../../s3/access/glob.ts';
 import { type Asking, contextOf, principalOf } from '../../s3/access/request-context.ts';
 
 export type PolicyAction = 's3:GetObject' | 's3:PutObject' | 's3:DeleteObject' | 's3:ListBucket';
@@ -22,12 +23,18 @@ export function isDenied(
   // Nearly no container has one.
   if (container.system[policyField] === undefined) return false;
   const asking = askingOf(caller, container, object);
-  const verdict = evaluatePolicy(rightsOf(container).policy, {
-    principal: asking.caller && principalOf(asking.caller),
-    action,
-    resource: `arn:aws:s3:::${container.name}${object === undefined ? '' : `/${object}`}`,
-    context: contextOf(asking, container, undefined),
-  });
+  // The requests that a bulk request makes have its origin.
+  const effort = caller.origin && effortOf(caller.origin);
+  const verdict = evaluatePolicy(
+    rightsOf(container).policy,
+    {
+      principal: asking.caller && principalOf(asking.caller),
+      action,
+      resource: `arn:aws:s3:::${container.name}${object === undefined ? '' : `/${object}`}`,
+      context: contextOf(asking, container, undefined),
+    },
+    effort,
+  );
   return verdict === 'deny';
 }
 
