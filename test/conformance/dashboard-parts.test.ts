@@ -10,6 +10,7 @@ import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts'
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';
 import { yamlOf } from '../../dashboard/pages/stacks/yaml.ts';
 import { sumOf } from '../../dashboard/pages/usage/sums.ts';
+import { operands, option } from '../../dashboard/parts/arguments.ts';
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -150,4 +151,15 @@ test('shows what months cost, whoever costs most first, in the currency of the d
   ];
   expect(currencyIn(books, Date.parse('2027-01-31'))).toBe('EUR');
   expect(currencyIn(books, Date.parse('2027-02-01'))).toBe('CHF');
+});
+
+test('a name that begins with a dash is no option of a command', () => {
+  expect([...option('--flavor', 'small'), ...operands('web')]).toEqual([
+    '--flavor',
+    'small',
+    'web',
+  ]);
+  expect([...option('--flavor', '-x'), ...operands('web', '--all')]).toEqual([
+    ...['--flavor=-x', '--', 'web', '--all'],
+  ]);
 });

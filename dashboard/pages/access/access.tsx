@@ -15,6 +15,7 @@ import { deleteKeyPair, keyPairs } from '../../api/compute.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving, leave } from '../../live/leaving.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Copied } from '../../parts/copied.tsx';
@@ -96,7 +97,9 @@ function Programs({ show }: ShowProps) {
         <Field label={p.access.name} value={name.value} set={(value) => (name.value = value)} />
       </Line>
       <Commands
-        lines={[['openstack', 'application', 'credential', 'create', name.value || 'NAME']]}
+        lines={[
+          ['openstack', 'application', 'credential', 'create', ...operands(name.value || 'NAME')],
+        ]}
         send={() => createCredential(name.value)}
       />
     </section>

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { addMember, createProject } from '../../api/people.ts';
 import { quotasOf, setQuotas } from '../../api/quotas.ts';
 import { isStorageOnly } from '../../api/session.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Commands } from '../../parts/command.tsx';
 import { Field } from '../../parts/form.tsx';
 import { Line } from '../../parts/line.tsx';
@@ -50,13 +51,20 @@ export function NewTeam() {
       </Line>
       <Commands
         lines={[
-          ['openstack', 'project', 'create', name || 'NAME'],
+          ['openstack', 'project', 'create', ...operands(name || 'NAME')],
           ...names.map((one) => [
-            ...['openstack', 'role', 'add', '--project', name || 'NAME', '--user', one, 'member'],
+            ...[
+              'openstack',
+              'role',
+              'add',
+              ...option('--project', name || 'NAME'),
+              ...option('--user', one),
+              'member',
+            ],
           ]),
           ...(servers === ''
             ? []
-            : [['openstack', 'quota', 'set', '--instances', servers, name || 'NAME']]),
+            : [['openstack', 'quota', 'set', '--instances', servers, ...operands(name || 'NAME')]]),
         ]}
         send={() => createProject(name)}
       />

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { createFlavor, deleteFlavor, flavors } from '../../api/compute.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving, leave } from '../../live/leaving.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Filter, matches } from '../../parts/filter.tsx';
@@ -97,7 +98,7 @@ function NewSize() {
         lines={[
           [
             ...['openstack', 'flavor', 'create', '--vcpus', vcpus, '--ram', String(ram)],
-            ...['--disk', disk, name || 'NAME'],
+            ...['--disk', disk, ...operands(name || 'NAME')],
           ],
         ]}
         send={() => createFlavor(size)}

@@ -8,6 +8,7 @@ import {
 } from '../../api/files/objects.ts';
 import { slicesOf } from '../../api/files/slices.ts';
 import { useCollection } from '../../live/collection.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Filter, matches } from '../../parts/filter.tsx';
@@ -85,7 +86,7 @@ export function Containers() {
           [
             ...['openstack', 'container', 'create'],
             ...(policy.value === undefined ? [] : ['--storage-policy', policy.value]),
-            name.value || 'NAME',
+            ...operands(name.value || 'NAME'),
           ],
         ]}
         send={() => createContainer(name.value || 'NAME', policy.value)}

@@ -11,6 +11,7 @@ import {
   subnets,
 } from '../../api/topology.ts';
 import { useCollection } from '../../live/collection.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
@@ -124,12 +125,26 @@ function NewNetwork() {
   };
   const called = name.value || 'NAME';
   const lines = [
-    ['openstack', 'network', 'create', called],
-    ['openstack', 'subnet', 'create', '--network', called, '--subnet-range', range, called],
+    ['openstack', 'network', 'create', ...operands(called)],
+    [
+      'openstack',
+      'subnet',
+      'create',
+      ...option('--network', called),
+      '--subnet-range',
+      range,
+      ...operands(called),
+    ],
     ...(leadsOut.value && outer !== undefined
       ? [
-          ['openstack', 'router', 'create', '--external-gateway', outer.name, `${called}-out`],
-          ['openstack', 'router', 'add', 'subnet', `${called}-out`, called],
+          [
+            'openstack',
+            'router',
+            'create',
+            ...option('--external-gateway', outer.name),
+            ...operands(`${called}-out`),
+          ],
+          ['openstack', 'router', 'add', 'subnet', ...operands(`${called}-out`, called)],
         ]
       : []),
   ];

@@ -2,6 +2,7 @@
 import type { Signal } from '@preact/signals';
 import { subnets } from '../../api/topology.ts';
 import { connect, disconnect, keyOf, type Wire } from '../../api/wires.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands, type Line } from '../../parts/command.tsx';
 import { p } from '../../words/pages.ts';
@@ -47,12 +48,25 @@ export function PlanOf({ plan, things }: PlanProps) {
 function commandOf({ wire, isWanted }: Change, nameOf: (id: string) => string): Line {
   const { kind, of, network } = wire satisfies Wire;
   const verb = isWanted ? 'add' : 'remove';
-  if (kind === 'plug') return ['openstack', 'server', verb, 'network', nameOf(of), nameOf(network)];
+  if (kind === 'plug')
+    return ['openstack', 'server', verb, 'network', ...operands(nameOf(of), nameOf(network))];
   if (kind === 'leg') {
     const subnet = subnets.items.value?.find((one) => one.network_id === network);
-    return ['openstack', 'router', verb, 'subnet', nameOf(of), subnet?.name || (subnet?.id ?? '')];
+    return [
+      'openstack',
+      'router',
+      verb,
+      'subnet',
+      ...operands(nameOf(of), subnet?.name || (subnet?.id ?? '')),
+    ];
   }
   return isWanted
-    ? ['openstack', 'router', 'set', '--external-gateway', nameOf(network), nameOf(of)]
-    : ['openstack', 'router', 'unset', '--external-gateway', nameOf(of)];
+    ? [
+        'openstack',
+        'router',
+        'set',
+        ...option('--external-gateway', nameOf(network)),
+        ...operands(nameOf(of)),
+      ]
+    : ['openstack', 'router', 'unset', '--external-gateway', ...operands(nameOf(of))];
 }

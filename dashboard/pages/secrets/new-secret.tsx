@@ -1,6 +1,7 @@
 /** The form of a new secret: a name, and what nobody else may read. */
 import { useSignal } from '@preact/signals';
 import { storeSecret, typeOf } from '../../api/secrets.ts';
+import { option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Field } from '../../parts/form.tsx';
@@ -59,7 +60,7 @@ export function NewSecret({ close }: { readonly close: () => void }) {
         {/* What is secret stays out of the shell's history. */}
         <Command
           line={[
-            ...['openstack', 'secret', 'store', '--name', name.value || 'NAME'],
+            ...['openstack', 'secret', 'store', ...option('--name', name.value || 'NAME')],
             ...['--secret-type', type, '--payload-content-type', 'text/plain'],
             ...(ends.value === '' ? [] : ['--expiration', ends.value]),
             ...['--file', 'secret.txt'],

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { act, deleteServer, flavors, type Server } from '../../api/compute.ts';
 import { useCollection } from '../../live/collection.ts';
 import { leave } from '../../live/leaving.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
@@ -116,7 +117,15 @@ function Resize({ server, close }: { readonly server: Server; readonly close: ()
         </Button>
       )}
       <Commands
-        lines={[['openstack', 'server', 'resize', '--flavor', size?.name ?? '', server.name]]}
+        lines={[
+          [
+            'openstack',
+            'server',
+            'resize',
+            ...option('--flavor', size?.name ?? ''),
+            ...operands(server.name),
+          ],
+        ]}
         send={() => act(server.id, 'resize', { flavorRef: size?.id ?? '' })}
       />
     </Dialog>

@@ -16,6 +16,7 @@ import {
 } from '../../api/network.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Field } from '../../parts/form.tsx';
@@ -107,7 +108,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
         lines={[
           [
             ...['openstack', 'security', 'group', 'rule', 'create', '--protocol', 'tcp'],
-            ...['--dst-port', port.value || '22', group.name],
+            ...['--dst-port', port.value || '22', ...operands(group.name)],
           ],
         ]}
         send={() => openPort(group.id, 'tcp', Number(port.value || '22'))}

@@ -5,6 +5,7 @@ import { createVolume, type Volume, volumes } from '../../api/volumes.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { isLeaving } from '../../live/leaving.ts';
 import { useOwn } from '../../live/use-own.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { DiskPrice } from '../../parts/disk-price.tsx';
@@ -106,8 +107,8 @@ export function Disks({ server }: { readonly server: Server }) {
       <FreeDisks free={free} add={add} />
       <Commands
         lines={[
-          ['openstack', 'volume', 'create', '--size', size.value, next],
-          ['openstack', 'server', 'add', 'volume', server.name, next],
+          ['openstack', 'volume', 'create', '--size', size.value, ...operands(next)],
+          ['openstack', 'server', 'add', 'volume', ...operands(server.name, next)],
         ]}
       />
     </section>

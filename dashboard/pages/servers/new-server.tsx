@@ -5,6 +5,7 @@ import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { useCollection } from '../../live/collection.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Choice, Field } from '../../parts/form.tsx';
@@ -127,10 +128,10 @@ export function NewServer({ close }: { readonly close: () => void }) {
         )}
         <Command
           line={[
-            ...['openstack', 'server', 'create', '--image', image?.name ?? ''],
-            ...['--flavor', size?.name ?? '', '--network', net?.name ?? ''],
-            ...(keyName === noKey ? [] : ['--key-name', keyName]),
-            ...['--wait', name.value || 'NAME'],
+            ...['openstack', 'server', 'create', ...option('--image', image?.name ?? '')],
+            ...[...option('--flavor', size?.name ?? ''), ...option('--network', net?.name ?? '')],
+            ...(keyName === noKey ? [] : option('--key-name', keyName)),
+            ...['--wait', ...operands(name.value || 'NAME')],
           ]}
           send={() => createServer(wanted)}
         />

@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { templateOf, type WholeStack } from '../../api/stacks.ts';
 import { changeStack, changesOf, parametersOf } from '../../api/templates.ts';
 import { useAnswer } from '../../live/use-answer.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { report } from '../../parts/notes.tsx';
@@ -67,8 +68,10 @@ export function ChangeStack({ stack, close }: ChangeProps) {
           line={[
             ...['openstack', 'stack', 'update', '--existing'],
             ...(text === before.value ? [] : ['-t', 'template.yaml']),
-            ...Object.entries(values).flatMap(([one, value]) => ['--parameter', `${one}=${value}`]),
-            ...['--wait', stack.name],
+            ...Object.entries(values).flatMap(([one, value]) =>
+              option('--parameter', `${one}=${value}`),
+            ),
+            ...['--wait', ...operands(stack.name)],
           ]}
         />
         <button

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { pathOf } from '../../api/stacks.ts';
 import { createStack, foreseen, parametersOf } from '../../api/templates.ts';
 import { useAnswer } from '../../live/use-answer.ts';
+import { operands, option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Field } from '../../parts/form.tsx';
@@ -53,8 +54,10 @@ export function NewStack({ close }: { readonly close: () => void }) {
         <Command
           line={[
             ...['openstack', 'stack', 'create', '-t', 'template.yaml'],
-            ...Object.entries(values).flatMap(([one, value]) => ['--parameter', `${one}=${value}`]),
-            ...['--wait', name.value || 'NAME'],
+            ...Object.entries(values).flatMap(([one, value]) =>
+              option('--parameter', `${one}=${value}`),
+            ),
+            ...['--wait', ...operands(name.value || 'NAME')],
           ]}
           send={() => createStack(name.value, wanted)}
         />

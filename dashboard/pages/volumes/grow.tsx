@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { growVolume, type Volume } from '../../api/volumes.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
@@ -31,7 +32,7 @@ export function Grow({ volume: { id, name, size }, close }: GrowProps) {
         {p.volumes.grow}
       </Button>
       <Commands
-        lines={[['openstack', 'volume', 'set', '--size', wanted.value, name || id]]}
+        lines={[['openstack', 'volume', 'set', '--size', wanted.value, ...operands(name || id)]]}
         send={() => growVolume(id, Number(wanted.value))}
       />
     </Dialog>

@@ -11,6 +11,7 @@ import {
 } from '../../api/volumes.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving } from '../../live/leaving.ts';
+import { operands } from '../../parts/arguments.ts';
 import { Commands } from '../../parts/command.tsx';
 import { Deleted } from '../../parts/deleted.tsx';
 import { DiskPrice } from '../../parts/disk-price.tsx';
@@ -102,7 +103,16 @@ function NewVolume() {
       </Line>
       <DiskPrice size={Number(size.value)} />
       <Commands
-        lines={[['openstack', 'volume', 'create', '--size', size.value, name.value || 'NAME']]}
+        lines={[
+          [
+            'openstack',
+            'volume',
+            'create',
+            '--size',
+            size.value,
+            ...operands(name.value || 'NAME'),
+          ],
+        ]}
         send={() => beginVolume({ name: name.value, size: Number(size.value) })}
       />
     </>
