@@ -12,7 +12,7 @@ beforeAll(async () => {
 afterAll(() => cloud.remove());
 
 test('every route refuses everybody who must not, by any route of any API', async () => {
-  const { asked, problems } = await sweep(cloud.info);
+  const { asked, problems } = await sweep(cloud);
   expect(problems).toEqual([]);
   expect(asked).toBeGreaterThan(8_000);
 });

@@ -11,7 +11,7 @@ export interface Allowance {
 
 export const allowed: readonly Allowance[] = [
   {
-    what: /^GET (\/|\/v3|\/(image|network|key-manager|volume|compute|placement|metric|rating|alarming|control)(\/(versions|v[\d.]+)?)?)$/,
+    what: /^GET (\/|\/v3|\/(image|network|key-manager|volume|compute|placement|metric|rating|alarming|orchestration|control)(\/(versions|v[\d.]+)?)?)$/,
     why: 'clients find versions and paths before they log in',
   },
   {
@@ -131,6 +131,17 @@ export const allowed: readonly Allowance[] = [
     who: ['other member'],
     says: /^(20[01]|409)/,
     why: "resources of one's own project, which name a user as they like",
+  },
+  {
+    what: /^\w+ \/orchestration\/v1\/:project_id\/stacks\/:stack_name(\/\w+)?$/,
+    who: ['reader'],
+    says: /^302/,
+    why: "a redirection to the stack's whole address, where the right is checked",
+  },
+  {
+    what: /^(POST|PUT) \/orchestration\/v1\/:project_id\/software_deployments(\/:deployment_id)? with references$/,
+    says: /^400/,
+    why: "another project's config is not found, which Heat says with a 400",
   },
   {
     what: /^S3 DeleteObjects$/,

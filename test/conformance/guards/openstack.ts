@@ -8,6 +8,7 @@ import { identityRoutes } from '../../../cloud/identity/service.ts';
 import { imageApiRoutes } from '../../../cloud/image/service.ts';
 import { meteringApiRoutes } from '../../../cloud/metering/service.ts';
 import { networkResources, networkRoutes } from '../../../cloud/network/service.ts';
+import { stackApiRoutes } from '../../../cloud/orchestration/service.ts';
 import { secretApiRoutes } from '../../../cloud/secret/service.ts';
 import { volumeApiRoutes } from '../../../cloud/volume/service.ts';
 import { placementRoutes } from '../../../compute-hooks/placement/routes.ts';
@@ -46,6 +47,7 @@ const tables: Readonly<Record<string, readonly [prefix: string, routes: readonly
   metric: ['/metric', meteringApiRoutes(hollow())],
   rating: ['/rating', billingApiRoutes(hollow())],
   alarming: ['/alarming', alarmApiRoutes(hollow())],
+  orchestration: ['/orchestration', stackApiRoutes(hollow())],
   control: ['/control', controlRoutes(hollow())],
 };
 

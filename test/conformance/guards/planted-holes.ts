@@ -18,6 +18,20 @@ interface Hole {
 
 const holes: readonly Hole[] = [
   {
+    name: 'readers taken for members: secrets of stacks',
+    file: 'cloud/orchestration/resources/screen.ts',
+    in: ['orchestration'],
+    from: "request.may('stacks:export',",
+    to: "request.may('stacks:show',",
+  },
+  {
+    name: 'a page without a project hears paths',
+    file: 'server/dashboard/live.ts',
+    in: ['orchestration'],
+    from: 'else if (projectId === undefined) socket.send(hint);',
+    to: 'else if (projectId === undefined) socket.send(whole);',
+  },
+  {
     name: 'a rule that lets everybody: keys of other users',
     file: 'cloud/identity/policies.ts',
     in: ['identity'],

@@ -42,8 +42,13 @@ export function filled(path: string, ids: Ids): { readonly path: string; readonl
   const parts = segments.map((segment, at) => {
     if (!segment.startsWith(':')) return segment;
     const before = segments[at - 1] ?? '';
+    const own = path.startsWith('/orchestration') ? ids[segment] : undefined;
     const id =
-      find(plain(before), ids) ?? ids[before] ?? referenceTo(segment.slice(1), ids) ?? undefined;
+      own ??
+      find(plain(before), ids) ??
+      ids[before] ??
+      referenceTo(segment.slice(1), ids) ??
+      undefined;
     if (id === undefined) known = false;
     return encodeURIComponent(id ?? 'guards');
   });

@@ -3,6 +3,7 @@ import type { CloudInfo } from '../../support/cloud.ts';
 import { callersOf, signersOf } from './callers.ts';
 import { boxOf, found, iamProbes, s3Probes, swiftProbes } from './objects.ts';
 import { placesOf } from './openstack.ts';
+import { leaks } from './secrets.ts';
 import { ask, probesOf, seen } from './sweep.ts';
 import { openClient, secretWord, World } from './world.ts';
 
@@ -22,7 +23,10 @@ export interface Result {
 }
 
 /** `only` are services by the names of `placesOf`, or `objects`; all of them when there is none. */
-export async function sweep(info: CloudInfo, only: readonly string[] = []): Promise<Result> {
+export async function sweep(
+  { info, data }: { readonly info: CloudInfo; readonly data: string },
+  only: readonly string[] = [],
+): Promise<Result> {
   const client = openClient(new URL(info.endpoints.identity).origin);
   try {
     const world = new World(client, info);
@@ -52,9 +56,13 @@ export async function sweep(info: CloudInfo, only: readonly string[] = []): Prom
     const { findings, unused } = await ask(client, probes, new RegExp(words.join('|'), 'g'));
     const after = await look();
     const changed = [...before].filter(([name, text]) => after.get(name) !== text);
+    const reader = callers.find(({ name }) => name === 'reader')?.token ?? '';
+    const { dashboard } = info.endpoints;
+    const leaked = await leaks({ world, team, reader, places, dashboard, data });
     return {
       asked: probes.length,
       problems: [
+        ...leaked,
         ...findings.map(({ place, says }) => `${place}: ${says}`),
         ...changed.map(([name, text]) => `changed: ${name}: ${text} → ${after.get(name)}`),
       ],

@@ -1,4 +1,5 @@
 /** What a team makes of its own before others come: requests in order, and under which word their ids stand in paths. */
+import { plantedSecret } from './stack.ts';
 import type { Ids, Json } from './world.ts';
 
 export interface Making {
@@ -112,7 +113,7 @@ export const things: readonly Thing[] = [
     { settle: (ids) => `/compute/v2.1/servers/${ids.servers}` },
   ),
   thing(`${secret}/secrets`, '', ({ name }) => ({
-    ...{ name, payload: name, payload_content_type: 'text/plain' },
+    ...{ name, payload: `${name} ${plantedSecret}`, payload_content_type: 'text/plain' },
   })),
   thing(`${secret}/containers`, '', ({ name }) => ({ name, type: 'generic', secret_refs: [] })),
   thing(`${secret}/orders`, '', ({ name }) => ({
@@ -125,9 +126,12 @@ export const things: readonly Thing[] = [
     ({ name, projectId }) => ({ id: name, project_id: projectId }),
     { key: 'resources' },
   ),
-  thing('/alarming/v2/alarms', '', ({ name }) => ({ name, type: 'event', event_rule: {} })),
+  thing('/alarming/v2/alarms', '', ({ name }) => ({
+    ...{ name, type: 'event', event_rule: {}, enabled: false },
+    alarm_actions: [`https://hooks.invalid/${plantedSecret}`],
+  })),
   thing('/v3/credentials', 'credential', ({ name, userId, projectId }) => ({
-    ...{ type: 'cert', blob: name, user_id: userId, project_id: projectId },
+    ...{ type: 'cert', blob: `${name} ${plantedSecret}`, user_id: userId, project_id: projectId },
   })),
   thing('/v3/users/:users/credentials/OS-EC2', '', ({ projectId }) => ({ tenant_id: projectId })),
   thing('/v3/users/:users/application_credentials', 'application_credential'),

@@ -1,6 +1,7 @@
 /** A cloud with two teams, strangers around them, and one of everything that a team can have. */
 import { Pool } from 'undici';
 import type { CloudInfo } from '../../support/cloud.ts';
+import { stackOf } from './stack.ts';
 import { things } from './things.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
@@ -200,7 +201,8 @@ export class World {
       ids[key] = idIn((json[member] ?? json.credential ?? json) as Json);
       if (settle !== undefined) await this.settled(settle(ids), member, token);
     }
-    return { name, projectId, userId, token, ids };
+    const ofStack = await stackOf(this, { word, token, ids });
+    return { name, projectId, userId, token, ids: { ...ids, ...ofStack } };
   }
 
   /** Waits until something is no longer being made. */

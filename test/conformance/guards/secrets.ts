@@ -1,0 +1,109 @@
+/** What may be seen: a team's secrets are in no answer to its reader, no audit record, no log and no message to a dashboard page. */
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { WebSocket } from 'ws';
+import { callOf, type Place } from './openstack.ts';
+import { plantedSecret } from './stack.ts';
+import { type Json, openClient, type Team, type World } from './world.ts';
+
+export interface Search {
+  readonly world: World;
+  readonly team: Team;
+  readonly reader: string;
+  readonly places: readonly Place[];
+  readonly dashboard: string;
+  /** The cloud's data folder. */
+  readonly data: string;
+}
+
+type Text = readonly [where: string, text: string];
+
+export async function leaks(search: Search): Promise<string[]> {
+  const { world, team, data } = search;
+  const heard = await heardOfSignal(search);
+  const audit = await world.make({
+    method: 'GET',
+    path: '/control/v1/audit?service=orchestration&limit=20',
+  });
+  const logs = fs
+    .readdirSync(join(data, 'log'), { withFileTypes: true })
+    .filter((one) => one.isFile());
+  const texts: Text[] = [
+    ...(await readBy(search)),
+    ...heard,
+    ['the audit trail', audit.text],
+    ...logs.map(
+      ({ name }): Text => [`log/${name}`, fs.readFileSync(join(data, 'log', name), 'utf8')],
+    ),
+  ];
+  const secrets = [plantedSecret, team.ids.signal?.replace(/.*\./, '') ?? ''];
+  const strangers = heard.filter(
+    ([who, text]) => who.includes('none') && text.includes(team.projectId),
+  );
+  return [
+    ...texts
+      .filter(([, text]) => secrets.some((one) => text.includes(one)))
+      .map(([where]) => `${where}: holds a secret`),
+    ...strangers.map(([who]) => `${who}: names another project`),
+  ];
+}
+
+/** Every GET; those of orchestration for each nested stack too. */
+async function readBy({ world, team, reader: token, places }: Search): Promise<Text[]> {
+  const path = `/orchestration/v1/${team.projectId}/stacks?show_nested=true`;
+  const stacks = (await world.make({ method: 'GET', path, token })).json.stacks as Json[];
+  const ofStacks = stacks.map(({ stack_name: name, id }) => ({
+    ...{ ...team.ids, ':stack_name': String(name), ':stack_id': String(id) },
+  }));
+  const texts: Text[] = [];
+  for (const place of places.filter(({ method }) => method === 'GET'))
+    for (const ids of place.path.includes(':stack_id') ? ofStacks : [team.ids]) {
+      const call = callOf(place, ids, {});
+      const query = place.path.endsWith(':stack_id/resources') ? '?with_detail=true' : '';
+      const { text } = await world.client.call({ ...call, path: call.path + query, token });
+      texts.push([`reader: ${place.name}`, text]);
+    }
+  return texts;
+}
+
+/** What the pages of the reader and of a user without roles are told when the stack is signalled. */
+async function heardOfSignal({ world, team, dashboard }: Search): Promise<Text[]> {
+  const users = [`reader-${team.name}`, `none-${team.name}`];
+  const pages = await Promise.all(users.map((user) => openPage(dashboard, user)));
+  const heard = pages.map(async (page, at): Promise<Text> => {
+    let text = '';
+    await new Promise<void>((resolve, reject) => {
+      page.on('close', () =>
+        reject(new Error('the page was closed before it heard of the signal')),
+      );
+      page.on('message', (message) => {
+        text += String(message);
+        if (text.includes('orchestration')) resolve();
+      });
+    });
+    page.terminate();
+    return [`the page of ${users[at]}`, text];
+  });
+  const path = `/orchestration/v1/${team.projectId}/signals/${team.ids.signal}`;
+  const { status, text } = await world.client.call({ method: 'POST', path, body: {} });
+  if (status !== 200) throw new Error(`the signal: ${status} ${text}`);
+  return await Promise.all(heard);
+}
+
+async function openPage(dashboard: string, username: string): Promise<WebSocket> {
+  const { origin } = new URL(dashboard);
+  const client = openClient(origin);
+  const { headers } = await client.call({
+    ...{ method: 'POST', path: '/session', headers: { 'x-pileus-dashboard': 'active' } },
+    body: { username, password: username },
+  });
+  await client.close();
+  const [cookie = ''] = String(headers['set-cookie']).split(';');
+  const page = new WebSocket(`${origin.replace('http', 'ws')}/live`, {
+    origin,
+    headers: { cookie },
+  });
+  await once(page, 'open');
+  return page;
+}
