@@ -5,12 +5,12 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { hmac } from '../../dashboard/api/files/hmac.ts';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
+import { operands, option } from '../../dashboard/command-words.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
 import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts';
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';
 import { yamlOf } from '../../dashboard/pages/stacks/yaml.ts';
 import { sumOf } from '../../dashboard/pages/usage/sums.ts';
-import { operands, option } from '../../dashboard/parts/arguments.ts';
 
 afterEach(() => vi.unstubAllGlobals());
 

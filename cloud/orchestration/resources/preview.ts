@@ -8,10 +8,10 @@ import { fetched } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
 import { masked, maskedFields } from '../stacks/masked.ts';
 import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
-import { hiddenIn } from '../stacks/secrets.ts';
 import { validateStack } from '../stacks/validate.ts';
 import type { StackRow } from '../tables.ts';
 import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { hiddenIn } from '../things/secrets.ts';
 import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>

@@ -12,7 +12,6 @@ import { readingToken } from '../stacks/authors.ts';
 import type { Content } from '../stacks/content.ts';
 import { projectOf } from '../stacks/find.ts';
 import { masked, maskedFields } from '../stacks/masked.ts';
-import { type Secrets, secretsOf } from '../stacks/secrets.ts';
 import type { StackView, WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
@@ -20,6 +19,7 @@ import type { Environment } from '../template/environment.ts';
 import { blanked, mask } from '../template/mask.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { ReaderValues } from '../things/reader-values.ts';
+import { type Secrets, secretsOf } from '../things/secrets.ts';
 import { StackValues } from '../things/values.ts';
 import { environmentView, stackDetail } from '../views.ts';
 

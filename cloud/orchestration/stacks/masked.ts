@@ -3,9 +3,9 @@ import { compute, type Owner } from '../jobs/compute.ts';
 import { maskJob } from '../jobs/mask.ts';
 import type { Masking } from '../template/mask.ts';
 import type { Value } from '../template/value.ts';
+import { secretsOf } from '../things/secrets.ts';
 import type { Content } from './content.ts';
 import type { PlannedChange } from './plan.ts';
-import { secretsOf } from './secrets.ts';
 import type { StackView } from './view.ts';
 
 /** The result has the shape of `value`, except that a number may have become the mask. */

@@ -1,8 +1,8 @@
 /** A failure's reason quotes services and guests, who may quote a secret. Reasons are stored unencrypted and outlive the revision, so it is masked first. */
 import { masked } from '../stacks/masked.ts';
-import { secretsOf } from '../stacks/secrets.ts';
 import type { StackView } from '../stacks/view.ts';
 import { isLimit } from '../template/problem.ts';
+import { secretsOf } from '../things/secrets.ts';
 import { type ThingRecord, withChange } from '../things/state.ts';
 import type { Acted } from './act.ts';
 import type { Decision } from './decision.ts';

@@ -13,9 +13,9 @@ import {
 } from '../../api/access.ts';
 import { deleteKeyPair, keyPairs } from '../../api/compute.ts';
 import { isStorageOnly } from '../../api/session.ts';
+import { operands } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving, leave } from '../../live/leaving.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Copied } from '../../parts/copied.tsx';

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { addMember, createProject } from '../../api/people.ts';
 import { quotasOf, setQuotas } from '../../api/quotas.ts';
 import { isStorageOnly } from '../../api/session.ts';
-import { operands, option } from '../../parts/arguments.ts';
+import { operands, option } from '../../command-words.ts';
 import { Commands } from '../../parts/command.tsx';
 import { Field } from '../../parts/form.tsx';
 import { Line } from '../../parts/line.tsx';

@@ -1,9 +1,9 @@
 /** The sizes that servers can have. */
 import { useSignal } from '@preact/signals';
 import { createFlavor, deleteFlavor, flavors } from '../../api/compute.ts';
+import { operands } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving, leave } from '../../live/leaving.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Filter, matches } from '../../parts/filter.tsx';

@@ -7,8 +7,8 @@ import {
   storagePolicies,
 } from '../../api/files/objects.ts';
 import { slicesOf } from '../../api/files/slices.ts';
+import { operands } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Filter, matches } from '../../parts/filter.tsx';

@@ -10,8 +10,8 @@ import {
   routers,
   subnets,
 } from '../../api/topology.ts';
+import { operands, option } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
-import { operands, option } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';

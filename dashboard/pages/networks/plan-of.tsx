@@ -2,7 +2,7 @@
 import type { Signal } from '@preact/signals';
 import { subnets } from '../../api/topology.ts';
 import { connect, disconnect, keyOf, type Wire } from '../../api/wires.ts';
-import { operands, option } from '../../parts/arguments.ts';
+import { operands, option } from '../../command-words.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands, type Line } from '../../parts/command.tsx';
 import { p } from '../../words/pages.ts';

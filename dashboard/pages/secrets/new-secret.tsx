@@ -1,7 +1,7 @@
 /** The form of a new secret: a name, and what nobody else may read. */
 import { useSignal } from '@preact/signals';
 import { storeSecret, typeOf } from '../../api/secrets.ts';
-import { option } from '../../parts/arguments.ts';
+import { option } from '../../command-words.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Field } from '../../parts/form.tsx';

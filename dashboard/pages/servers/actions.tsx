@@ -1,9 +1,9 @@
 /** What can be done with a server in the state that it is in. */
 import { useSignal } from '@preact/signals';
 import { act, deleteServer, flavors, type Server } from '../../api/compute.ts';
+import { operands, option } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
 import { leave } from '../../live/leaving.ts';
-import { operands, option } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';

@@ -14,9 +14,9 @@ import {
   removeOuterAddress,
   type SecurityGroup,
 } from '../../api/network.ts';
+import { operands } from '../../command-words.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Field } from '../../parts/form.tsx';

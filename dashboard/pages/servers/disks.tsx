@@ -2,10 +2,10 @@
 import { useSignal } from '@preact/signals';
 import { attach, attachmentsOf, detach, type Server } from '../../api/compute.ts';
 import { createVolume, type Volume, volumes } from '../../api/volumes.ts';
+import { operands } from '../../command-words.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { isLeaving } from '../../live/leaving.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { DiskPrice } from '../../parts/disk-price.tsx';

@@ -4,8 +4,8 @@ import { createKeyPair, createServer, type Flavor, flavors, keyPairs } from '../
 import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
 import type { Priced } from '../../api/usage/costs.ts';
+import { operands, option } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
-import { operands, option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Choice, Field } from '../../parts/form.tsx';

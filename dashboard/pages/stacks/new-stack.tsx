@@ -2,8 +2,8 @@
 import { useSignal } from '@preact/signals';
 import { pathOf } from '../../api/stacks.ts';
 import { createStack, foreseen, parametersOf } from '../../api/templates.ts';
+import { operands, option } from '../../command-words.ts';
 import { useAnswer } from '../../live/use-answer.ts';
-import { operands, option } from '../../parts/arguments.ts';
 import { Command } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Field } from '../../parts/form.tsx';

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { growVolume, type Volume } from '../../api/volumes.ts';
-import { operands } from '../../parts/arguments.ts';
+import { operands } from '../../command-words.ts';
 import { Button } from '../../parts/button.tsx';
 import { Commands } from '../../parts/command.tsx';
 import { Dialog } from '../../parts/dialog.tsx';

@@ -9,9 +9,9 @@ import {
   snapshots,
   volumes,
 } from '../../api/volumes.ts';
+import { operands } from '../../command-words.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isLeaving } from '../../live/leaving.ts';
-import { operands } from '../../parts/arguments.ts';
 import { Commands } from '../../parts/command.tsx';
 import { Deleted } from '../../parts/deleted.tsx';
 import { DiskPrice } from '../../parts/disk-price.tsx';

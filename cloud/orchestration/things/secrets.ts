@@ -2,13 +2,13 @@
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
 import { type Hidden, hiddenJob } from '../jobs/mask.ts';
+import { type Content, openContent } from '../stacks/content.ts';
+import { findStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { type Masking, textsIn } from '../template/mask.ts';
 import { at } from '../template/value.ts';
-import { openThing } from '../things/state.ts';
 import { resourceTypes } from '../types/all.ts';
-import { type Content, openContent } from './content.ts';
-import { findStack } from './view.ts';
+import { openThing } from './state.ts';
 
 export interface Secrets extends Masking {
   /** Of hidden parameters. */
