@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   freePortBase,
   launcher,
@@ -149,6 +149,7 @@ test('a storage folder has encrypted volumes, explains what it lacks, is restore
   const settings =
     'image: { guest: false }\ncompute: { hypervisor: fake }\nnetwork: { backend: none }';
   const cloud = await TestCloud.start('storage', settings, ['--only', 'storage']);
+  onTestFinished(() => cloud.remove());
   const volumes = await VolumeApi.open(cloud);
   const get = (path: string) =>
     fetch(`${cloud.info.endpoints.api}${path}`, { headers: { 'x-auth-token': volumes.token } });
@@ -219,5 +220,4 @@ test('a storage folder has encrypted volumes, explains what it lacks, is restore
   expect((await command('up', '--only', 'storage')).stderr).toMatch(
     /cannot go back to --only storage/,
   );
-  await cloud.remove();
 });
