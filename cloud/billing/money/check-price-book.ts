@@ -41,7 +41,7 @@ function textProblems(text: string, book: PriceBook): string[] {
     const { value, source = '' } = node;
     if (typeof value === 'string' && value.includes('\ufffd'))
       problems.push(`"${value}" has characters that were not UTF-8; save the file as UTF-8`);
-    const significant = source.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '');
+    const significant = source.replace(/e.*|\D/gi, '').replace(/^0+|(?<!0)0+$/g, '');
     if (typeof value === 'number' && significant.length > digitsMax)
       problems.push(`${source} has more than ${digitsMax} digits and is rounded; put it in quotes`);
   });

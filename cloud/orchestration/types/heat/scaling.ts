@@ -188,7 +188,7 @@ export const autoScalingGroup: ResourceType = {
     if (name === 'current_size') return names.length;
     if (name === 'refs_map') return references;
     if (name === 'refs') return names.map((one) => references[one] ?? null);
-    const [, member, attribute = ''] = /^resource\.([^.]+)\.?(.*)$/.exec(name) ?? [];
+    const [, member, attribute = ''] = /^resource\.([^.]+)\.?(.*)$/s.exec(name) ?? [];
     if (member !== undefined)
       return attribute === ''
         ? (references[member] ?? null)
