@@ -66,6 +66,7 @@ const beforeRelease = [
     'database-outlives-front',
     'engine-upgrade',
     'fault-storm',
+    'oversized-requests',
     'reclaim',
     'replaced-device',
     'restored-ring',

@@ -1,6 +1,6 @@
 /** Requests that ask for too much are refused by a limit that the message names. Only counts decide here, never a clock. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { inProcessPool, systemClock, type TaskPool, threadPool } from '#common';
+import { type Budget, inProcessPool, systemClock, type TaskPool, threadPool } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { callerOf, type MeteringCloud, startMeteringCloud } from './testing/cloud.ts';
 import {
@@ -13,16 +13,18 @@ import {
   rangeQuery,
   storedCounters,
 } from './testing/oversized.ts';
-import { randomQuery } from './testing/random-queries.ts';
+import { ordinaryQueries, randomQuery } from './testing/random-queries.ts';
 
 let cloud: MeteringCloud;
 let pool: TaskPool = inProcessPool;
 /** The projects of the tasks that were too large to run inline. */
 const pooled: string[] = [];
+let budget: Budget | undefined;
 
 beforeAll(async () => {
   const run: TaskPool['run'] = (task, input, options) => {
     pooled.push(options.project);
+    budget = options.budget;
     return pool.run(task, input, options);
   };
   cloud = await startMeteringCloud('sqlite', systemClock, { pool: { run } });
@@ -54,6 +56,22 @@ test.each(seedsOf({ usual: 15, all: 300 }))(
     expect([status, JSON.parse(text).errorType]).toEqual(
       status === 200 ? [200, undefined] : [400, 'bad_data'],
     );
+  },
+);
+
+test.each(Object.entries(ordinaryQueries))(
+  'ten times the %s cost at most twelve times as much',
+  async (_, make) => {
+    const costOf = async (factor: number) => {
+      const { before, request } = make(factor);
+      await prepare(() => before);
+      budget = undefined;
+      expect((await cloud.send('reader', request)).status).toBe(200);
+      return (budget as Budget | undefined)?.used ?? expect.unreachable('It ran inline');
+    };
+    const [usual, large] = [await costOf(1), await costOf(10)];
+    expect(large.values / usual.values).toBeLessThanOrEqual(12);
+    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(12);
   },
 );
 

@@ -73,16 +73,16 @@ export function gauges(
   { count, points, apart }: { count: number; points: number; apart: number },
 ): MeteringRequest[] {
   const metrics = (from: number) =>
-    times(Math.min(100, count - from), (at) => {
+    times(Math.min(50, count - from), (at) => {
       const first = origin + (from + at) * apart;
       const measures = times(points, (point) => ({ timestamp: first + point, value: point % 7 }));
       return [`m${from + at}`, { archive_policy_name: 'high', measures }];
     });
   return [
     posted('/v1/resource/generic', { id }),
-    ...times(Math.ceil(count / 100), (at) =>
+    ...times(Math.ceil(count / 50), (at) =>
       posted('/v1/batch/resources/metrics/measures?create_metrics=true', {
-        [id]: Object.fromEntries(metrics(at * 100)),
+        [id]: Object.fromEntries(metrics(at * 50)),
       }),
     ),
   ];

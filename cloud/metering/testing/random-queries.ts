@@ -1,6 +1,14 @@
 /** Seeded PromQL that multiplies work: labels, subqueries, windows and operators, nested at random over the series `requests`. */
 import { seededRandom } from '#common';
-import { asked, type MeteringRequest, origin, rangeQuery } from './oversized.ts';
+import {
+  aggregatesOf,
+  asked,
+  counters,
+  gauges,
+  type MeteringRequest,
+  origin,
+  rangeQuery,
+} from './oversized.ts';
 
 const lengthMax = 16_384;
 
@@ -55,3 +63,24 @@ export function randomQuery(seed: number): MeteringRequest {
   if (steps > 1) return rangeQuery(query, steps, pick(1, 10));
   return asked('query', { query, time: `${origin + 5_000}` });
 }
+
+type Ordinary = (factor: number) => {
+  readonly before: readonly MeteringRequest[];
+  readonly request: MeteringRequest;
+};
+
+/** Each at its usual size for a factor of 1. */
+export const ordinaryQueries: Readonly<Record<string, Ordinary>> = {
+  series: (factor) => ({
+    before: counters(`series_${factor}`, 20 * factor, 500),
+    request: rangeQuery(`sum by (job) (rate(series_${factor}[5m]))`, 500),
+  }),
+  steps: (factor) => ({
+    before: counters(`steps_${factor}`, 20, 500 * factor),
+    request: rangeQuery(`steps_${factor} / on (pod) steps_${factor}`, 500 * factor),
+  }),
+  metrics: (factor) => ({
+    before: gauges(`metrics-${factor}`, { count: 15 * factor, points: 1_500, apart: 0 }),
+    request: aggregatesOf(`metrics-${factor}`, '(aggregate mean (metric m* mean))'),
+  }),
+};

@@ -1,0 +1,48 @@
+/** Templates that nobody wrote by hand end in an answer or a refusal, and ordinary ones cost in proportion to their size. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Budget, type TaskPool, threadPool } from '#common';
+import { seedsOf } from '../../common/testing/cases.ts';
+import { type StackCloud, startStackCloud } from './testing/cloud.ts';
+import { ordinaryTemplates, randomTemplate } from './testing/random-templates.ts';
+
+let cloud: StackCloud;
+/** Of the requests that reached the pool. */
+const budgets: Budget[] = [];
+
+beforeAll(async () => {
+  const run: TaskPool['run'] = (task, input, options) => {
+    budgets.push(options.budget);
+    return threadPool.run(task, input, options);
+  };
+  cloud = await startStackCloud('sqlite', undefined, { pool: { run } });
+});
+afterAll(() => cloud.close());
+
+test.each(seedsOf({ usual: 12, all: 300 }))(
+  'a random template is answered or refused: PILEUS_TEST_SEEDS=%i',
+  async (seed) => {
+    const { method, path, body } = randomTemplate(seed);
+    const { status, body: answer } = await cloud.call('member', method, path, body);
+    if (status === 200) return expect(answer.stack.resources).toBeInstanceOf(Array);
+    // Memory is the pool's last resort: the counts must stop a template first.
+    expect([status, answer.error.message]).toEqual([
+      400,
+      expect.not.stringContaining('bytes of memory'),
+    ]);
+  },
+);
+
+test.each(Object.entries(ordinaryTemplates))(
+  'ten times the %s cost at most twelve times as much',
+  async (_, make) => {
+    const costOf = async (factor: number) => {
+      const { method, path, body } = make(factor);
+      budgets.length = 0;
+      expect((await cloud.call('member', method, path, body)).status).toBe(200);
+      return budgets[0]?.used ?? expect.unreachable('It ran inline');
+    };
+    const [usual, large] = [await costOf(1), await costOf(10)];
+    expect(large.values / usual.values).toBeLessThanOrEqual(12);
+    expect(large.bytes / usual.bytes).toBeLessThanOrEqual(12);
+  },
+);
