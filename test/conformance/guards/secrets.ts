@@ -38,14 +38,12 @@ export async function leaks(search: Search): Promise<string[]> {
     ),
   ];
   const secrets = [plantedSecret, team.ids.signal?.replace(/.*\./, '') ?? ''];
-  const strangers = heard.filter(
-    ([who, text]) => who.includes('none') && text.includes(team.projectId),
-  );
+  const strangers = heard.filter(([who, text]) => who.includes('none') && /"(path|id)"/.test(text));
   return [
     ...texts
       .filter(([, text]) => secrets.some((one) => text.includes(one)))
       .map(([where]) => `${where}: holds a secret`),
-    ...strangers.map(([who]) => `${who}: names another project`),
+    ...strangers.map(([who, text]) => `${who}: is told ${text}`),
   ];
 }
 
