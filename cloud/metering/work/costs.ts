@@ -6,7 +6,7 @@ export const costs = {
   statement: 10_000,
   row: 150,
   /** A read or a listing of the cluster's rows, and a write. */
-  partRead: 500,
+  partRead: 1_000,
   partWrite: 1_000,
   /** A stored point that is decoded and kept. */
   point: 2,
