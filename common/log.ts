@@ -22,6 +22,7 @@ export interface LogOptions {
 }
 
 const fileBytesMaxDefault = 64 * 1024 * 1024;
+const lookEveryMs = 1_000;
 
 export function createLogger(options: LogOptions): Logger {
   const redact = { paths: secretPaths, censor: '[cut]' };
@@ -35,17 +36,35 @@ export function createLogger(options: LogOptions): Logger {
   return pino(settings, boundedFile(options.file, options.fileBytesMax ?? fileBytesMaxDefault));
 }
 
+/** Another process may append to the same file, and may be the one that renames it. */
 function boundedFile(file: string, bytesMax: number) {
   const into = pino.destination({ dest: file, sync: false, mkdir: true, append: true });
-  const size = () => fs.statSync(file, { throwIfNoEntry: false })?.size;
-  let bytes = size() ?? 0;
-  const putAside = () => {
+  const stat = () => fs.statSync(file, { throwIfNoEntry: false });
+  let known = stat();
+  let bytes = known?.size ?? 0;
+  let lookedMs = performance.now();
+  into.on('ready', () => {
+    known = stat();
+  });
+  const look = () => {
+    lookedMs = performance.now();
+    const now = stat();
     // Before it was opened there is nothing to put aside.
-    if (size() === undefined) return;
+    if (known === undefined) return;
+    if (now?.ino !== known.ino) return reopen();
+    bytes = Math.max(bytes, now.size);
+    if (bytes >= bytesMax) putAside();
+  };
+  const reopen = () => {
+    known = undefined;
+    bytes = 0;
+    into.reopen();
+  };
+  const putAside = () => {
     bytes = 0;
     try {
       fs.renameSync(file, `${file}.1`);
-      into.reopen();
+      reopen();
     } catch (error) {
       // Nobody who logs a line can do anything about the folder: the file grows on, which is tried again later.
       into.write(
@@ -55,7 +74,7 @@ function boundedFile(file: string, bytesMax: number) {
   };
   return {
     write: (line: string) => {
-      if (bytes >= bytesMax) putAside();
+      if (bytes >= bytesMax || performance.now() - lookedMs > lookEveryMs) look();
       bytes += Buffer.byteLength(line);
       into.write(line);
     },
