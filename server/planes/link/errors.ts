@@ -1,0 +1,40 @@
+/** Errors as plain data, and back. A `Failure` keeps its kind, code and facts; any other error its name and system code. */
+import { type Facts, Failure, type FailureKind, isFailure } from '#common/failure';
+
+export interface DescribedError {
+  readonly name: string;
+  readonly message: string;
+  readonly stack: string;
+  readonly code: string | undefined;
+  readonly failure?: {
+    readonly kind: FailureKind;
+    readonly sentence: string;
+    readonly facts: Facts;
+  };
+  readonly cause?: DescribedError;
+}
+
+const causesMax = 8;
+
+export function describeError(error: Error, depth = 0): DescribedError {
+  const { name, message, stack = message, cause } = error;
+  const code = 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+  const hasCause = cause instanceof Error && depth < causesMax;
+  return {
+    ...{ name, message, stack, code },
+    ...(isFailure(error) && {
+      failure: { kind: error.kind, sentence: error.sentence, facts: error.facts },
+    }),
+    ...(hasCause && { cause: describeError(cause, depth + 1) }),
+  };
+}
+
+export function reviveError(described: DescribedError): Error {
+  const { name, message, stack, code, failure } = described;
+  const cause = described.cause === undefined ? {} : { cause: reviveError(described.cause) };
+  if (failure === undefined)
+    return Object.assign(new Error(message, cause), { name, stack }, code && { code });
+  const { kind, sentence, facts } = failure;
+  const options = { ...cause, facts, worded: message === sentence };
+  return Object.assign(new Failure(kind, code ?? 'unexpected', sentence, options), { stack });
+}

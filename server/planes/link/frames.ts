@@ -1,0 +1,39 @@
+/** Messages on a stream: a length (4 bytes, big-endian), then the message in V8's serialization. Both ends run the same program. */
+import { deserialize, serialize } from 'node:v8';
+
+const headerBytes = 4;
+
+export function frameOf(message: unknown): readonly [Buffer, Buffer] {
+  const payload = serialize(message);
+  const header = Buffer.allocUnsafe(headerBytes);
+  header.writeUInt32BE(payload.length);
+  return [header, payload];
+}
+
+/** Collects chunks, and copies each byte at most once. */
+export class FrameReader {
+  private chunks: Buffer[] = [];
+  private heldBytes = 0;
+  private payloadBytes: number | undefined;
+
+  /** The messages that this chunk completes. */
+  *read(chunk: Buffer): Generator<unknown> {
+    this.chunks.push(chunk);
+    this.heldBytes += chunk.length;
+    while (this.heldBytes >= (this.payloadBytes ?? headerBytes)) {
+      const { payloadBytes } = this;
+      const bytes = this.take(payloadBytes ?? headerBytes);
+      this.payloadBytes = payloadBytes === undefined ? bytes.readUInt32BE() : undefined;
+      if (payloadBytes !== undefined) yield deserialize(bytes);
+    }
+  }
+
+  private take(count: number): Buffer {
+    const [first] = this.chunks;
+    const all =
+      first !== undefined && this.chunks.length === 1 ? first : Buffer.concat(this.chunks);
+    this.chunks = all.length === count ? [] : [all.subarray(count)];
+    this.heldBytes -= count;
+    return all.subarray(0, count);
+  }
+}

@@ -1,0 +1,269 @@
+/**
+ * Calls between two processes of this program, over one stream. Plain data is copied; these are passed by reference:
+ *
+ * | Passed | Arrives as |
+ * |---|---|
+ * | a function | an async function; its result can be awaited, or iterated if it is an async iterable |
+ * | an async iterable | one that pulls item by item, so the slower end sets the pace |
+ * | an `AbortSignal` | one that follows it |
+ * | an error | a copy |
+ *
+ * What is passed back to its own process arrives as the original. A reference is released when its stand-in is collected as garbage.
+ * When the stream ends, calls fail `unreachable`, signals abort and open iterators are closed.
+ */
+import type { Duplex } from 'node:stream';
+import { Failure } from '#common/failure';
+import { type DescribedError, describeError, reviveError } from './errors.ts';
+import { FrameReader, frameOf } from './frames.ts';
+import { type Packed, pack, unpack } from './references.ts';
+
+type Reference =
+  | { readonly kind: 'function' | 'iterable' | 'signal' | 'yours'; readonly id: number }
+  | { readonly kind: 'aborted'; readonly reason: Packed<Reference> }
+  | { readonly kind: 'error'; readonly id: number; readonly error: DescribedError };
+
+type Action = 'apply' | 'next' | 'return';
+
+type Message = { readonly id: number } & (
+  | { readonly type: Action; readonly target: number; readonly body: Packed<Reference> }
+  | { readonly type: 'result' | 'thrown' | 'abort'; readonly body: Packed<Reference> }
+  | { readonly type: 'release' }
+);
+
+/** What the other process holds a reference to. */
+interface Lent {
+  readonly value: object;
+  iterator?: AsyncIterator<unknown> | undefined;
+  /** Undoes what lending it began. */
+  readonly release?: () => void;
+}
+
+export interface LinkOptions {
+  /** For failures: what runs at the other end, such as `control plane`. */
+  readonly peer: string;
+  /** What the other end gets from `root()`. */
+  readonly root: () => Promise<unknown>;
+  /** Hears failures that no caller waits for. */
+  readonly onError: (error: unknown) => void;
+}
+
+const rootId = 0;
+const done = { done: true, value: undefined } as const;
+
+export class Link {
+  /** Resolves when the stream has ended. */
+  readonly ended: Promise<void>;
+  private readonly stream: Duplex;
+  private readonly options: LinkOptions;
+  private readonly lent = new Map<number, Lent>();
+  private readonly standIns = new WeakMap<object, number>();
+  private readonly signals = new Map<number, WeakRef<AbortSignal>>();
+  private readonly controllers = new WeakMap<AbortSignal, AbortController>();
+  /** The arguments of calls being answered: a signal must not be collected while a call only listens to it. */
+  private readonly answering = new Set<unknown[]>();
+  private readonly calls = new Map<number, PromiseWithResolvers<unknown>>();
+  private readonly garbage = new FinalizationRegistry<number>((id) => this.release(id));
+  private lastId = rootId;
+  private isOpen = true;
+
+  constructor(stream: Duplex, options: LinkOptions) {
+    this.stream = stream;
+    this.options = options;
+    this.lent.set(rootId, { value: options.root });
+    const reader = new FrameReader();
+    stream.on('data', (chunk: Buffer) => {
+      for (const message of reader.read(chunk)) this.take(message as Message);
+    });
+    // A killed process resets the stream; `close` follows.
+    stream.on('error', () => stream.destroy());
+    stream.on('end', () => stream.destroy());
+    this.ended = new Promise((resolve) => stream.once('close', () => resolve(this.end())));
+  }
+
+  root<Root>(): Promise<Root> {
+    return this.ask('apply', rootId, []) as Promise<Root>;
+  }
+
+  /** How many references the other end holds. */
+  get lentCount(): number {
+    return this.lent.size - 1;
+  }
+
+  close(): void {
+    this.stream.destroy();
+  }
+
+  private ask(type: Action, target: number, values: readonly unknown[]): Promise<unknown> {
+    const call = Promise.withResolvers<unknown>();
+    try {
+      if (!this.isOpen) throw this.gone();
+      const id = ++this.lastId;
+      this.send({ type, id, target, body: this.pack(values) });
+      this.calls.set(id, call);
+    } catch (error) {
+      call.reject(error);
+    }
+    return call.promise;
+  }
+
+  private send(message: Message): void {
+    if (!this.isOpen) return;
+    const frame = frameOf(message);
+    this.stream.cork();
+    for (const part of frame) this.stream.write(part);
+    this.stream.uncork();
+  }
+
+  private take(message: Message): void {
+    const { id } = message;
+    if (message.type === 'release') {
+      this.forget(id);
+      return;
+    }
+    // At once: a release of what it refers to may be the next message.
+    const body = unpack(message.body, (reference) => this.resolve(reference));
+    if ('target' in message) void this.answer(message, body as unknown[]);
+    else if (message.type === 'abort') this.abort(id, body);
+    else {
+      this.calls.get(id)?.[message.type === 'result' ? 'resolve' : 'reject'](body);
+      this.calls.delete(id);
+    }
+  }
+
+  private async answer(
+    { type, id, target }: Extract<Message, { type: Action }>,
+    values: unknown[],
+  ): Promise<void> {
+    this.answering.add(values);
+    try {
+      const result = await perform(type, this.lentAs(target), values);
+      if (this.isOpen) this.send({ type: 'result', id, body: this.pack(result) });
+    } catch (error) {
+      const thrown = error instanceof Error || typeof error === 'string' ? error : String(error);
+      if (this.isOpen) this.send({ type: 'thrown', id, body: this.pack(thrown) });
+    } finally {
+      this.answering.delete(values);
+    }
+  }
+
+  private lentAs(id: number): Lent {
+    const found = this.lent.get(id);
+    if (found !== undefined) return found;
+    throw new Failure('bug', 'released-reference', 'A reference was used after its release');
+  }
+
+  private pack(value: unknown): Packed<Reference> {
+    return pack(value, (part) => this.refer(part));
+  }
+
+  private refer(value: object): Reference | undefined {
+    const theirs = this.standIns.get(value);
+    if (theirs !== undefined) return { kind: 'yours', id: theirs };
+    if (typeof value === 'function') return { kind: 'function', id: this.lend({ value }) };
+    if (Symbol.asyncIterator in value) return { kind: 'iterable', id: this.lend({ value }) };
+    if (value instanceof Error)
+      return { kind: 'error', id: this.lend({ value }), error: describeError(value) };
+    if (!(value instanceof AbortSignal)) return undefined;
+    if (value.aborted) return { kind: 'aborted', reason: this.pack(value.reason) };
+    const tell = () => this.send({ type: 'abort', id, body: this.pack(value.reason) });
+    const id = this.lend({ value, release: () => value.removeEventListener('abort', tell) });
+    value.addEventListener('abort', tell, { once: true });
+    return { kind: 'signal', id };
+  }
+
+  private lend(lent: Lent): number {
+    this.lent.set(++this.lastId, lent);
+    return this.lastId;
+  }
+
+  private resolve(reference: Reference): unknown {
+    if (reference.kind === 'aborted')
+      return AbortSignal.abort(unpack(reference.reason, (inner) => this.resolve(inner)));
+    const { id } = reference;
+    if (reference.kind === 'yours') return this.lentAs(id).value;
+    const standIn = this.standInFor(reference);
+    this.standIns.set(standIn, id);
+    this.garbage.register(standIn, id);
+    return standIn;
+  }
+
+  private standInFor(reference: Exclude<Reference, { kind: 'aborted' }>): object {
+    const { id } = reference;
+    if (reference.kind === 'error') return reviveError(reference.error);
+    if (reference.kind === 'signal') return this.signalFor(id);
+    if (reference.kind === 'iterable') return this.iterableFor(id);
+    return (...values: unknown[]) => iterableResult(this.ask('apply', id, values));
+  }
+
+  private iterableFor(id: number): AsyncIterableIterator<unknown> {
+    const iterator: AsyncIterableIterator<unknown> = {
+      next: () => this.ask('next', id, []) as Promise<IteratorResult<unknown>>,
+      return: async () => {
+        if (this.isOpen) await this.ask('return', id, []);
+        return done;
+      },
+      [Symbol.asyncIterator]: () => iterator,
+    };
+    return iterator;
+  }
+
+  private signalFor(id: number): AbortSignal {
+    const controller = new AbortController();
+    this.signals.set(id, new WeakRef(controller.signal));
+    this.controllers.set(controller.signal, controller);
+    return controller.signal;
+  }
+
+  private abort(id: number, reason: unknown): void {
+    const signal = this.signals.get(id)?.deref();
+    if (signal !== undefined) this.controllers.get(signal)?.abort(reason);
+  }
+
+  private release(id: number): void {
+    this.signals.delete(id);
+    this.send({ type: 'release', id });
+  }
+
+  private forget(id: number): void {
+    const lent = this.lent.get(id);
+    this.lent.delete(id);
+    lent?.release?.();
+    lent?.iterator?.return?.().catch(this.options.onError);
+  }
+
+  private end(): void {
+    this.isOpen = false;
+    for (const call of this.calls.values()) call.reject(this.gone());
+    this.calls.clear();
+    for (const id of this.signals.keys()) this.abort(id, this.gone());
+    this.signals.clear();
+    for (const id of this.lent.keys()) this.forget(id);
+  }
+
+  private gone(): Failure {
+    const { peer } = this.options;
+    return new Failure('unreachable', 'process-ended', `The ${peer} ended before it answered`);
+  }
+}
+
+async function perform(action: Action, lent: Lent, values: unknown[]): Promise<unknown> {
+  if (action === 'apply') return await Reflect.apply(lent.value as () => void, undefined, values);
+  lent.iterator ??= (lent.value as AsyncIterable<unknown>)[Symbol.asyncIterator]();
+  if (action === 'next') {
+    const { done, value } = await lent.iterator.next();
+    return { done, value };
+  }
+  await lent.iterator.return?.();
+  return undefined;
+}
+
+/** The caller knows whether the function is async, returns an async iterable, or is a listener whose result nobody wants. */
+function iterableResult(result: Promise<unknown>): Promise<unknown> & AsyncIterable<unknown> {
+  // Whoever awaits or iterates the result still gets the failure.
+  result.catch(() => undefined);
+  return Object.assign(result, {
+    async *[Symbol.asyncIterator]() {
+      yield* (await result) as AsyncIterable<unknown>;
+    },
+  });
+}
