@@ -9,11 +9,6 @@ export type { ReadOnlyVolume } from './volume/reading/read-only-volume.ts';
 export type { AllocationRun } from './volume/segments/allocation.ts';
 export type { Volume } from './volume/volume.ts';
 export type { VolumeStats } from './volume/volume-stats.ts';
-export {
-  backupObjectBytesMax,
-  decodeBackupRecord,
-  encodeBackupRecord,
-} from './volumes/backups/backup-format.ts';
 export type {
   BackupProgress,
   BackupRecord,
@@ -21,8 +16,6 @@ export type {
   BackupStore,
   RestoreRequest,
 } from './volumes/backups/backup-types.ts';
-export { checkChain } from './volumes/backups/check-chain.ts';
-export { deleteBackup } from './volumes/backups/delete-backup.ts';
 export { type ImageFile, type ImageFormat, inspectImage } from './volumes/image-file.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';
 export { type VolumeExportsOptions, volumeExports } from './volumes/nbd-exports.ts';

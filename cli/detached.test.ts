@@ -8,7 +8,7 @@ test('who gives up waiting for a start ends, and leaves what it started', async 
     import { openSync } from 'node:fs';
     import { runDetached } from ${JSON.stringify(join(import.meta.dirname, 'detached.ts'))};
     const stays = ['--eval', 'setInterval(() => {}, 1000)'];
-    console.log(runDetached(stays, openSync('/dev/null', 'w')).pid);
+    console.log(runDetached([process.execPath, ...stays], openSync('/dev/null', 'w')).pid);
   `;
   const args = ['--input-type=module', '--eval', program];
   const { stdout } = await promisify(execFile)(process.execPath, args);

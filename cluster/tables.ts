@@ -189,3 +189,15 @@ export interface Tables {
   /** Moves a page of rows, once all who use them take the step `carry`. May be repeated, by several at once. */
   carry(request: CarryRequest): Promise<Carried>;
 }
+
+/** What the control plane has of the tables, also from another process. */
+export interface Rows extends Pick<Tables, 'get'> {
+  put(ref: RowRef, value: RowValue, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;
+  delete(ref: RowRef, options?: Omit<WriteOptions, 'allow'>): Promise<WriteOutcome>;
+  update(
+    ref: RowRef,
+    change: RowChange,
+    options?: Pick<UpdateOptions, 'body' | 'frees'>,
+  ): Promise<UpdateOutcome>;
+  list(request: Omit<ListRequest, 'skip'>): Promise<ListPage>;
+}

@@ -6,10 +6,11 @@ export type Metrics = Registry;
 
 /** A fresh registry; with `process: true` also the process's own CPU, memory and event-loop figures. */
 export function createMetrics(
-  options: { readonly process: boolean } = { process: false },
+  options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
 ): Metrics {
   const registry = new Registry();
-  if (options.process) collectDefaultMetrics({ register: registry });
+  if (options.process)
+    collectDefaultMetrics({ register: registry, prefix: options.processPrefix ?? '' });
   return registry;
 }
 

@@ -88,26 +88,28 @@ export function findRunning(folder: DataFolder): number | undefined {
 }
 
 /** Another process that runs on the folder, or is starting there. */
-function otherRunning(folder: DataFolder): number | undefined {
+export function otherRunning(folder: DataFolder, own = process.pid): number | undefined {
   const pid = findRunning(folder);
-  return pid === process.pid ? undefined : pid;
+  return pid === own ? undefined : pid;
 }
 
-export function claimRunning(folder: DataFolder): void {
-  const pid = otherRunning(folder);
+/** `own` is this process, or its supervisor. */
+export function claimRunning(folder: DataFolder, own = process.pid): void {
+  const pid = otherRunning(folder, own);
   if (pid !== undefined)
     throw new Failure('conflict', 'already-running', 'Another process runs on this folder', {
       facts: { pid, folder: folder.root },
     });
+  if (findRunning(folder) === own) return;
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
-  writePrivate(folder.path('run', 'pid'), `${process.pid} ${startTimeOf(process.pid) ?? ''}\n`);
+  writePrivate(folder.path('run', 'pid'), `${own} ${startTimeOf(own) ?? ''}\n`);
 }
 
 /** Of this process, or of one that has ended; what another one has stays. */
-export function releaseRunning(folder: DataFolder): void {
-  if (otherRunning(folder) !== undefined) return;
-  fs.rmSync(folder.path('run', 'pid'), { force: true });
-  fs.rmSync(folder.path('run', 'control.sock'), { force: true });
+export function releaseRunning(folder: DataFolder, own = process.pid): void {
+  if (otherRunning(folder, own) !== undefined) return;
+  for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])
+    fs.rmSync(folder.path('run', name), { force: true });
 }
 
 /** Field 22 of /proc/PID/stat, in clock ticks since boot; undefined when there is no such process. */

@@ -8,7 +8,7 @@ import { type FailureKind, isFailure } from '#common';
 import { publicEtag } from './conditions.ts';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
-import type { ObjectInfo, ObjectRef, ObjectService, StoredObject } from './object-service.ts';
+import type { ObjectInfo, ObjectRef, ReadableObjects, StoredObject } from './object-service.ts';
 import { type FollowedObject, followLinks, hopsMaxDefault } from './symlinks.ts';
 
 /** A segment as the stored manifest (JSON, the keys of Swift's) has it. */
@@ -36,7 +36,7 @@ export interface AssembledObject {
 }
 
 export interface AssembleOptions {
-  readonly service: ObjectService;
+  readonly service: ReadableObjects;
   /** Whose containers the segments lie in. */
   readonly account: string;
   /** Throws when the caller may not read objects of the container. */

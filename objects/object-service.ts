@@ -258,6 +258,12 @@ export interface ObjectOperations {
   hold(request: LendBlobs): Promise<readonly HeldBlob[] | undefined>;
 }
 
+/** What is needed to follow links and to read large objects. */
+export interface ReadableObjects {
+  readonly containers: Pick<ContainerService, 'open' | 'list'>;
+  readonly objects: Pick<ObjectOperations, 'get'>;
+}
+
 /** The dialect-free object store: Swift and S3 parse, call this, and render. */
 export interface ObjectService {
   readonly accounts: AccountService;

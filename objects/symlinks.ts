@@ -6,7 +6,7 @@ import { isFailure } from '#common';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
 import type { Fields } from './fields.ts';
-import type { ObjectService, StoredObject } from './object-service.ts';
+import type { ReadableObjects, StoredObject } from './object-service.ts';
 
 /** `container/object`. */
 export const linkTargetField = 'symlink-target';
@@ -23,7 +23,7 @@ export interface ObjectPlace {
 }
 
 export interface FollowOptions {
-  readonly service: ObjectService;
+  readonly service: ReadableObjects;
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;
   /** Links followed one after another. */

@@ -55,6 +55,17 @@ export interface ServiceLine {
   readonly remedy?: string;
 }
 
+export interface ProcessLine {
+  /** `data plane`, `control plane`, or `data and control plane` when they share a process. */
+  readonly name: string;
+  readonly state: 'running' | 'starting' | 'unresponsive' | 'stopped';
+  readonly pid: number | undefined;
+  /** Since `pileus up`; the control plane's count starts again with the data plane. */
+  readonly restarts: number;
+  /** How the control plane last ended. */
+  readonly lastEnd?: string | undefined;
+}
+
 export interface CloudInfo {
   readonly only: Only;
   readonly endpoints: PublishedEndpoints;
@@ -156,7 +167,9 @@ export interface CloudStatus {
   /** What is otherwise than one may expect, and works. */
   readonly notes: readonly string[];
   readonly uptimeSeconds: number;
+  /** Of the supervisor, which stands for the whole cloud. */
   readonly pid: number;
+  readonly processes: readonly ProcessLine[];
   readonly version: string;
   readonly devices: readonly DeviceLine[];
   readonly copies: CopiesLine;

@@ -18,15 +18,17 @@ import { Membership, noSuchDevice } from '#membership/membership';
 import type { CloudInfo, CloudStatus, Only } from './cloud-types.ts';
 import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './cluster-file.ts';
 import { readFirstStart } from './first-start.ts';
+import type { Supervisor } from './planes/supervisor.ts';
+import { startTwoProcesses } from './planes/two-processes.ts';
 import type { RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
-import { openFront } from './roles/front.ts';
+import type { Front, FrontParts } from './roles/front.ts';
 import { nodeConnections } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';
 
 export interface RunningCloud {
-  readonly info: CloudInfo;
+  info(): Promise<CloudInfo>;
   status(): Promise<CloudStatus>;
   /** Closes everything in reverse order of opening. */
   close(): Promise<void>;
@@ -34,6 +36,7 @@ export interface RunningCloud {
 
 export interface CloudComponents {
   readonly random: Random;
+  readonly supervisor: Supervisor;
   /** Hears what the start is about to do. */
   readonly onStep: (what: string) => void;
 }
@@ -43,7 +46,7 @@ export async function openCloud(
   choice: StartChoice,
   components: CloudComponents,
 ): Promise<RunningCloud> {
-  const { onStep } = components;
+  const { onStep, supervisor } = components;
   keepFiles(folder);
   const settings = readSettings(folder);
   const log = createLogger({
@@ -67,6 +70,11 @@ export async function openCloud(
       metrics: createMetrics({ process: true }),
       work: new WorkHealth(log, systemClock),
     };
+    const { processes } = settings.cloud;
+    const openPlanes =
+      processes === 'two' || (processes === 'auto' && only === 'all')
+        ? startTwoProcesses({ folder, supervisor }, context, opened)
+        : inOneProcess(context, opened);
     const salt = Buffer.from(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),
       'hex',
@@ -94,13 +102,18 @@ export async function openCloud(
     };
     onStep('opening the services');
     const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: true };
-    const front = await openFront({ ...parts, preparesMachine: true }, context, opened);
+    const front = await openPlanes({
+      ...parts,
+      supervisor,
+      pid: supervisor.pid,
+      preparesMachine: true,
+    });
     const keeping = startKeeping(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);
-    log.info({ cluster: cluster.clusterId, place }, 'up');
+    log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
     return {
-      info: await front.info(),
+      info: front.info,
       status: front.status,
       close: async () => {
         log.info('closing');
@@ -119,6 +132,11 @@ const firstCluster = (random: Random, place: Place): ClusterFile => ({
   ...newCluster(random, place),
   firstBuckets: [...readFirstStart().buckets],
 });
+
+/** Loaded on demand: a data plane that is a process of its own keeps no service in memory. */
+function inOneProcess(context: RoleContext, opened: Undo): (parts: FrontParts) => Promise<Front> {
+  return async (parts) => (await import('./roles/front.ts')).openFront(parts, context, opened);
+}
 
 function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
   const formatVersion = dataFormatVersion;

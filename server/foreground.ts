@@ -1,35 +1,50 @@
-/** Runs a cloud in this process until a signal ends it. */
-import { systemClock, systemRandom } from '#common';
+/** Runs a cloud's data plane in this process, under its supervisor, until a signal ends it. */
+import { dieWithParent, systemClock, systemRandom } from '#common';
 import { claimRunning, type DataFolder, releaseRunning } from '#membership/data-folder';
+import { dropAlignedMemory } from '#storage-node';
 import { openCloud } from './cloud.ts';
 import type { CloudInfo, CloudStatus } from './cloud-types.ts';
-import { firstSignal } from './first-signal.ts';
 import { watchIdleMemory } from './idle-memory.ts';
+import { writePidFile } from './planes/pid-files.ts';
+import type { Supervisor } from './planes/supervisor.ts';
 import type { StartChoice } from './start-check.ts';
 import { sayStep, tellReady } from './start-steps.ts';
 
-/** After a signal everything is closed in order; a second signal, or this long, ends the process at once. */
+/** After a signal everything is closed in order; after this long the process ends at once. */
 const closeMsMax = 30_000;
 
 export async function runCloud(
   folder: DataFolder,
-  choice: StartChoice,
+  { supervisor, ...choice }: StartChoice & { readonly supervisor: Supervisor },
   ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
 ): Promise<void> {
-  claimRunning(folder);
-  const stopped = firstSignal();
+  dieWithParent(supervisor.pid);
+  claimRunning(folder, supervisor.pid);
+  writePidFile(folder, 'data-plane', process.pid);
+  const isFirst = supervisor.restarts === 0;
+  // Otherwise the supervisor starts another, and the folder stays claimed meanwhile.
+  let isLast = isFirst;
+  const stopped = Promise.withResolvers<void>();
+  let isCloudStopping = false;
+  for (const name of ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const)
+    process.on(name, () => {
+      isCloudStopping ||= name === 'SIGUSR2';
+      stopped.resolve();
+    });
   try {
-    const cloud = await openCloud(folder, choice, { random: systemRandom, onStep: sayStep });
-    await ready(cloud.info, await cloud.status());
+    const components = { random: systemRandom, onStep: sayStep, supervisor };
+    const cloud = await openCloud(folder, choice, components);
+    isLast = false;
+    if (isFirst) await ready(await cloud.info(), await cloud.status());
     tellReady();
-    const idleMemory = watchIdleMemory(systemClock);
-    await stopped;
+    const idleMemory = watchIdleMemory(systemClock, dropAlignedMemory);
+    await stopped.promise;
     idleMemory.close();
     const limit = setTimeout(() => process.exit(1), closeMsMax);
     await cloud.close();
     clearTimeout(limit);
   } finally {
-    releaseRunning(folder);
+    if (isLast || isCloudStopping) releaseRunning(folder, supervisor.pid);
   }
   // Libraries may leave handles open; everything of ours is closed and synced by now.
   process.exit(0);

@@ -10,7 +10,6 @@ import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { type Clock, returnFreeMemory, type Timer } from '#common';
-import { dropAlignedMemory } from '#storage-node';
 
 const lookMs = 10_000;
 const quietLooks = 2;
@@ -64,7 +63,8 @@ export class IdleMemory {
   }
 }
 
-export function watchIdleMemory(clock: Clock): IdleMemory {
+/** `dropPools` lets go of buffers that are kept for reuse. */
+export function watchIdleMemory(clock: Clock, dropPools?: () => void): IdleMemory {
   let gc: NodeJS.GCFunction | undefined;
   return new IdleMemory({
     clock,
@@ -73,7 +73,7 @@ export function watchIdleMemory(clock: Clock): IdleMemory {
       return (user + system) / 1000;
     },
     collect: () => {
-      dropAlignedMemory();
+      dropPools?.();
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
       flushCompileCache();
       gc ??= findCollector();

@@ -63,6 +63,20 @@ const cloudSettings = declareSettings({
     max: 65_536,
     about: 'Ring partitions of which a replica may move at a time, in a change of the ring.',
   },
+  processes: {
+    type: 'choice',
+    default: 'auto',
+    choices: ['auto', 'one', 'two'],
+    about:
+      'Whether `pileus up` runs the data plane and the control plane as two processes. `auto` is one with `--only storage`, otherwise two.',
+  },
+  controlPlaneStallMs: {
+    type: 'integer',
+    default: 120_000,
+    min: 10_000,
+    max: 86_400_000,
+    about: 'A control plane process that does not respond for this long is killed and restarted.',
+  },
   dashboardIdleMs: {
     type: 'integer',
     default: 1_800_000,

@@ -9,6 +9,7 @@ import type { DataFolder } from '#membership/data-folder';
 import { keepFiles } from '#membership/kept-files';
 import type { Only } from './cloud-types.ts';
 import { type ClusterFile, findCluster } from './cluster-file.ts';
+import { waitForKilledPlanes } from './planes/pid-files.ts';
 import { portBaseDefault, portOf, type Service } from './ports.ts';
 import { renderBytes } from './progress.ts';
 
@@ -56,6 +57,7 @@ export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): O
 
 /** Returns which services will run. */
 export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<Only> {
+  await waitForKilledPlanes(folder);
   keepFiles(folder);
   const cluster = findCluster(folder);
   const only = onlyOf(cluster, choice);

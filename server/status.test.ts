@@ -6,7 +6,8 @@ import { buildRing, parseRingSpec } from '#ring';
 import { World } from '../replicator/testing/world.ts';
 import { adminRoutes } from './roles/admin-listener.ts';
 import { joinStatus } from './roles/plane-interfaces.ts';
-import { type StatusParts, usableSpace, watchStatus } from './status.ts';
+import { type StatusParts, watchStatus } from './status.ts';
+import { usableSpace } from './usable-space.ts';
 import { meterWork } from './work-metrics.ts';
 
 const work: NodeWork = {
@@ -27,7 +28,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const map = { clusterId: 'cluster-1', epoch: 1, ring, nodes: [] };
   const status = watchStatus({
-    ...{ cluster, replicator, policies: [], failingWork: () => failing },
+    ...{ cluster, replicator, policies: [], failingWork: async () => failing },
     membership: { map, view: ring, devices: world.devices, nodeOf: () => undefined },
     ...{ ring: () => ({}) },
     ...{ shards: { moving: async () => [] }, links: { problems: () => [] } },
@@ -35,7 +36,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4) {
     control: async () => joinStatus([]),
   } as unknown as StatusParts);
   const metrics = createMetrics();
-  meterWork(() => failing, metrics, systemClock);
+  meterWork(async () => failing, metrics, systemClock);
   const app = adminRoutes({ metrics, status, metricsToken: 'sesame' });
   close = () => app.close();
   const ask = (url: string, remoteAddress = '127.0.0.1') => app.inject({ url, remoteAddress });

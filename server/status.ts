@@ -11,8 +11,15 @@ import { version } from '#membership/version';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
-import type { CloudStatus, CopiesLine, DeviceLine, PublishedEndpoints } from './cloud-types.ts';
+import type {
+  CloudStatus,
+  CopiesLine,
+  DeviceLine,
+  ProcessLine,
+  PublishedEndpoints,
+} from './cloud-types.ts';
 import { workProblem } from './failing-work.ts';
+import type { Supervisor } from './planes/supervisor.ts';
 import type { ControlStatus } from './roles/plane-interfaces.ts';
 import { downServices, outageText } from './services/outages.ts';
 
@@ -25,7 +32,8 @@ export interface StatusParts {
   readonly shards: Pick<ContainerShards, 'moving'>;
   readonly links: Pick<Links, 'problems'>;
   readonly policies: readonly CodingPolicy[];
-  failingWork(): readonly NodeWork[];
+  failingWork(): Promise<readonly NodeWork[]>;
+  readonly supervisor: Supervisor | undefined;
   /** Files of the data folder that had rotted. */
   restored(): readonly string[];
   notes(): readonly string[];
@@ -44,7 +52,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         device === undefined ? [] : [lineOf(parts, device)],
       ),
     );
-    const control = await parts.control();
+    const [control, allFailing] = await Promise.all([parts.control(), parts.failingWork()]);
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const problems = devices.flatMap((device) => problemsOf(device, devices));
@@ -60,11 +68,10 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const { membership, policies } = parts;
     const stored = parts.replicator.status().fragments.codes;
     const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
-    const failingWork = parts
-      .failingWork()
+    const failingWork = allFailing
       .toSorted((one, other) => rankOf(one) - rankOf(other))
       .slice(0, failingWorkShown);
-    const outages = downServices(control.services).map(outageText);
+    const outages = [...control.outages, ...downServices(control.services).map(outageText)];
     const isImpaired =
       narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
@@ -84,7 +91,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...control.mended],
       notes: [...control.notes, ...parts.notes()],
       uptimeSeconds: Math.round((performance.now() - startedMs) / 100) / 10,
-      pid: process.pid,
+      pid: parts.supervisor?.pid ?? process.pid,
+      processes: [ownLine(control, parts.supervisor), ...control.processes],
       version,
       devices,
       copies,
@@ -97,14 +105,12 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   };
 }
 
-const rankOf = ({ dependsOnProject }: NodeWork): number => (dependsOnProject === true ? 1 : 0);
-
-/** What volumes could fill: every byte is kept as often as the ring has replicas. */
-export function usableSpace({ devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>) {
-  const sum = (field: 'usedBytes' | 'freeBytes') =>
-    devices.reduce((total, device) => total + device[field], 0) / replicas;
-  return { totalBytes: sum('usedBytes') + sum('freeBytes'), freeBytes: sum('freeBytes') };
+function ownLine(control: ControlStatus, supervisor: Supervisor | undefined): ProcessLine {
+  const name = control.processes.length > 0 ? 'data plane' : 'data and control plane';
+  return { name, state: 'running', pid: process.pid, restarts: supervisor?.restarts ?? 0 };
 }
+
+const rankOf = ({ dependsOnProject }: NodeWork): number => (dependsOnProject === true ? 1 : 0);
 
 async function movingContainers(
   { shards }: StatusParts,

@@ -3,7 +3,7 @@ import { type Clock, Gauge, type Metrics } from '#common';
 import type { NodeWork } from '#membership/peer-work';
 
 export function meterWork(
-  failing: () => readonly NodeWork[],
+  failing: () => Promise<readonly NodeWork[]>,
   metrics: Metrics,
   clock: Clock,
 ): void {
@@ -11,8 +11,8 @@ export function meterWork(
     name: 'pileus_background_work_failing',
     help: 'Background tasks that keep failing; `pileus status` names them.',
     registers: [metrics],
-    collect() {
-      this.set(failing().length);
+    async collect() {
+      this.set((await failing()).length);
     },
   });
   new Gauge({
@@ -20,10 +20,12 @@ export function meterWork(
     help: 'How long a kind of background work has been failing on a node.',
     labelNames: ['node', 'work'],
     registers: [metrics],
-    collect() {
-      this.reset();
+    async collect() {
       // The oldest failure of each kind is set last.
-      const newestFirst = failing().toSorted((one, other) => other.since.localeCompare(one.since));
+      const newestFirst = (await failing()).toSorted((one, other) =>
+        other.since.localeCompare(one.since),
+      );
+      this.reset();
       for (const { node, name, since } of newestFirst)
         this.set({ node, work: name }, (clock.nowUs() / 1000 - Date.parse(since)) / 1000);
     },

@@ -1,6 +1,6 @@
 /** `pileus status`: is it well, and if not, what is wrong. */
 import { Command } from 'commander';
-import type { CloudStatus, CopiesLine } from '#server/cloud-types';
+import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
@@ -27,6 +27,8 @@ export function renderStatus(status: CloudStatus): string {
   ];
   for (const problem of status.problems) lines.push(`  ! ${problem}`);
   for (const mended of status.mended) lines.push(`  mended: ${mended}`);
+  // An older release, which may still be running, does not list them.
+  lines.push(...(status.processes ?? []).map(renderProcess));
   lines.push('', 'device  zone  state      used        free        rows      blobs  quarantined');
   for (const device of status.devices) {
     const cells = [
@@ -56,6 +58,12 @@ export function renderStatus(status: CloudStatus): string {
   for (const [name, url] of Object.entries(status.endpoints))
     lines.push(`${name.padEnd(14)} ${url}`);
   return lines.join('\n');
+}
+
+function renderProcess({ name, state, pid, restarts, lastEnd }: ProcessLine): string {
+  const facts = [state, ...(pid === undefined ? [] : [`pid ${pid}`])];
+  if (restarts > 0) facts.push(`restarted ${restarts === 1 ? 'once' : `${restarts} times`}`);
+  return `${name}: ${facts.join(', ')}${lastEnd === undefined ? '' : `; the last one ${lastEnd}`}`;
 }
 
 function renderCopies(copies: CopiesLine): string {

@@ -2,7 +2,7 @@
  * `pileus up`: starts the cloud of a data folder, waits until it is healthy, says how to use it.
  *
  *  1. Look at the folder and the ports; anything wrong is one sentence and nothing was started.
- *  2. Start this program again with `--foreground`, detached, its output going to the log.
+ *  2. Start this program again with `--foreground`, under its supervisor and detached, its output going to the log.
  *  3. Ask its control socket until it is healthy, or it has ended: then its last words are the failure.
  */
 import type { ChildProcess } from 'node:child_process';
@@ -11,11 +11,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
-import { type DataFolder, findRunning } from '#membership/data-folder';
+import { type DataFolder, findRunning, otherRunning } from '#membership/data-folder';
 import type { CloudInfo, CloudStatus, Only } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { readFirstStart } from '#server/first-start';
+import { becomeSupervisor, supervised, takeSupervisor } from '#server/planes/supervisor';
 import { portBaseDefault, portBaseMax } from '#server/ports';
 import { progressLine } from '#server/progress';
 import { lastStep, tellReady } from '#server/start-steps';
@@ -33,19 +34,6 @@ import {
 } from './options.ts';
 
 const startMsMax = 120_000;
-
-/**
- * A request of a few milliseconds leaves nothing behind, if the young generation is not collected in the midst of it: V8's
- * own start of 1 MiB lets what is in flight grow old, and only a mark through the whole heap gets rid of that.
- */
-const memoryFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
-/** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). Node.js does not start with a flag that its V8 lacks. */
-if (process.versions.v8.startsWith('13.6.'))
-  memoryFlags.push('--external-memory-accounted-in-global-limit');
-
-/** Idle work slowly fills both halves of the young generation, so a storage-only cloud lets V8 shrink them; under load they grow. */
-const memoryFlagsFor = (only: Only): string[] =>
-  memoryFlags.filter((flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'));
 
 interface UpOptions extends DataOptions {
   readonly portBase?: number;
@@ -104,13 +92,15 @@ export function upCommand(): Command {
         };
         // First of all: a bad variable is refused before anything is created.
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
-        if (findRunning(folder) === undefined) {
+        const supervisor = takeSupervisor();
+        if (otherRunning(folder, supervisor?.pid) === undefined) {
           const { checkStart } = await import('#server/start-check');
           const only = await checkStart(folder, choice);
           if (options.foreground === true) {
+            if (supervisor === undefined) becomeSupervisor(only);
             // Every room is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
-            return runCloud(folder, choice, show);
+            return runCloud(folder, { ...choice, supervisor }, show);
           }
           await startDetached(folder, options, only);
         } else {
@@ -162,9 +152,7 @@ async function startDetached(folder: DataFolder, options: UpOptions, only: Only)
   if (options.host !== undefined) args.push('--host', options.host);
   if (options.only !== undefined) args.push('--only', options.only);
   if (options.replicas !== undefined) args.push('--replicas', String(options.replicas));
-  // Last, the operator's own: of two values of one flag the later counts.
-  const flags = [...memoryFlagsFor(only), ...process.execArgv];
-  const child = runDetached([...flags, process.argv[1] ?? '', ...args], output);
+  const child = runDetached(supervised(args, only), output);
   fs.closeSync(output);
   await waitUntilHealthy(folder, child);
 }

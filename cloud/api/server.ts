@@ -1,4 +1,5 @@
 /** One listening server with the services that are mounted on it. */
+import { chmodSync, rmSync } from 'node:fs';
 import {
   createServer,
   type IncomingMessage,
@@ -14,11 +15,13 @@ import {
   fastify,
 } from 'fastify';
 import {
+  acceptForwarded,
   type Clock,
   Counter,
   defaultsOf,
   durationBuckets,
   Failure,
+  forwardedHeaderBytes,
   Histogram,
   inConnectionOrder,
   type Logger,
@@ -29,16 +32,11 @@ import {
   type ServerTls,
   type Timer,
 } from '#common';
-import { Admission, type AdmissionBounds } from './admission.ts';
+import { Admission } from './admission.ts';
+import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
 import { allowOrigins } from './cors.ts';
 import type { Creations } from './creations/creations.ts';
-import {
-  type ApiServerParts,
-  type ApiService,
-  type AuditRecord,
-  Edge,
-  type EdgeBounds,
-} from './edge.ts';
+import { type ApiServerParts, type ApiService, type AuditRecord, Edge } from './edge.ts';
 import {
   type AskForClient,
   type AskNeighbour,
@@ -83,6 +81,8 @@ export type UpgradeDoor = (request: IncomingMessage, socket: Duplex, head: Buffe
 export interface ApiServerOptions {
   /** Prefix (`` or `/identity`) → service. */
   readonly services: Readonly<Record<string, MountableService>>;
+  /** It listens here, for the requests that a `Forwarder` at `host` and `port` passes on. */
+  readonly socketPath?: string | undefined;
   readonly unavailable?: UnavailableServices;
   /** Prefix → what answers requests below it by itself, such as the doors of the object store. */
   readonly doors?: Readonly<Record<string, Door>>;
@@ -104,25 +104,6 @@ export interface ApiServerOptions {
   /** What remembers requests with an `Idempotency-Key`; without it the key means nothing. */
   readonly creations?: Creations;
 }
-
-export interface ApiBounds extends EdgeBounds, AdmissionBounds {
-  readonly bodyBytesMax: number;
-  readonly headerBytesMax: number;
-  readonly requestTimeoutMs: number;
-}
-
-export const apiBounds: ApiBounds = {
-  // Keystone's limit (oslo.middleware's max_request_body_size).
-  bodyBytesMax: 114_688,
-  inFlightMax: 256,
-  waitingMax: 2_048,
-  streamsMax: 172,
-  streamIdleMs: 60_000,
-  drainMs: 10_000,
-  connectionsMax: 2_304,
-  headerBytesMax: 32_768,
-  requestTimeoutMs: 30_000,
-};
 
 export interface ApiServer {
   readonly url: string;
@@ -167,14 +148,14 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
 
 /** One listening server with its services under their prefixes. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
+  const { socketPath } = options;
   const bounds = { ...apiBounds, ...options.bounds };
   const settings = options.settings ?? defaultsOf(apiSettings);
   const refusals: { readonly prefix: string; readonly refuse: Refuse }[] = [];
   const http = {
-    maxHeaderSize: bounds.headerBytesMax,
+    maxHeaderSize: bounds.headerBytesMax + (socketPath === undefined ? 0 : forwardedHeaderBytes),
     connectionsCheckingInterval: 2_000,
-    // Longer than any client keeps a connection that it means to use again.
-    keepAliveTimeout: 72_000,
+    keepAliveTimeout: bounds.keepAliveMs,
     headersTimeout: bounds.requestTimeoutMs,
   };
   // Connections that speak another protocol now, which no request holds any more.
@@ -225,11 +206,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   // A body is read before its request can wait at the gate, so connections are what bounds memory.
   app.server.maxConnections = bounds.connectionsMax;
   app.server.on('drop', () => app.server.closeIdleConnections());
-  try {
-    await app.listen({ host: options.host, port: options.port });
-  } catch (error) {
-    throw listenFailure(error, { host: options.host, port: options.port });
-  }
+  await listen(app, options);
   const address = app.server.address();
   const port = typeof address === 'object' && address !== null ? address.port : options.port;
   const host = options.host.includes(':') ? `[${options.host}]` : options.host;
@@ -247,6 +224,20 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     },
     close: () => closeServer(app, options.clock),
   };
+}
+
+async function listen(app: FastifyInstance, { host, port, socketPath }: ApiServerOptions) {
+  const address = socketPath === undefined ? { host, port } : { path: socketPath };
+  if (socketPath !== undefined) {
+    acceptForwarded(app.server);
+    rmSync(socketPath, { force: true });
+  }
+  try {
+    await app.listen(address);
+  } catch (error) {
+    throw listenFailure(error, address);
+  }
+  if (socketPath !== undefined) chmodSync(socketPath, 0o600);
 }
 
 function refuseUnknownPolicies({ policies = {}, services, unavailable }: ApiServerOptions): void {
@@ -313,7 +304,7 @@ function factoryOf(
   taken: Set<Duplex>,
 ): FastifyServerFactory {
   const doors = Object.entries(options.doors ?? {});
-  const { tls } = options;
+  const tls = options.socketPath === undefined ? options.tls : undefined;
   return (handler) => {
     const listener = inConnectionOrder((request, response) => {
       const url = request.url ?? '';
@@ -344,12 +335,6 @@ function factoryOf(
 
 const upgradeOf = ({ upgrades = {} }: ApiServerOptions, url = ''): UpgradeDoor | undefined =>
   Object.entries(upgrades).find(([prefix]) => isBelow(url, prefix))?.[1];
-
-function isBelow(url: string, prefix: string): boolean {
-  if (!url.startsWith(prefix)) return false;
-  const next = url.charAt(prefix.length);
-  return next === '' || next === '/' || next === '?';
-}
 
 function metersOf(metrics: Metrics): { durations: Histogram; requests: Counter } {
   const labelNames = ['service', 'method', 'path'];

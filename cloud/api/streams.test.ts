@@ -5,9 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
 import { request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
+import type { ApiBounds } from './bounds.ts';
 import { parseRange, rangedReply } from './ranges.ts';
 import { type Caller, routesFor } from './routes.ts';
-import type { ApiBounds, ApiServer } from './server.ts';
+import type { ApiServer } from './server.ts';
 import { startTestServer } from './testing/service.ts';
 
 const stored = Buffer.from('0123456789'.repeat(100));

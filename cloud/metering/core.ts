@@ -2,7 +2,7 @@
 import type { Kysely, Transaction } from 'kysely';
 import type { Quotas } from '#cloud/quotas';
 import { isPostgres, roomOf, type State } from '#cloud/state';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import {
   type Clock,
   type Logger,
@@ -24,7 +24,7 @@ export interface MeteringCoreOptions {
   readonly state: State;
   readonly quotas: Quotas;
   /** The cluster's rows, where measures lie. */
-  readonly tables: Tables;
+  readonly tables: Rows;
   readonly settings: MeteringSettings;
   /** True while nothing may expire: a restored database may have outdated archive policies. */
   readonly holdsDeletions?: () => Promise<boolean>;

@@ -7,17 +7,15 @@ import type { ControlHandler, ControlLine } from './protocol.ts';
 /** `stack plan` sends a template with its files. */
 const requestBytesMax = 4 * 1024 * 1024;
 
+type Call = (name: string, ...call: Parameters<ControlHandler>) => Promise<unknown>;
+
 export interface ControlServer {
   close(): Promise<void>;
 }
 
-export async function serveControl(
-  path: string,
-  handlers: Readonly<Record<string, ControlHandler>>,
-  log: Logger,
-): Promise<ControlServer> {
+export async function serveControl(path: string, call: Call, log: Logger): Promise<ControlServer> {
   const server = http.createServer((request, response) => {
-    answer(request, response, handlers, log).catch((error) => {
+    answer(request, response, call, log).catch((error) => {
       log.error({ err: error }, 'control call ended badly');
       response.destroy();
     });
@@ -37,18 +35,15 @@ export async function serveControl(
 async function answer(
   request: http.IncomingMessage,
   response: http.ServerResponse,
-  handlers: Readonly<Record<string, ControlHandler>>,
+  call: Call,
   log: Logger,
 ): Promise<void> {
   const say = (line: ControlLine) => response.write(`${JSON.stringify(line)}\n`);
   response.writeHead(200, { 'content-type': 'application/x-ndjson' });
   try {
     const name = (request.url ?? '').slice(1);
-    const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
-    if (handler === undefined)
-      throw new Failure('missing', 'no-such-call', `There is no call ${name}`);
     const args = await readArguments(request);
-    say({ result: (await handler(args, (progress) => say({ progress }))) ?? null });
+    say({ result: (await call(name, args, (progress) => say({ progress }))) ?? null });
   } catch (error) {
     if (!isFailure(error)) log.error({ err: error }, 'control call failed');
     say({ failure: describe(error) });

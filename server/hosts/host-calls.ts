@@ -1,4 +1,5 @@
 /** The control calls behind `pileus host …`. */
+
 import * as os from 'node:os';
 import { Type } from 'typebox';
 import type { Networks } from '#cloud/network';
@@ -10,8 +11,7 @@ import { issueCertificate } from '#wire';
 import type { HostAdded, HostLine } from '../cloud-types.ts';
 import { parseArguments } from '../control/arguments.ts';
 import type { ControlHandler } from '../control/protocol.ts';
-import type { Gateway } from '../roles/gateway.ts';
-import type { HostsListener } from './listener.ts';
+import type { GatewayCalls } from '../planes/storage-calls.ts';
 import { freeTunnel, hostNames, tunnelAddress, uplinkOf } from './registry.ts';
 
 const Name = Type.Object({ name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) });
@@ -23,10 +23,13 @@ export interface HostCallsParts {
   readonly clusterId: string;
   readonly random: Random;
   networks(): Networks;
-  readonly door: HostsListener;
+  /** Since when the host is connected. */
+  sinceUs(name: string): number | undefined;
+  /** Cuts its connections. */
+  dismiss(name: string): Promise<void>;
   /** Where hosts come in, as they reach it. */
   readonly address: { readonly host: string; readonly port: number };
-  readonly gateway: Pick<Gateway, 'socketOf' | 'admit'>;
+  readonly gateway: Pick<GatewayCalls, 'socketOf' | 'admit'>;
   readonly tunnelRange: string;
   readonly tunnelCard: string;
   /** How many hosts this machine plays. */
@@ -34,12 +37,12 @@ export interface HostCallsParts {
 }
 
 export function hostCalls(parts: HostCallsParts): Readonly<Record<string, ControlHandler>> {
-  const { members, door } = parts;
+  const { members } = parts;
   return {
     'host-add': async (args) => add(parts, parseArguments(Name, args).name),
     'host-list': async (): Promise<HostLine[]> =>
       (await members().list()).map(({ name, tunnel }) => {
-        const since = door.sinceUs(name);
+        const since = parts.sinceUs(name);
         return {
           ...{ name, tunnel, joined: since !== undefined },
           since: since === undefined ? null : new Date(since / 1_000).toISOString(),
@@ -49,7 +52,7 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
       const { name } = parseArguments(Name, args);
       if (!(await members().remove(name)))
         throw new Failure('missing', 'no-such-host', `There is no compute host ${name}`);
-      door.dismiss(name);
+      await parts.dismiss(name);
       return {};
     },
   };
@@ -80,7 +83,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
     fingerprint: fingerprintOf(issued.certificate),
   }));
   await gateway.admit(name);
-  parts.door.dismiss(name);
+  await parts.dismiss(name);
   return {
     config: {
       ...{ clusterId, name },

@@ -1,7 +1,7 @@
 /** The rows of volume backups, copied to the store. */
 import { type BackupCatalog, cataloguedBackup } from '#cloud/volume';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { ControlRecords } from './control-records.ts';
 
-export const backupCatalog = (tables: Tables): BackupCatalog =>
+export const backupCatalog = (tables: Rows): BackupCatalog =>
   new ControlRecords(tables, 'backup', cataloguedBackup);

@@ -1,15 +1,15 @@
 /** Joins the comparisons of the services. The order matters: each may repair what the next one reads. */
+
 import type { Identity } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import { type Differences, type Operations, orUnchecked, unlessMissing } from '#cloud/operations';
 import type { Secrets } from '#cloud/secret';
 import type { VolumeRecovery } from '#cloud/volume';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { isFailure } from '#common';
 import type { Compute } from '#compute-hooks';
-import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
-import type { Gateway } from '../roles/gateway.ts';
+import { accountOf } from '#proxy/authenticator';
+import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 import { imageContainer } from '../roles/images/image-store.ts';
 import { serviceProject } from '../roles/service-project.ts';
 import { backupCatalog } from './backup-catalog.ts';
@@ -18,9 +18,9 @@ import type { StoredKeys } from './stored-keys.ts';
 export interface CompareSources {
   readonly identity: Identity;
   readonly operations: Operations;
-  readonly gateway: Gateway;
-  readonly objects: ObjectService;
-  readonly tables: Tables;
+  readonly gateway: GatewayCalls;
+  readonly objects: ObjectStore;
+  readonly tables: Rows;
   /** Fails while one of them is enabled and not running. */
   services(): ComparedServices;
 }
@@ -137,7 +137,7 @@ async function* unknownVolumes(
   }
 }
 
-async function* volumesOf({ volumes }: Gateway, projectId: string) {
+async function* volumesOf({ volumes }: GatewayCalls, projectId: string) {
   let marker: string | undefined;
   do {
     const page = await volumes.list(projectId, marker === undefined ? {} : { marker });
@@ -150,7 +150,10 @@ async function* volumesOf({ volumes }: Gateway, projectId: string) {
 }
 
 /** Attachment id → volume id. */
-async function attachmentsOf(gateway: Gateway, projectId: string): Promise<Map<string, string>> {
+async function attachmentsOf(
+  gateway: GatewayCalls,
+  projectId: string,
+): Promise<Map<string, string>> {
   const index = new Map<string, string>();
   for await (const volume of volumesOf(gateway, projectId))
     for (const { id } of await gateway.volumes.listAttachments(volume.id)) index.set(id, volume.id);

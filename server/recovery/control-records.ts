@@ -1,7 +1,7 @@
 /** What the control plane keeps in the store so that it outlives a restore of the database (docs/formats/control-record.md). */
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
-import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
+import type { RowRef, Rows, RowValue, StoredRow } from '#cluster';
 import { Failure } from '#common';
 
 const table = 'control-record';
@@ -14,11 +14,11 @@ const pageRows = 200;
 export type RecordKind = 'generation' | 'project' | 'volume-key' | 'operator-key' | 'backup';
 
 export class ControlRecords<S extends TSchema> {
-  private readonly tables: Tables;
+  private readonly tables: Rows;
   private readonly kind: RecordKind;
   private readonly schema: S;
 
-  constructor(tables: Tables, kind: RecordKind, schema: S) {
+  constructor(tables: Rows, kind: RecordKind, schema: S) {
     this.tables = tables;
     this.kind = kind;
     this.schema = schema;

@@ -5,13 +5,13 @@
 import * as fs from 'node:fs';
 import { Type } from 'typebox';
 import type { RestoreState } from '#cloud/operations';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { ControlRecords } from './control-records.ts';
 
 const schema = Type.Object({ generation: Type.Integer({ minimum: 0 }) });
 
 export interface GenerationParts {
-  readonly tables: Tables;
+  readonly tables: Rows;
   readonly restore: RestoreState;
   /** The same for all controllers that share the database. */
   readonly database: string;

@@ -2,7 +2,7 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 import { Type } from 'typebox';
 import type { KeyCopies, KeyCopy } from '#cloud/secret';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { Failure, type Random } from '#common';
 import { ControlRecords } from './control-records.ts';
 
@@ -11,7 +11,7 @@ const nonceBytes = 12;
 const tagBytes = 16;
 
 export interface StoredKeysParts {
-  readonly tables: Tables;
+  readonly tables: Rows;
   readonly secret: Buffer;
   readonly random: Random;
 }

@@ -1,6 +1,6 @@
 /** The ids of all projects that have had resources. The store lists volumes by project, and a restored database lacks the newer projects. */
 import { Type } from 'typebox';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { ControlRecords } from './control-records.ts';
 
 const schema = Type.Object({});
@@ -10,7 +10,7 @@ export class StoredProjects {
   private readonly unwritten = new Set<string>();
   private written: Set<string> | undefined;
 
-  constructor(tables: Tables) {
+  constructor(tables: Rows) {
     this.records = new ControlRecords(tables, 'project', schema);
   }
 

@@ -12,7 +12,7 @@ export interface AdminListener {
 }
 
 export interface AdminParts {
-  readonly metrics: Metrics;
+  readonly metrics: Pick<Metrics, 'contentType' | 'metrics'>;
   readonly status: () => Promise<CloudStatus>;
   /** What whoever asks from elsewhere has to show for metrics. */
   readonly metricsToken: string;

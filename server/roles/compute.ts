@@ -17,10 +17,10 @@ import {
 import { type DataFolder, guestsFolder } from '#membership/data-folder';
 import type { CloudStatus } from '../cloud-types.ts';
 import { hostNames } from '../hosts/registry.ts';
-import { usableSpace } from '../status.ts';
+import type { GatewayCalls } from '../planes/storage-calls.ts';
+import { usableSpace } from '../usable-space.ts';
 import type { RoleContext } from './context.ts';
 import type { Controller } from './controller.ts';
-import type { Gateway } from './gateway.ts';
 
 export interface ComputeParts
   extends Pick<
@@ -28,7 +28,7 @@ export interface ComputeParts
     'state' | 'operations' | 'quotas' | 'identity' | 'takeSignal' | 'deploymentsFor'
   > {
   readonly folder: DataFolder;
-  readonly gateway: Gateway;
+  readonly gateway: GatewayCalls;
   readonly images: Images;
   readonly volumes: ServerVolumes;
   readonly networks: Networks;

@@ -1,11 +1,10 @@
 /** The control plane: the database, identity, the OpenStack services, their API port and the dashboard. */
 import { systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
-import { doubtfulS3Documents } from '#proxy';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudInfo, Only } from '../cloud-types.ts';
 import { findCluster } from '../cluster-file.ts';
-import { handedOn } from '../control/handed-on.ts';
+import { callOne, handedOn } from '../control/handed-on.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import { readFirstStart } from '../first-start.ts';
 import { addressOf } from '../ports.ts';
@@ -33,6 +32,10 @@ export interface ControlPlaneParts {
   readonly only: Only;
   /** It was started by `pileus up`: it installs what servers need, and keeps `openrc` and `clouds.yaml` current. */
   readonly preparesMachine: boolean;
+  /** The process id that stands for the cloud. */
+  readonly pid: number;
+  /** The API listens here instead of at its port, when the data plane forwards its requests. */
+  readonly apiSocket?: string;
 }
 
 /** Identity works at once; the three steps follow in this order. */
@@ -75,7 +78,7 @@ export async function openControlPlane(
   const access = new AdminAccess({
     ...{ folder, log, identity, admin },
     cloud: {
-      ...{ endpoints: published, only, data: folder.root, pid: process.pid },
+      ...{ endpoints: published, only, data: folder.root, pid: parts.pid },
       ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
     },
   });
@@ -95,7 +98,18 @@ export async function openControlPlane(
   const secure = tls === undefined ? {} : { tls: tls.tls };
   return {
     control: {
-      calls,
+      call: (name, ...call) => callOne(calls, name, ...call),
+      findHost: async (fingerprint) => {
+        const member = await services.get('host-registry').members.find(fingerprint);
+        return member && { name: member.name, tunnel: member.tunnel };
+      },
+      takeHost: (connection, socket) => {
+        const sessions = services.find('hosts');
+        if (sessions === undefined) socket.destroy();
+        else sessions.take(connection, socket);
+      },
+      metrics: async () => '',
+      failingWork: async () => services.find('hosts')?.work.failing() ?? [],
       ...identity.source,
       findVolumeKey: async (keyId) => services.get('key-manager').forVolumes.find(keyId),
       serviceProject: () => serviceProject(identity),
@@ -110,7 +124,7 @@ export async function openControlPlane(
       const doubtful = {
         ...services.joined('doubtful'),
         'S3 policies and lifecycle rules': (signal: AbortSignal) =>
-          doubtfulS3Documents(objects, () => identity.projectIds(), signal),
+          data.doubtfulS3Documents(() => identity.projectIds(), signal),
       };
       Object.assign(calls, doctorCalls(doubtful, systemClock));
       // Before commands hear that the cloud is there: the next thing that people type reads them.
@@ -121,6 +135,7 @@ export async function openControlPlane(
       await services.listen('beforeApi');
       const api = await controller.listen({
         ...{ ...addressOf(place, 'identity'), ...secure },
+        socketPath: parts.apiSocket,
         services: services.joined('apis'),
         unavailable: {
           byPrefix: services.unavailable(),
@@ -135,7 +150,7 @@ export async function openControlPlane(
             plan: async (host) => services.get('compute').emptying.plan(host),
             begin: async (host, asker) => services.get('compute').emptying.begin(host, asker),
           },
-          findContainers: containerFinder({ identity, objects, swift: settings.swift }),
+          findContainers: containerFinder({ identity, objects }),
         },
       });
       opened.add(() => api.close());

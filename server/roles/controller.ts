@@ -56,7 +56,7 @@ import { type SignalTaker, signalsOf } from './hosts/signals.ts';
 
 export type ListenOptions = Pick<
   ApiServerOptions,
-  'host' | 'port' | 'tls' | 'services' | 'unavailable' | 'doors' | 'upgrades'
+  'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'doors' | 'upgrades'
 > & {
   /** What the control service has of other rooms. */
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;

@@ -6,7 +6,8 @@
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { type Cluster, createCluster } from '#cluster';
-import { systemClock, type Undo } from '#common';
+import { isFailure, systemClock, type Undo } from '#common';
+import { nbdCertificates } from '#membership/certificates';
 import { changeIn } from '#membership/change-file';
 import { weightedDevices } from '#membership/code-width';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
@@ -16,12 +17,23 @@ import { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring-change';
 import { createObjectService, type ObjectService, parseCodingPolicies } from '#objects';
-import { createS3Server, createSwiftServer, Fronts, frontsMax, TrafficCounts } from '#proxy';
+import {
+  createS3Server,
+  createSwiftServer,
+  doubtfulS3Documents,
+  Fronts,
+  frontsMax,
+  TrafficCounts,
+} from '#proxy';
 import type { DeviceService } from '#wire';
 import type { Only } from '../cloud-types.ts';
+import { callOne } from '../control/handed-on.ts';
 import { serveControl } from '../control/server.ts';
+import { HostsListener } from '../hosts/listener.ts';
+import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
+import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
-import { StoredKeys } from '../recovery/stored-keys.ts';
+import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
 import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
@@ -38,6 +50,7 @@ import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
 import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
+import type { KeySources } from './volumes/volume-keys.ts';
 
 export interface DataPlaneParts {
   readonly folder: DataFolder;
@@ -54,6 +67,7 @@ export interface DataPlaneParts {
   readonly controllerLacks?: (ability: string) => boolean;
   /** This process's certificate, where somebody has prepared one. */
   readonly tls?: PublicTls;
+  readonly supervisor?: Supervisor;
 }
 
 /** Its listeners start one by one, each when what it needs of the control plane is there. */
@@ -61,7 +75,7 @@ export interface OpenedDataPlane {
   readonly data: DataPlane;
   /** S3 and Swift. */
   listenForObjects(): Promise<void>;
-  /** NBD. */
+  /** NBD, and the port of nodes and compute hosts. */
   listenForVolumes(): Promise<void>;
   /** The admin listener and the control socket; then a ring change continues. */
   listenForOperators(): Promise<void>;
@@ -98,22 +112,21 @@ export async function openDataPlane(
   const endpoints = endpointsAt(place, tls !== undefined);
   const links = new Links(membership, log);
   const objects = openObjects({ ...parts, cluster, links }, context, opened);
-  const keySources = {
-    secrets: { find: (keyId: string) => control().findVolumeKey(keyId) },
-    copies: new StoredKeys('operator-key', { tables: cluster.tables, secret: salt, random }),
-  };
+  const keySources = keySourcesOf({ tables: cluster.tables, secret: salt, random }, control);
   const holds = blobHolds(objects, () => control().serviceProject());
   const gateway = await openGateway(folder, cluster, context, opened, keySources, holds);
   gateway.askWhere((host, disk) => control().isDiskAt(host, disk));
   const policies = parseCodingPolicies(settings.proxy.erasurePolicies);
-  const failingWork = () => [
+  const failingWork = async () => [
     ...context.work.failing().map((work) => ({ ...work, node: context.name })),
     ...links.work.failing(),
+    ...(await control().failingWork()),
   ];
   meterWork(failingWork, metrics, systemClock);
   const status = watchStatus({
     ...{ policies, failingWork, membership, cluster, replicator, links },
     endpoints: publishedEndpoints(endpoints, parts.only),
+    supervisor: parts.supervisor,
     ring: () => change.progress(),
     restored: () => restoredFiles(folder),
     shards: objects.shards,
@@ -139,6 +152,14 @@ export async function openDataPlane(
       openDevice: parts.openDevice,
     }),
   };
+  const hosts = new HostsListener({
+    ...{ log, gateway, control, address: nodeParts.address },
+    certificates: () => nbdCertificates(folder, random, context.clusterId),
+    nodes: {
+      welcome: (socket) => links.welcome(socket),
+      admit: (socket) => admit(socket, nodeParts),
+    },
+  });
   const traffic = new TrafficCounts();
   const { authenticator, changed } = followIdentity(folder, control, context, opened);
   let doors: Pick<DataPlane, 'swift' | 's3'> | undefined;
@@ -149,14 +170,15 @@ export async function openDataPlane(
   const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
   return {
     data: {
-      ...{ endpoints, tls, objects, gateway, calls, status, tables: cluster.tables },
+      ...{ endpoints, tls, calls, status, tables: rowCalls(cluster.tables) },
+      ...{
+        objects: objectCalls(objects, { authenticator, settings: settings.swift }),
+        gateway: gatewayCalls(gateway),
+      },
       swift: (...call) => listening().swift(...call),
       s3: (...call) => listening().s3(...call),
-      nodes: {
-        welcome: (socket) => links.welcome(socket),
-        admit: (socket) => admit(socket, nodeParts),
-      },
-      peerWork: links.work,
+      hosts: { listen: () => hosts.listen(), dismiss: async (name) => hosts.dismiss(name) },
+      doubtfulS3Documents: (...call) => doubtfulS3Documents(objects, ...call),
       identityChanged: changed,
       takeTraffic: async () => traffic.take(),
     },
@@ -165,15 +187,44 @@ export async function openDataPlane(
       const served = { objects, authenticator, stored, traffic };
       doors = await listenForObjects({ place, salt, tls, served }, context, opened);
     },
-    listenForVolumes: async () => keep(await gateway.listen(addressOf(place, 'nbd'))),
+    listenForVolumes: async () => {
+      keep(await gateway.listen(addressOf(place, 'nbd')));
+      keep(hosts);
+      // The control plane tries again, and reports a failure as that of its service `hosts`.
+      await hosts.listen().catch((error: unknown) => {
+        log.error({ err: error }, 'the port of nodes and compute hosts cannot be opened');
+      });
+    },
     listenForOperators: async () => {
       const metricsToken = ensureSecret(folder, 'metrics-token', () => randomSecret(random));
-      keep(await listenAdmin(addressOf(place, 'admin'), { metrics, status, metricsToken }));
-      const all = { ...control().calls, ...calls };
-      keep(await serveControl(folder.path('run', 'control.sock'), all, log));
+      const both = {
+        contentType: metrics.contentType,
+        metrics: async () =>
+          (await Promise.all([metrics.metrics(), control().metrics()])).join('\n'),
+      };
+      keep(await listenAdmin(addressOf(place, 'admin'), { metrics: both, status, metricsToken }));
+      const call: ControlPlane['call'] = (name, ...rest) =>
+        Object.hasOwn(calls, name) ? callOne(calls, name, ...rest) : control().call(name, ...rest);
+      if (parts.supervisor !== undefined) tellSupervisorReady(parts.supervisor);
+      keep(await serveControl(folder.path('run', 'control.sock'), call, log));
       change.start(opened);
     },
   };
+}
+
+/** While the key manager cannot be asked, an encrypted volume opens with the copy of its key in the store. */
+function keySourcesOf(store: StoredKeysParts, control: () => ControlPlane): KeySources {
+  const stored = new StoredKeys('volume-key', store);
+  const find = async (keyId: string) => {
+    try {
+      return await control().findVolumeKey(keyId);
+    } catch (error) {
+      const copy = isFailure(error, 'busy') ? await stored.find(keyId) : undefined;
+      if (copy === undefined) throw error;
+      return copy.key;
+    }
+  };
+  return { secrets: { find }, copies: new StoredKeys('operator-key', store) };
 }
 
 function openObjects(

@@ -1,9 +1,7 @@
 /** The block gateway: volumes over the cluster, served by NBD on TCP and on a unix socket in the data folder. */
 
-import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { totalmem } from 'node:os';
-import { join } from 'node:path';
 import {
   type BlobHolds,
   createNbdServer,
@@ -26,7 +24,7 @@ import {
 import { nbdCertificates } from '#membership/certificates';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import type { RoleContext } from './context.ts';
-import { guestSockets, letGuestsIn } from './hosts/guest-sockets.ts';
+import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
 import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
 
 export interface Gateway {
@@ -85,12 +83,7 @@ export async function openGateway(
   const admitted = new Set<string>();
   let server: NbdServer | undefined;
   let isAt: VolumeExportsOptions['isAt'];
-  // A name may be longer than what is left of a socket's path.
-  const socketOf = (host: string) =>
-    join(
-      guestSockets(folder.path('run')),
-      `nbd-${createHash('sha256').update(host).digest('hex').slice(0, 8)}.sock`,
-    );
+  const socketOf = (host: string) => hostSocketOf(folder, host);
   const listenFor = async (host: string) => {
     if (server === undefined) return;
     fs.rmSync(socketOf(host), { force: true });

@@ -1,16 +1,19 @@
-/** What passes between the data plane and the control plane: one interface in each direction. */
-
-import type { TLSSocket } from 'node:tls';
+/**
+ * What passes between the data plane and the control plane: one interface in each direction. With two processes, `planes/` carries both;
+ * `planes/link/link.ts` says what a member may take and return.
+ */
+import type { Socket } from 'node:net';
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { Door } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
-import type { Tables } from '#cluster';
-import type { PeerWork } from '#membership/peer-work';
-import type { ObjectService } from '#objects';
+import type { Rows } from '#cluster';
+import type { DoubtfulDocument } from '#common';
+import type { NodeWork } from '#membership/peer-work';
 import type { TrafficByContainer } from '#proxy';
-import type { CloudStatus, Endpoints, Lack, ServiceLine } from '../cloud-types.ts';
+import type { CloudStatus, Endpoints, Lack, ProcessLine, ServiceLine } from '../cloud-types.ts';
 import type { ControlHandler } from '../control/protocol.ts';
-import type { Gateway } from './gateway.ts';
+import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
+import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 import type { ListenersTls } from './public-tls.ts';
 
 export type ControlCalls = Readonly<Record<string, ControlHandler>>;
@@ -18,23 +21,23 @@ export type ControlCalls = Readonly<Record<string, ControlHandler>>;
 /** What the control plane uses of the data plane. */
 export interface DataPlane {
   readonly endpoints: Endpoints;
-  readonly tls: ListenersTls | undefined;
-  readonly tables: Tables;
-  readonly objects: ObjectService;
-  readonly gateway: Gateway;
+  readonly tls: Omit<ListenersTls, 'notes'> | undefined;
+  readonly tables: Rows;
+  readonly objects: ObjectStore;
+  readonly gateway: GatewayCalls;
   /** The handlers of the object store, for requests that arrive at the API port. */
   readonly swift: Door;
   readonly s3: Door;
-  /** Storage nodes and joining machines, which connect to the port of the compute hosts. */
-  readonly nodes: {
-    welcome(socket: TLSSocket): Promise<void>;
-    admit(socket: TLSSocket): Promise<void>;
-  };
-  readonly peerWork: Pick<PeerWork, 'follow'>;
+  /** The port of nodes and compute hosts. `listen` fails with the reason when it cannot be opened. */
+  readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */
   readonly calls: ControlCalls;
   /** The copy of identity has changed on disk. Resolves when the change is in force. */
   identityChanged(): Promise<void>;
+  doubtfulS3Documents(
+    projectIds: () => Promise<readonly string[]>,
+    signal: AbortSignal,
+  ): AsyncIterable<DoubtfulDocument>;
   /** The object traffic counted since the last call. */
   takeTraffic(): Promise<TrafficByContainer>;
   status(): Promise<CloudStatus>;
@@ -42,8 +45,15 @@ export interface DataPlane {
 
 /** What the data plane asks of the control plane. */
 export interface ControlPlane extends IdentitySource {
-  /** The control plane's calls of the control socket. */
-  readonly calls: ControlCalls;
+  /** Answers the calls of the control socket that the data plane does not know. */
+  call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
+  /** The compute host that was last given the certificate with this fingerprint. */
+  findHost(fingerprint: string): Promise<KnownHost | undefined>;
+  takeHost(connection: HostConnection, socket: Socket): void;
+  /** As Prometheus text; empty when the planes share a process, and so a registry. */
+  metrics(): Promise<string>;
+  /** Of its compute hosts, and its own when it is a separate process. */
+  failingWork(): Promise<readonly NodeWork[]>;
   /** The key of an encrypted volume; undefined if the key manager has none with this id. */
   findVolumeKey(keyId: string): Promise<Buffer | undefined>;
   /** The id of the project `service`. */
@@ -59,22 +69,27 @@ export interface ControlPlane extends IdentitySource {
 export interface ControlStatus {
   /** These make the cloud unhealthy. */
   readonly faults: readonly string[];
+  /** These make it degraded. */
+  readonly outages: readonly string[];
   /** These are listed as problems, and do not affect health. */
   readonly problems: readonly string[];
   readonly mended: readonly string[];
   readonly notes: readonly string[];
   readonly lacks: readonly Lack[];
   readonly services: readonly ServiceLine[];
+  readonly processes: readonly ProcessLine[];
 }
 
 /** Joins the parts that several services report. */
 export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
   return {
     faults: parts.flatMap((part) => part.faults ?? []),
+    outages: parts.flatMap((part) => part.outages ?? []),
     problems: parts.flatMap((part) => part.problems ?? []),
     mended: parts.flatMap((part) => part.mended ?? []),
     notes: parts.flatMap((part) => part.notes ?? []),
     lacks: parts.flatMap((part) => part.lacks ?? []),
     services: parts.flatMap((part) => part.services ?? []),
+    processes: parts.flatMap((part) => part.processes ?? []),
   };
 }

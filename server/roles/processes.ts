@@ -17,6 +17,7 @@ import { Membership } from '#membership/membership';
 import { stayLinked } from '#membership/node-link';
 import { OpeningFront } from '#membership/opening-front';
 import { decodeRingFile } from '#ring';
+import { dropAlignedMemory } from '#storage-node';
 import { connectNode, type DeviceServer, serveDevices } from '#wire';
 import { firstSignal } from '../first-signal.ts';
 import { watchIdleMemory } from '../idle-memory.ts';
@@ -85,7 +86,7 @@ async function live(
     await open(opened);
     say(`${config.name} is ready`);
     tellReady();
-    const idleMemory = watchIdleMemory(systemClock);
+    const idleMemory = watchIdleMemory(systemClock, dropAlignedMemory);
     opened.add(() => idleMemory.close());
     await stopped;
   } finally {
@@ -174,6 +175,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
         salt,
         soleCoordinator: false,
         preparesMachine: false,
+        pid: process.pid,
         only: 'all',
         controllerLacks: (ability) => controllerAbilities?.includes(ability) === false,
         tls: tlsOf(config),

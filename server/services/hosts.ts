@@ -1,38 +1,34 @@
-/** The port that storage nodes and compute hosts connect to, and the `pileus host` commands. */
-import { nbdCertificates } from '#membership/certificates';
+/** The sessions of compute hosts, and the `pileus host` commands. Their port is the data plane's. */
 import { hostCalls } from '../hosts/host-calls.ts';
-import { HostsListener } from '../hosts/listener.ts';
+import { HostSessions } from '../hosts/sessions.ts';
 import { addressOf } from '../ports.ts';
-import { usableSpace } from '../status.ts';
+import { usableSpace } from '../usable-space.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'hosts'> = async (parts) => {
-  const { data, folder, services, context } = parts;
+  const { data, folder, services, context, opened } = parts;
   const { settings, random, clusterId } = context;
-  const shared = {
-    gateway: data.gateway,
-    networks: () => services.get('network').networks,
-    members: () => services.get('host-registry').members,
-  };
-  const address = addressOf(parts.place, 'hosts');
-  const door = new HostsListener({
-    ...{ ...shared, context, nodes: data.nodes, work: data.peerWork },
+  const networks = () => services.get('network').networks;
+  const sessions = new HostSessions({
+    ...{ context, networks },
     compute: () => services.get('compute'),
-    certificates: await nbdCertificates(folder, random, clusterId),
     space: async () => usableSpace(await data.status()),
   });
+  opened.add(() => sessions.close());
   const { tunnelRange, tunnelCard } = settings.network;
   return {
-    provides: undefined,
+    provides: sessions,
     calls: hostCalls({
-      ...{ ...shared, folder, random, door, clusterId, address, tunnelRange, tunnelCard },
+      ...{ folder, random, networks, clusterId, tunnelRange, tunnelCard, gateway: data.gateway },
+      address: addressOf(parts.place, 'hosts'),
+      members: () => services.get('host-registry').members,
       played: settings.compute.hosts,
-    }),
-    listen: {
-      beforeApi: async (opened) => {
-        const listener = await door.listen(address);
-        opened.add(() => listener.close());
+      sinceUs: (name) => sessions.sinceUs(name),
+      dismiss: async (name) => {
+        sessions.dismiss(name);
+        await data.hosts.dismiss(name);
       },
-    },
+    }),
+    listen: { beforeApi: () => data.hosts.listen() },
   };
 };

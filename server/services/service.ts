@@ -8,6 +8,7 @@ import type { Secrets } from '#cloud/secret';
 import type { BlockStorage } from '#cloud/volume';
 import type { DoubtfulSource, Undo } from '#common';
 import type { Compute, Members, ServerDisks } from '#compute-hooks';
+import type { HostSessions } from '../hosts/sessions.ts';
 import type { StoredKeys } from '../recovery/stored-keys.ts';
 import type { RoleContext } from '../roles/context.ts';
 import type { ControlPlaneParts } from '../roles/control-plane.ts';
@@ -25,7 +26,7 @@ export interface Provided {
   readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
   readonly volume: BlockStorage;
   readonly compute: Compute;
-  readonly hosts: undefined;
+  readonly hosts: HostSessions;
   readonly monitors: readonly Monitor[];
   readonly metric: Metering;
   readonly rating: Billing;

@@ -8,6 +8,8 @@ import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { accountOf, proxySettings, swiftSettings } from '#proxy';
 import type { Endpoints } from '#server/cloud-types';
+import { objectCalls } from '#server/planes/storage-calls';
+import { adaptIdentity } from '#server/roles/authenticator';
 import { userObjects } from '#server/roles/images/image-objects';
 import { adminToken, call, inProject, logIn, textAt } from '../../cloud/identity/testing/client.ts';
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
@@ -83,8 +85,12 @@ beforeAll(async () => {
   await put('alpha', 'world', 'news');
   await put('beta', 'own', 'mine');
   const base = 'http://127.0.0.1';
+  const rules = {
+    authenticator: adaptIdentity(cloud.identity),
+    settings: defaultsOf(swiftSettings),
+  };
   objects = userObjects({
-    ...{ objects: service, identity: cloud.identity, swift: defaultsOf(swiftSettings) },
+    ...{ objects: objectCalls(service, rules), identity: cloud.identity },
     endpoints: { api: `${base}:3`, swift: `${base}:1`, s3: `${base}:2` } as Endpoints,
     ...{ imageAccount: image.account, imageContainer: image.container },
   });

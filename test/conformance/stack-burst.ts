@@ -8,7 +8,7 @@ import { parseStat } from '../../bench/processes.ts';
 import type { CloudInfo } from '../support/cloud.ts';
 import { type Client, type Json, openClient, projectScope, World } from './guards/world.ts';
 
-/** How long it took, and how long the cloud's process was busy with it. */
+/** How long it took, and how long the cloud's processes were busy with it. */
 export interface Time {
   readonly ms: number;
   readonly cpuMs: number;
@@ -69,8 +69,11 @@ export async function stackBurst(info: CloudInfo, count: number): Promise<StackT
       if (made.status !== 201) throw new Error(`${made.status} ${made.text}`);
       return `${stacks}/${name}/${(made.json.stack as { readonly id: string }).id}`;
     };
-    const busyMs = () =>
-      1_000 * parseStat(readFileSync(`/proc/${info.pid}/stat`, 'utf8'), ticksPerSecond).cpuS;
+    const cpuS = (plane: string) => {
+      const pid = Number(readFileSync(`${info.data}/run/${plane}.pid`, 'utf8'));
+      return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'), ticksPerSecond).cpuS;
+    };
+    const busyMs = () => 1_000 * (cpuS('data-plane') + cpuS('control-plane'));
     const timed = async (work: () => Promise<unknown>): Promise<Time> => {
       const [begunMs, beforeMs] = [performance.now(), busyMs()];
       await work();

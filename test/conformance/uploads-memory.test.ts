@@ -41,7 +41,7 @@ test('256 uploads of 1 GiB', async () => {
   const headers = { 'x-auth-token': token };
   expect((await fetch(`${url}/big`, { method: 'PUT', headers })).status).toBe(201);
   const { port, pathname } = new URL(url);
-  const idle = residentBytes(cloud.info.pid);
+  const idle = residentBytes(cloud.pidOf('data-plane'));
   const sockets = Array.from({ length: uploads }, (_, at) =>
     upload(
       Number(port),
@@ -51,7 +51,7 @@ test('256 uploads of 1 GiB', async () => {
   let peak = 0;
   for (let waited = 0; waited < forMs; waited += 200) {
     await sleep(200);
-    peak = Math.max(peak, residentBytes(cloud.info.pid));
+    peak = Math.max(peak, residentBytes(cloud.pidOf('data-plane')));
   }
   const sent = sockets.reduce((sum, socket) => sum + socket.bytesWritten, 0);
   for (const socket of sockets) socket.destroy();

@@ -1,5 +1,6 @@
 /** The volume API over the real gateway, with the store in memory. */
-import { checkChain, deleteBackup, type KeyStore } from '#block-gateway';
+import type { KeyStore } from '#block-gateway';
+import { checkChain, deleteBackup } from '#block-gateway/backups';
 import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
 import { snapshotBytes } from '#server/roles/volumes/volume-bytes';

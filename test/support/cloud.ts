@@ -30,6 +30,7 @@ export interface CloudInfo {
   >;
   readonly admin: { username: string; password: string; project: string; domain: string };
   readonly s3: { access_key: string; secret_key: string };
+  readonly data: string;
   readonly pid: number;
 }
 
@@ -235,8 +236,14 @@ export class TestCloud {
 
   /** What a power cut does to the process. */
   killNine(): void {
+    const planes = fs.globSync('run/*-plane.pid', { cwd: this.data });
+    const pids = planes.map((file) => Number(fs.readFileSync(join(this.data, file), 'utf8')));
     process.kill(this.info.pid, 'SIGKILL');
-    while (alive(this.info.pid)) spawnSync('sleep', ['0.01']);
+    while ([this.info.pid, ...pids].some(alive)) spawnSync('sleep', ['0.01']);
+  }
+
+  pidOf(plane: 'data-plane' | 'control-plane'): number {
+    return Number(fs.readFileSync(join(this.data, 'run', `${plane}.pid`), 'utf8'));
   }
 
   async down(): Promise<void> {

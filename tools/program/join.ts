@@ -26,6 +26,7 @@ const entries = [
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
   'proxy/fronts/front-thread.ts',
+  'server/planes/control-plane-main.ts',
 ];
 
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;

@@ -5,7 +5,7 @@
  * getting lost; a part that is full is packed in the same step, and the next one begun.
  */
 import { LRUCache } from 'lru-cache';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import {
   appendMax,
   blockOf,
@@ -24,13 +24,13 @@ import { deleteRows, expire, type Retention } from './retention.ts';
 const partsKnownMax = 20_000;
 
 export class MeasureStore {
-  private readonly tables: Tables;
+  private readonly tables: Rows;
   private readonly retention: Retention | undefined;
   /** Where the last append of a day went. */
   private readonly parts = new LRUCache<string, number>({ max: partsKnownMax });
 
   /** Without `retention` measures are kept for good. */
-  constructor(tables: Tables, retention?: Retention) {
+  constructor(tables: Rows, retention?: Retention) {
     this.tables = tables;
     this.retention = retention;
   }

@@ -4,7 +4,7 @@
  * Counting days, instead of subtracting from a time, means that no single timestamp decides: neither a client's nor the server's own.
  * A clock that jumps by years adds one day with measures, like any midnight.
  */
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { dayUs } from './block.ts';
 import { dayOf, lastPart, nameOf, pageRows, placeOf, table } from './parts.ts';
 
@@ -14,7 +14,7 @@ export interface Retention {
   keepUs(group: string): Promise<number>;
 }
 
-export async function expire(tables: Tables, group: string, retention: Retention): Promise<void> {
+export async function expire(tables: Rows, group: string, retention: Retention): Promise<void> {
   // The newest day may have only just begun.
   let daysLeft = Math.ceil((await retention.keepUs(group)) / dayUs) + 1;
   const today = dayOf(retention.nowUs());
@@ -34,7 +34,7 @@ export async function expire(tables: Tables, group: string, retention: Retention
 
 /** All rows of a group, or those before a name. */
 export async function deleteRows(
-  tables: Tables,
+  tables: Rows,
   group: string,
   range: { readonly endMarker?: string } = {},
 ): Promise<void> {

@@ -2,24 +2,19 @@
 
 import type { FindContainers } from '#cloud/control';
 import type { Identity } from '#cloud/identity';
-import type { ObjectService } from '#objects';
-import { accountOf, mayReadObject, type SwiftSettings } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 import { adaptIdentity } from '../authenticator.ts';
 
 export interface FindContainersParts {
-  readonly objects: ObjectService;
+  readonly objects: ObjectStore;
   readonly identity: Identity;
-  readonly swift: SwiftSettings;
 }
 
 /** So many names are looked through for a part of them; of more only beginnings are found. */
 const lookedAt = 1_000;
 
-export function containerFinder({
-  objects,
-  identity: room,
-  swift,
-}: FindContainersParts): FindContainers {
+export function containerFinder({ objects, identity: room }: FindContainersParts): FindContainers {
   return async ({ token, projectId }, text, limit) => {
     const authenticator = adaptIdentity(room);
     const account = accountOf(projectId);
@@ -28,8 +23,7 @@ export function containerFinder({
       path: `/v1/${account}`,
     });
     if (identity === undefined) return [];
-    const reader = { objects, settings: swift, authenticator, identity };
-    if (!(await mayReadObject(reader, account, undefined))) return [];
+    if (!(await objects.mayRead(identity, account, undefined))) return [];
     const wanted = text.toLowerCase();
     const [beginning, first] = await Promise.all([
       objects.accounts.listContainers(account, { prefix: text, limit }),

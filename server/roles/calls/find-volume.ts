@@ -1,13 +1,13 @@
 /** Volumes of the command line: found by name or id, and shown. */
+
 import type { VolumeInfo } from '#block-gateway';
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { Failure } from '#common';
 import type { DataFolder } from '#membership/data-folder';
-import type { ObjectService } from '#objects';
 import type { Endpoints } from '../../cloud-types.ts';
 import type { VolumeLine } from '../../control/answers.ts';
-import type { Gateway } from '../gateway.ts';
+import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 
 /** On the command line a name is as good as an id. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
@@ -50,9 +50,9 @@ export async function projectOf(parts: VolumeCallParts): Promise<string> {
 }
 
 export interface VolumeCallParts {
-  readonly gateway: Gateway;
+  readonly gateway: GatewayCalls;
   readonly images: Pick<LocalImages, 'volumeOf'>;
-  readonly objects: ObjectService;
+  readonly objects: ObjectStore;
   readonly identity: Identity;
   readonly admin: AdminCredentials;
   readonly folder: DataFolder;

@@ -4,7 +4,7 @@ import type { AdminCredentials, Identity } from '#cloud/identity';
 import { unlessMissing } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import { parseArguments } from '../../control/arguments.ts';
 import type { ControlCalls } from '../plane-interfaces.ts';
 

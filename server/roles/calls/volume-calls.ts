@@ -5,7 +5,7 @@ import { Type } from 'typebox';
 import type { StoredBytes, VolumeInfo } from '#block-gateway';
 import type { StoredContent } from '#cloud/image';
 import { Failure, randomHex, systemRandom } from '#common';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import type { VolumeLine } from '../../control/answers.ts';
 import { parseArguments } from '../../control/arguments.ts';
 import type { ControlHandler, Progress } from '../../control/protocol.ts';

@@ -1,14 +1,14 @@
 /** The control calls behind `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
 import { type Static, type TSchema, Type } from 'typebox';
+import type { VolumeInfo } from '#block-gateway';
 import {
   type BackupRecord,
   type BackupStore,
   decodeBackupRecord,
   encodeBackupRecord,
-  type VolumeInfo,
-} from '#block-gateway';
+} from '#block-gateway/backups';
 import { Failure, isFailure, systemClock } from '#common';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import { parseArguments } from '../../control/arguments.ts';
 import type { ControlHandler, Progress } from '../../control/protocol.ts';
 import { containerBackups, folderBackups } from '../volumes/backup-stores.ts';

@@ -20,7 +20,7 @@ import { workCalls } from '#membership/peer-work';
 import { type CallHandler, nodeServerName, serveCalls } from '#wire';
 import { firstSignal } from '../../first-signal.ts';
 import type { HostConfig } from '../../hosts/host-config.ts';
-import { alpn, metadataPath } from '../../hosts/listener.ts';
+import { alpn, metadataPath } from '../../hosts/protocols.ts';
 import { hostTag, uplinkOf } from '../../hosts/registry.ts';
 import { tellReady } from '../../start-steps.ts';
 import { openHypervisor } from '../compute.ts';

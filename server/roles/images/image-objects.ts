@@ -1,31 +1,29 @@
 /** Objects of the cloud's users as sources of images: found by their URL, read as the front door would let them be, shared by reference. */
+
 import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
 import { Failure, isFailure } from '#common';
+import type { Container, ObjectRef, StoredObject } from '#objects';
 import {
   type AssembleOptions,
   assemble,
-  type Container,
   followLinks,
   hopsMaxDefault,
   isDynamic,
-  type ObjectRef,
-  type ObjectService,
   publicEtag,
-  type StoredObject,
   wholeSegments,
-} from '#objects';
-import { accountOf, type Identity as Caller, mayReadObject, type SwiftSettings } from '#proxy';
+} from '#objects/reading';
+import { accountOf, type Identity as Caller } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 import { adaptIdentity } from '../authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';
 import { holdContainer } from '../volumes/blob-holds.ts';
 
 export interface UserObjectsParts {
-  readonly objects: ObjectService;
+  readonly objects: ObjectStore;
   readonly identity: Identity;
   readonly endpoints: Endpoints;
-  readonly swift: SwiftSettings;
   /** Where images themselves are kept, beside what is kept for volumes: nobody's to name. */
   readonly imageAccount: string;
   readonly imageContainer: string;
@@ -76,16 +74,14 @@ async function findObject(
 }
 
 async function readable(
-  { objects, identity: room, swift, imageAccount, imageContainer }: UserObjectsParts,
+  { objects, imageAccount, imageContainer }: UserObjectsParts,
   identity: Caller,
   container: Container,
   object: string,
 ): Promise<SourceObject> {
-  const authenticator = adaptIdentity(room);
-  const reader = { objects, settings: swift, authenticator, identity };
   const mayRead = async (of: Container) => {
     const isOurs = of.account === imageAccount && [imageContainer, holdContainer].includes(of.name);
-    if (isOurs || !(await mayReadObject(reader, of.account, of))) throw notThere();
+    if (isOurs || !(await objects.mayRead(identity, of.account, of))) throw notThere();
   };
   await mayRead(container);
   const first = await objects.objects.get({ container, name: object });
@@ -93,7 +89,7 @@ async function readable(
   const { stored, at } = await followLinks(follow, first, container.account);
   const place = at ?? { account: container.account, container: container.name, object };
   // Its segments are found again later, without the caller: only who may read all of the account names a manifest.
-  if (isManifest(stored) && !(await mayReadObject(reader, place.account, undefined)))
+  if (isManifest(stored) && !(await objects.mayRead(identity, place.account, undefined)))
     throw notThere();
   const etag = publicEtag(stored.info);
   const { size } = await assemble(within(objects, place.account), stored);
@@ -103,7 +99,7 @@ async function readable(
 const isManifest = ({ info }: StoredObject) => info.kind === 'slo' || isDynamic(info);
 
 async function openContainer(
-  objects: ObjectService,
+  objects: ObjectStore,
   { account, bucket }: UrlObject,
   projectId: string | undefined,
 ): Promise<Container> {
@@ -113,7 +109,7 @@ async function openContainer(
 }
 
 /** Segments of a manifest are those of its own account: whoever names it was asked for that. */
-export function within(service: ObjectService, account: string): AssembleOptions {
+export function within(service: ObjectStore, account: string): AssembleOptions {
   const mayRead = (container: Container) => {
     if (container.account !== account) throw notThere();
   };
@@ -122,7 +118,7 @@ export function within(service: ObjectService, account: string): AssembleOptions
 
 /** An object of an account itself, for whoever may read all of it. */
 export async function findOwnObject(
-  objects: ObjectService,
+  objects: ObjectStore,
   account: string,
   { container: name, object }: { readonly container: string; readonly object: string },
 ): Promise<SourceObject> {
@@ -139,7 +135,7 @@ export async function findOwnObject(
 }
 
 export async function openObject(
-  objects: ObjectService,
+  objects: ObjectStore,
   source: SourceObject,
 ): Promise<StoredContent> {
   const stored = await openSource(objects, source);
@@ -149,7 +145,7 @@ export async function openObject(
 
 /** Invariant: an ETag alone does not say that an object is the same; a manifest can have any, and names what its reader may not read. */
 export async function openSource(
-  objects: ObjectService,
+  objects: ObjectStore,
   source: SourceObject,
 ): Promise<StoredObject> {
   const container = await objects.containers.open(source.account, source.container);
@@ -164,7 +160,7 @@ export async function openSource(
 
 /** The objects whose bytes, one after the other, are the source's; undefined when some of them are not whole objects. */
 export async function piecesOf(
-  objects: ObjectService,
+  objects: ObjectStore,
   source: SourceObject,
   stored: StoredObject,
 ): Promise<readonly ObjectRef[] | undefined> {
@@ -174,7 +170,7 @@ export async function piecesOf(
 }
 
 export async function containerFor(
-  objects: ObjectService,
+  objects: ObjectStore,
   account: string,
   name: string,
 ): Promise<Container> {

@@ -2,17 +2,19 @@
  * Where the image service keeps its bytes: objects of the `service` project in a container of their own. A content of more
  * than one object may hold is cut into pieces `NAME`, `NAME.1`, `NAME.2` …; all but the last are `pieceBytes` long.
  */
+
 import { createHash } from 'node:crypto';
 import type { ContentStore } from '#cloud/image';
 import { isFailure } from '#common';
-import type { Container, ObjectService, StoredObject } from '#objects';
-import { accountOf } from '#proxy';
+import type { Container, StoredObject } from '#objects';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 
 export const imageContainer = 'images';
 const piecesMax = 4_096;
 
 export function imageStore(
-  objects: ObjectService,
+  objects: ObjectStore,
   project: string,
   pieceBytes = 4 * 1024 ** 3,
 ): ContentStore {

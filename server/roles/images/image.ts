@@ -1,17 +1,16 @@
 /** The image service over the object store: its bytes are objects of the `service` project, in a container of their own. */
+
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { Failure, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
-import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
+import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
-import type { Gateway } from '../gateway.ts';
 import { hostPackagesWorkflow } from '../hosts/host-packages.ts';
 import { serviceProject } from '../service-project.ts';
-import { readVolume } from '../volumes/volume-bytes.ts';
 import { guestWorkflow } from './guest-image.ts';
 import { userObjects } from './image-objects.ts';
 import { imageContainer, imageStore } from './image-store.ts';
@@ -20,8 +19,8 @@ export interface ImagesParts
   extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'events' | 'policies'> {
   readonly folder: DataFolder;
   readonly identity: Identity;
-  readonly objects: ObjectService;
-  readonly gateway: Gateway;
+  readonly objects: ObjectStore;
+  readonly gateway: GatewayCalls;
   readonly endpoints: Endpoints;
 }
 
@@ -43,7 +42,6 @@ export async function openImages(
     store: imageStore(parts.objects, project),
     objects: userObjects({
       ...{ objects: parts.objects, identity: parts.identity, endpoints: parts.endpoints },
-      swift: settings.swift,
       imageAccount: accountOf(project),
       imageContainer,
     }),
@@ -61,7 +59,7 @@ export async function openImages(
 }
 
 /** Volumes of images have the id of their content, so that a half-made one is found again; nobody may write to them. */
-function imageVolumes({ volumes }: Gateway, project: string): ImageVolumes {
+function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes {
   const find = (name: string) => volumes.find(project, name);
   return {
     ensure: async ({ id, sizeBytes, bytes }) => {
@@ -82,8 +80,7 @@ function imageVolumes({ volumes }: Gateway, project: string): ImageVolumes {
       const present = await find(id);
       if (present === undefined)
         throw new Failure('missing', 'no-image-volume', 'The image has no volume');
-      const read = (offset: number, length: number) =>
-        readVolume(volumes, present.id, { offset, length });
+      const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
       return { sizeBytes: present.sizeBytes, read };
     },
     delete: async (id) => {

@@ -2,7 +2,7 @@
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor } from '#cloud/metering';
-import type { Tables } from '#cluster';
+import type { Rows } from '#cluster';
 import { systemClock, threadPool, type Undo } from '#common';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
@@ -11,7 +11,7 @@ import { cloudMonitors, type MonitorParts } from './monitors.ts';
 
 export interface MeteringParts
   extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'api' | 'operations'> {
-  readonly tables: Tables;
+  readonly tables: Rows;
 }
 
 export function openMetering(parts: MeteringParts, context: RoleContext, opened: Undo): Metering {

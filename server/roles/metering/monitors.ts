@@ -1,12 +1,14 @@
 /** What the cloud measures by itself, under the names and in the units that Ceilometer has. */
+
 import type { Identity } from '#cloud/identity';
 import type { Meter, Monitor, Sample } from '#cloud/metering';
 import type { State } from '#cloud/state';
 import { listUsage, type UsageKind, type UsageSpan } from '#cloud/usage';
 import type { Clock } from '#common';
 import type { Compute, MeasuredServer } from '#compute-hooks';
-import type { ObjectService } from '#objects';
-import { accountOf, type Traffic } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
+import type { Traffic } from '#proxy/traffic';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 import type { OutsideWatch } from './outside.ts';
 import { type ObjectTraffic, sumOf } from './traffic.ts';
 
@@ -15,7 +17,7 @@ export interface MonitorParts {
   readonly identity: Pick<Identity, 'projectIds'>;
   /** Undefined while the service is not running, as is `outside`. */
   readonly compute: Pick<Compute, 'measured'> | undefined;
-  readonly objects: { readonly accounts: Pick<ObjectService['accounts'], 'listContainers'> };
+  readonly objects: { readonly accounts: Pick<ObjectStore['accounts'], 'listContainers'> };
   readonly traffic: Pick<ObjectTraffic, 'take'>;
   readonly outside: Pick<OutsideWatch, 'take'> | undefined;
   readonly clock: Clock;

@@ -6,7 +6,8 @@
 import type { State } from '#cloud/state';
 import { type CountedUse, countUsage } from '#cloud/usage';
 import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#common';
-import { accountOf, type Traffic, type TrafficByContainer, TrafficCounts } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
+import { type Traffic, type TrafficByContainer, TrafficCounts } from '#proxy/traffic';
 
 export interface TrafficParts {
   readonly state: State;

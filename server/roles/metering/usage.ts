@@ -1,15 +1,16 @@
 /** The hourly totals of the object store, as usage. */
+
 import type { Identity } from '#cloud/identity';
 import type { State } from '#cloud/state';
 import { endUsage, listUsage, setUsage } from '#cloud/usage';
 import { type Clock, type Logger, startWorker, type Undo } from '#common';
-import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 
 export interface StoredBytesParts {
   readonly state: State;
   readonly identity: Pick<Identity, 'projectIds'>;
-  readonly objects: { readonly accounts: Pick<ObjectService['accounts'], 'usage'> };
+  readonly objects: { readonly accounts: Pick<ObjectStore['accounts'], 'usage'> };
   readonly clock: Clock;
   readonly log: Logger;
 }

@@ -1,4 +1,5 @@
 /** Stacks: other services are asked within the process, with the rights of a stack's author. */
+
 import type { AskNeighbour, Door } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';
@@ -9,8 +10,8 @@ import {
   type Orchestration,
 } from '#cloud/orchestration';
 import { startWorker, systemClock, threadPool, type Undo } from '#common';
-import type { ObjectService } from '#objects';
 import type { Endpoints } from '../../cloud-types.ts';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
 import type { Billing } from '../metering/billing.ts';
@@ -18,7 +19,7 @@ import { objectStoreCalls } from './object-store-calls.ts';
 import { templateStore } from './template-store.ts';
 
 type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | 'ask'> & {
-  readonly objects: ObjectService;
+  readonly objects: ObjectStore;
   readonly billing: Pick<Billing, 'hourlyPrice'>;
   readonly readings: Readings;
   /** Swift's handler, which exists before any operation runs. */

@@ -1,18 +1,19 @@
 /** Templates and their files out of the object store, as far as whoever asks may read them there; and from other hosts that a setting names. */
+
 import type { Identity } from '#cloud/identity';
 import { download } from '#cloud/image';
 import type { TemplateReader, TemplateStore } from '#cloud/orchestration';
 import { Failure, isFailure } from '#common';
-import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 import type { RoleContext } from '../context.ts';
 import { userObjects } from '../images/image-objects.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 
 export interface TemplateStoreParts {
-  readonly objects: ObjectService;
+  readonly objects: ObjectStore;
   readonly identity: Identity;
   readonly endpoints: Endpoints;
 }
@@ -26,8 +27,7 @@ export function templateStore(
 ): TemplateStore {
   const find = async (url: string, reader: TemplateReader) => {
     const imageAccount = accountOf(await serviceProject(identity));
-    const parts = { objects, identity, endpoints, swift: settings.swift };
-    const own = userObjects({ ...parts, imageAccount, imageContainer });
+    const own = userObjects({ objects, identity, endpoints, imageAccount, imageContainer });
     const source = await own.find(url, reader);
     return source === undefined ? undefined : await own.open(source);
   };
@@ -60,7 +60,7 @@ export function templateStore(
 }
 
 /** Whoever may not read the container is refused at its first object; an empty one tells nothing. */
-async function listed(objects: ObjectService, account: string, name: string) {
+async function listed(objects: ObjectStore, account: string, name: string) {
   try {
     const container = await objects.containers.open(account, name);
     return await objects.containers.list(container, { limit: filesMax });

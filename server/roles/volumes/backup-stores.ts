@@ -1,9 +1,11 @@
 /** Where volume backups go: a folder of this machine, or a container of the object store. */
+
 import * as fs from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
-import { type BackupStore, backupObjectBytesMax } from '#block-gateway';
+import { type BackupStore, backupObjectBytesMax } from '#block-gateway/backups';
 import { Failure, isFailure, systemDisk } from '#common';
-import type { Container, ObjectService } from '#objects';
+import type { Container } from '#objects';
+import type { ObjectStore } from '../../planes/storage-calls.ts';
 
 export function folderBackups(root: string): BackupStore {
   const pathOf = (name: string) => {
@@ -44,7 +46,7 @@ export function folderBackups(root: string): BackupStore {
 
 /** Objects `<prefix><name>` of a container. */
 export function containerBackups(
-  objects: ObjectService,
+  objects: ObjectStore,
   container: Container,
   prefix = '',
 ): BackupStore {

@@ -2,7 +2,7 @@
 import type { BlobHolds } from '#block-gateway';
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import { accountOf } from '#proxy/authenticator';
 
 /** The container of those objects. */
 export const holdContainer = 'volumes';

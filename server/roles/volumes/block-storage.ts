@@ -1,5 +1,6 @@
 /** The volume service over the block gateway; backups are objects of the project they belong to. */
-import { checkChain, deleteBackup } from '#block-gateway';
+
+import { checkChain, deleteBackup } from '#block-gateway/backups';
 import { authenticatorFor } from '#cloud/identity';
 import {
   type BackupCatalog,
@@ -7,30 +8,28 @@ import {
   type BlockStorage,
   createBlockStorage,
   type EngineBackupStore,
-  type VolumeEngine,
   type VolumeImages,
   type VolumeKeys,
 } from '#cloud/volume';
 import { isFailure, systemClock } from '#common';
-import type { Container, ObjectService } from '#objects';
-import { accountOf } from '#proxy';
+import type { Container } from '#objects';
+import { accountOf } from '#proxy/authenticator';
 import type { CloudStatus, Endpoints } from '../../cloud-types.ts';
-import { usableSpace } from '../../status.ts';
+import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
+import { usableSpace } from '../../usable-space.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
-import type { Gateway } from '../gateway.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { isFound } from './backup-stores.ts';
 import { type BackupTargets, checkPlace, findPlace } from './backup-targets.ts';
 import { s3Backups } from './s3-backups.ts';
-import { snapshotBytes } from './volume-bytes.ts';
 import { volumeObjects } from './volume-objects.ts';
 
 export interface BlockStorageParts
   extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
-  readonly objects: ObjectService;
-  readonly gateway: Gateway;
+  readonly objects: ObjectStore;
+  readonly gateway: GatewayCalls;
   readonly images: VolumeImages;
   readonly keys: VolumeKeys;
   readonly endpoints: Endpoints;
@@ -51,12 +50,12 @@ export async function openBlockStorage(
   const imageAccount = accountOf(await serviceProject(identity));
   return await createBlockStorage({
     ...{ state, operations, quotas },
-    engine: engineOf(gateway.volumes),
+    engine: { ...gateway.volumes, checkBackup: checkChain, deleteBackup },
     images: parts.images,
     keys: parts.keys,
     objects: volumeObjects({
       ...{ objects: parts.objects, identity, endpoints: parts.endpoints, imageAccount },
-      ...{ swift: context.settings.swift, imageContainer },
+      imageContainer,
     }),
     backups: backupStores(parts.objects, parts.backupTargets),
     backupCatalog: parts.backupCatalog,
@@ -72,17 +71,8 @@ export async function openBlockStorage(
   });
 }
 
-/** The gateway's volumes, the check and removal of what they have shipped, and their bytes. */
-function engineOf(volumes: Gateway['volumes']): VolumeEngine {
-  return Object.assign(Object.create(volumes) as Gateway['volumes'], {
-    checkBackup: checkChain,
-    deleteBackup,
-    contents: (volume: string, snapshot: string) => snapshotBytes(volumes, volume, snapshot),
-  });
-}
-
 /** `TARGET:BUCKET` is a bucket of another system; everything else a container of the project. */
-function backupStores(objects: ObjectService, targets: BackupTargets): BackupStores {
+function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStores {
   return {
     check: (project, container) => checkPlace(targets, project, container),
     open: (project, container) => {
@@ -95,7 +85,7 @@ function backupStores(objects: ObjectService, targets: BackupTargets): BackupSto
 }
 
 /** A container of the project's own account, made when the first backup goes there. */
-function backupStore(objects: ObjectService, account: string, name: string): EngineBackupStore {
+function backupStore(objects: ObjectStore, account: string, name: string): EngineBackupStore {
   const open = () => objects.containers.open(account, name);
   const ensure = async (): Promise<Container> => {
     try {

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { Readable } from 'node:stream';
 import aws4 from 'aws4';
 import type { Dispatcher } from 'undici';
-import { type BackupStore, backupObjectBytesMax } from '#block-gateway';
+import { type BackupStore, backupObjectBytesMax } from '#block-gateway/backups';
 import { Failure } from '#common';
 import type { BackupTarget, TargetPlace } from './backup-targets.ts';
 

@@ -1,0 +1,31 @@
+/** The limits of the API port. The data plane listens there too, and loads nothing else of this room. */
+import type { AdmissionBounds } from './admission.ts';
+import type { EdgeBounds } from './edge.ts';
+
+export interface ApiBounds extends EdgeBounds, AdmissionBounds {
+  readonly bodyBytesMax: number;
+  readonly headerBytesMax: number;
+  readonly requestTimeoutMs: number;
+  readonly keepAliveMs: number;
+}
+
+export const apiBounds: ApiBounds = {
+  // Keystone's limit (oslo.middleware's max_request_body_size).
+  bodyBytesMax: 114_688,
+  inFlightMax: 256,
+  waitingMax: 2_048,
+  streamsMax: 172,
+  streamIdleMs: 60_000,
+  drainMs: 10_000,
+  connectionsMax: 2_304,
+  headerBytesMax: 32_768,
+  requestTimeoutMs: 30_000,
+  // Longer than any client keeps a connection that it means to use again.
+  keepAliveMs: 72_000,
+};
+
+export function isBelow(url: string, prefix: string): boolean {
+  if (!url.startsWith(prefix)) return false;
+  const next = url.charAt(prefix.length);
+  return next === '' || next === '/' || next === '?';
+}

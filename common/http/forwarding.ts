@@ -1,0 +1,136 @@
+/**
+ * Forwards HTTP requests to another process of this program over a unix socket. Each client connection has its own connection there, so
+ * the receiver's limits, and its notice of a client that left, work as if the client had connected to it.
+ */
+import {
+  Agent,
+  request as httpRequest,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import { connect, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+
+/** Carries the client's addresses, and whether it uses TLS. It is always the first header. */
+const originHeader = 'pileus-origin';
+/** What the receiver must allow beyond the sender's limit of header bytes. */
+export const forwardedHeaderBytes = 1_024;
+
+const notForwarded = new Set([originHeader, 'connection', 'keep-alive', 'expect']);
+const notReturned = new Set(['connection', 'keep-alive', 'transfer-encoding']);
+
+export class Forwarder {
+  private readonly path: string;
+  private readonly agents = new WeakMap<object, Agent>();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /** `onLost` answers a request that got no answer, and that may have taken effect. */
+  request(request: IncomingMessage, response: ServerResponse, onLost: () => void): void {
+    const { method, url: path, socket } = request;
+    if (socket.destroyed) return;
+    const headers = [...headersOf(request), ...framingOf(request)];
+    const agent = this.agentOf(socket);
+    const outgoing = httpRequest({ socketPath: this.path, agent, method, path, headers });
+    outgoing.on('error', () => {
+      if (response.headersSent) return;
+      if (!request.complete) response.setHeader('connection', 'close');
+      onLost();
+    });
+    outgoing.once('response', (answer) => relay(answer, response));
+    outgoing.once('close', () => {
+      // The receiver no longer waits for the body.
+      if (response.writableFinished && !request.complete) socket.destroy();
+      else request.resume();
+    });
+    response.once('close', () => {
+      if (!response.writableFinished) outgoing.destroy();
+    });
+    request.pipe(outgoing);
+  }
+
+  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const headers = [...headersOf(request), 'connection', 'upgrade'];
+    const lines = headers.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`));
+    const inner = connect({ path: this.path, allowHalfOpen: true });
+    inner.write(`${request.method} ${request.url} HTTP/1.1\r\n${lines.join('')}\r\n`, 'latin1');
+    inner.write(head);
+    joinStreams(socket, inner);
+  }
+
+  private agentOf(socket: Socket): Agent {
+    let agent = this.agents.get(socket);
+    if (agent !== undefined) return agent;
+    agent = new Agent({ keepAlive: true });
+    this.agents.set(socket, agent);
+    socket.once('close', agent.destroy.bind(agent));
+    return agent;
+  }
+}
+
+/** What either stream brings goes to the other. When one closes, the other is flushed and closed. */
+export function joinStreams(one: Duplex, other: Duplex): void {
+  for (const [from, to] of [
+    [one, other],
+    [other, one],
+  ] as const) {
+    from.on('error', () => to.destroy());
+    from.once('close', () => (from.readableEnded ? to.end(() => to.destroy()) : to.destroy()));
+    from.pipe(to);
+  }
+  if (one.destroyed) other.destroy();
+}
+
+/** For the server on the unix socket: its requests' sockets tell of the client. Requests that are emitted on it by hand are left alone. */
+export function acceptForwarded(server: Server): void {
+  const accepted = new WeakSet<object>();
+  // The sender closes a connection when the client's closes.
+  server.keepAliveTimeout = 0;
+  server.on('connection', (socket: Socket) => {
+    accepted.add(socket);
+    // Closing at once would fail the sender's write of a refused body before it has read the refusal.
+    socket.destroySoon = () => void socket.end();
+  });
+  const restoreOrigin = (request: IncomingMessage) => {
+    const { socket, headers, rawHeaders } = request;
+    if (!accepted.has(socket) || rawHeaders[0] !== originHeader) return;
+    const origin: object = JSON.parse(rawHeaders[1] ?? '{}');
+    for (const [name, value] of Object.entries(origin))
+      Object.defineProperty(socket, name, { value, configurable: true });
+    delete headers[originHeader];
+    request.rawHeaders = rawHeaders.slice(2);
+  };
+  server.prependListener('request', restoreOrigin);
+  if (server.listenerCount('upgrade') > 0) server.prependListener('upgrade', restoreOrigin);
+}
+
+function headersOf({ socket, headers, rawHeaders }: IncomingMessage): string[] {
+  const { remoteAddress, localAddress, localPort } = socket;
+  const secure = 'encrypted' in socket ? { encrypted: true } : {};
+  const origin = JSON.stringify({ remoteAddress, localAddress, localPort, ...secure });
+  const host = headers.host === undefined ? ['host', `${localAddress}:${localPort}`] : [];
+  return [originHeader, origin, ...host, ...without(rawHeaders, notForwarded)];
+}
+
+/** Node's client would send a request without a body as a chunked one. */
+function framingOf({ method, headers }: IncomingMessage): string[] {
+  const isFramed = 'content-length' in headers || 'transfer-encoding' in headers;
+  const isBodiless = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE'].includes(method ?? '');
+  return isFramed || isBodiless ? [] : ['content-length', '0'];
+}
+
+function relay(answer: IncomingMessage, response: ServerResponse): void {
+  const headers = without(answer.rawHeaders, notReturned);
+  if (answer.headers.connection === 'close') headers.push('connection', 'close');
+  response.writeHead(answer.statusCode ?? 502, answer.statusMessage, headers);
+  // A feed's first bytes may come much later. Not `flushHeaders`, which would encode the head's bytes as UTF-8 again.
+  if ('transfer-encoding' in answer.headers) response.write('', 'latin1');
+  answer.on('error', () => response.destroy());
+  answer.pipe(response);
+}
+
+const without = (rawHeaders: readonly string[], names: ReadonlySet<string>): string[] =>
+  rawHeaders.filter((_, at) => !names.has(rawHeaders[at - (at % 2)]?.toLowerCase() ?? ''));

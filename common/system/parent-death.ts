@@ -1,0 +1,17 @@
+/** Ties a process to its parent, so that `kill -9` of the parent leaves nothing behind that holds ports and locks. */
+import { findKoffi } from './koffi.ts';
+
+const setParentDeathSignal = 1;
+const sigkill = 9;
+const lookMs = 100;
+
+/** The processes that this one starts are not affected. */
+export function dieWithParent(parent: number): void {
+  const check = () => {
+    if (process.ppid !== parent) process.kill(process.pid, 'SIGKILL');
+  };
+  const prctl = findKoffi()?.load(null).func('int prctl(int, long, long, long, long)');
+  if (prctl?.(setParentDeathSignal, sigkill, 0, 0, 0) !== 0) setInterval(check, lookMs).unref();
+  // It may have ended already.
+  check();
+}

@@ -1,0 +1,4 @@
+/** Following links and reading large objects, for the control plane, which does not load the rest of this room. */
+export { publicEtag } from './conditions.ts';
+export * from './large-objects.ts';
+export * from './symlinks.ts';

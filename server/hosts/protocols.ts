@@ -1,0 +1,32 @@
+/**
+ * What a connection to the port of nodes and compute hosts is for is said in its TLS handshake.
+ *
+ *   pileus-host/1   the host connects and is asked: its hypervisor and its network
+ *   pileus-nbd/1    a disk of a guest that is there, to the gateway
+ *   pileus-ovn/1    the host's ovn-controller, to OVN's southbound database, as its chassis and with a controller's rights
+ *   http/1.1        a question of a guest that is there to its metadata address
+ *   pileus-node/1   a storage node or another front, which is told of the cluster's map
+ *   pileus-join/1   a machine with a one-time token, and no certificate yet
+ */
+import { nodeAlpn } from '#membership/links';
+
+export const alpn = {
+  host: 'pileus-host/1',
+  nbd: 'pileus-nbd/1',
+  ovn: 'pileus-ovn/1',
+  http: 'http/1.1',
+  ...nodeAlpn,
+} as const;
+
+export const metadataPath = '/metadata';
+
+export interface KnownHost {
+  readonly name: string;
+  readonly tunnel: string;
+}
+
+/** A connection whose certificate has been checked. */
+export interface HostConnection {
+  readonly host: KnownHost;
+  readonly protocol: string;
+}

@@ -1,0 +1,90 @@
+/**
+ * The API port, in the data plane: the catalog names it for S3 and Swift too, so it must not go down with the control plane.
+ * All other requests are forwarded. While the control plane restarts they wait for it.
+ */
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { apiBounds, isBelow } from '#cloud/api/bounds';
+import {
+  type Address,
+  Forwarder,
+  inConnectionOrder,
+  messageOf,
+  type ServerTls,
+  systemClock,
+  systemNet,
+} from '#common';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import type { ControlProcess } from './control-process.ts';
+
+export interface ApiListenerParts {
+  readonly address: Address;
+  readonly tls: ServerTls | undefined;
+  readonly data: Pick<DataPlane, 'swift' | 's3'>;
+  readonly control: Pick<ControlProcess, 'find' | 'get'>;
+  /** Where the control plane listens. */
+  readonly socketPath: string;
+}
+
+export const controlWaitMs = 30_000;
+const closeMsMax = 5_000;
+
+export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): Promise<void> }> {
+  const { tls, control } = parts;
+  const forwarder = new Forwarder(parts.socketPath);
+  const listener = inConnectionOrder((request, response) => {
+    if (serveObjects(parts.data, request, response)) return;
+    const lost = 'The control plane ended before it answered; the request may have taken effect';
+    const forward = () => forwarder.request(request, response, () => refuse(response, 502, lost));
+    if (control.find('listening') !== undefined) return forward();
+    control
+      .get('listening', controlWaitMs)
+      .then(forward, (error: unknown) => refuse(response, 503, messageOf(error)));
+  });
+  const options = {
+    maxHeaderSize: apiBounds.headerBytesMax,
+    connectionsCheckingInterval: 2_000,
+    keepAliveTimeout: apiBounds.keepAliveMs,
+    headersTimeout: apiBounds.requestTimeoutMs,
+    // Bodies have deadlines of their own.
+    requestTimeout: 0,
+    shouldUpgradeCallback: ({ url = '' }: IncomingMessage) => isBelow(url, '/compute-console'),
+  };
+  const server =
+    tls === undefined ? createServer(options, listener) : tls.createServer(options, listener);
+  server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) =>
+    forwarder.upgrade(request, socket, head),
+  );
+  server.maxConnections = apiBounds.connectionsMax;
+  server.on('drop', () => server.closeIdleConnections());
+  await systemNet.listen(server, parts.address);
+  return { close: () => closeServer(server) };
+}
+
+/** False when the request is for another service. */
+export function serveObjects(
+  { swift, s3 }: Pick<DataPlane, 'swift' | 's3'>,
+  request: IncomingMessage,
+  response: ServerResponse,
+): boolean {
+  const url = request.url ?? '';
+  if (isBelow(url, '/object-store')) swift(request, response, '/object-store');
+  else if (isBelow(url, '/s3')) s3(request, response, '/s3');
+  else return false;
+  return true;
+}
+
+export function refuse(response: ServerResponse, code: 502 | 503, message: string): void {
+  const title = code === 502 ? 'Bad Gateway' : 'Service Unavailable';
+  response.writeHead(code, { 'content-type': 'application/json', 'retry-after': '5' });
+  response.end(JSON.stringify({ error: { code, title, message } }));
+}
+
+export async function closeServer(server: Server): Promise<void> {
+  const closed = new Promise((resolve) => server.close(resolve));
+  const limit = systemClock.after(closeMsMax, () => server.closeAllConnections());
+  // A connection whose request ends later would stay open as an idle one.
+  while ((await Promise.race([closed, systemClock.sleep(20).then(() => 'open')])) === 'open')
+    server.closeIdleConnections();
+  limit.cancel();
+}

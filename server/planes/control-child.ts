@@ -1,0 +1,112 @@
+/** One life of the control plane's process, as the data plane sees it. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import type { Duplex } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import type { Clock, Logger, Timer } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import { type ControlRoot, linkDescriptor } from './handover.ts';
+import { Link } from './link/link.ts';
+import { pidFileOf, writePidFile } from './pid-files.ts';
+import { dataPlaneFlags } from './supervisor.ts';
+
+export interface ChildParts {
+  readonly folder: DataFolder;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** After so long without an answer it is killed. */
+  readonly stallMsMax: number;
+}
+
+const main = new URL('./control-plane-main.ts', import.meta.url);
+const pingMs = 1_000;
+/** Less than the data plane has for its own stop. */
+const stopMsMax = 20_000;
+
+export class ControlChild {
+  /** Says how it ended, once it is gone. */
+  readonly ended: Promise<string>;
+  readonly root: Promise<ControlRoot>;
+  /** Counted in timer ticks, so that a machine that was suspended does not look like a stall. */
+  silentMs = 0;
+  private readonly parts: ChildParts;
+  private readonly child: ChildProcess;
+  private timer: Timer;
+  private isAsked = true;
+  private killedFor: string | undefined;
+
+  constructor(parts: ChildParts) {
+    this.parts = parts;
+    const { folder, clock, log } = parts;
+    const flags = process.execArgv.filter(
+      (flag) => !dataPlaneFlags.includes(flag) && !flag.startsWith('--inspect'),
+    );
+    const args = [...flags, fileURLToPath(main), folder.root, String(process.pid)];
+    const child = spawn(process.execPath, args, {
+      stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+    });
+    this.child = child;
+    if (child.pid !== undefined) writePidFile(folder, 'control-plane', child.pid);
+    const link = new Link(child.stdio[linkDescriptor] as Duplex, {
+      peer: 'control plane',
+      root: async () => undefined,
+      onError: (error) => log.warn({ err: error }, 'a stream of the control plane did not close'),
+    });
+    this.root = link.root<ControlRoot>();
+    this.heard(this.root);
+    this.timer = clock.after(pingMs, () => this.tick());
+    this.ended = endOf(child).then((how) => {
+      this.timer.cancel();
+      link.close();
+      fs.rmSync(pidFileOf(folder, 'control-plane'), { force: true });
+      return this.killedFor ?? how;
+    });
+  }
+
+  get pid(): number | undefined {
+    return this.child.pid;
+  }
+
+  /** Lets it close in order, and kills it if that takes too long. */
+  async stop(): Promise<void> {
+    this.child.kill('SIGTERM');
+    this.child.kill('SIGCONT');
+    const limit = this.parts.clock.after(stopMsMax, () => this.kill('it did not stop in time'));
+    await this.ended;
+    limit.cancel();
+  }
+
+  private tick(): void {
+    const { clock, stallMsMax } = this.parts;
+    this.timer = clock.after(pingMs, () => this.tick());
+    if (this.isAsked) this.silentMs += pingMs;
+    else this.heard(this.root.then((root) => root.ping()));
+    if (this.silentMs >= stallMsMax) this.kill(`it did not respond for ${stallMsMax / 1000} s`);
+  }
+
+  private heard(answer: Promise<unknown>): void {
+    this.isAsked = true;
+    const answered = () => {
+      this.isAsked = false;
+      this.silentMs = 0;
+    };
+    // A ping fails only when the process has ended, which `ended` reports.
+    answer.then(answered, () => undefined);
+  }
+
+  private kill(reason: string): void {
+    this.killedFor = `was killed because ${reason}`;
+    this.child.kill('SIGKILL');
+  }
+}
+
+function endOf(child: ChildProcess): Promise<string> {
+  return new Promise((resolve) => {
+    child.on('error', (error) => {
+      if (child.pid === undefined) resolve(`could not be started: ${error.message}`);
+    });
+    child.once('exit', (status, signal) =>
+      resolve(signal === null ? `exited with status ${status}` : `was ended by ${signal}`),
+    );
+  });
+}

@@ -1,0 +1,116 @@
+/** The control plane's process. The data plane starts it with the data folder, its own process id, and the link as a file descriptor. */
+import { Socket } from 'node:net';
+import {
+  createLogger,
+  createMetrics,
+  dieWithParent,
+  Forwarder,
+  ServerTls,
+  systemClock,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { dataFolder } from '#membership/data-folder';
+import { watchIdleMemory } from '../idle-memory.ts';
+import type { RoleContext } from '../roles/context.ts';
+import { openControlPlane } from '../roles/control-plane.ts';
+import { hostSocketOf } from '../roles/hosts/guest-sockets.ts';
+import type { DataPlane } from '../roles/plane-interfaces.ts';
+import { refuse } from './api-listener.ts';
+import {
+  type ControlRoot,
+  type Handover,
+  linkDescriptor,
+  type ServedControlPlane,
+  type ServedDataPlane,
+  socketsOf,
+} from './handover.ts';
+import { receiveHosts } from './host-connections.ts';
+import { Link } from './link/link.ts';
+import { remoteRows } from './remote-rows.ts';
+
+const [root = '', parent] = process.argv.slice(2);
+const folder = dataFolder(root);
+const sockets = socketsOf(folder);
+const opened = new Undo();
+/** The step of the start that is under way: a stop waits for it. */
+let step: Promise<unknown> = Promise.resolve();
+let isStopping = false;
+
+function inTurn<T>(work: () => Promise<T>): Promise<T> {
+  const turn = step.then(work, work);
+  step = turn;
+  return turn;
+}
+
+function stop(): void {
+  if (isStopping) return;
+  isStopping = true;
+  void inTurn(async () => {
+    await opened.run();
+    // Libraries may leave handles open; everything of ours is closed and synced by now.
+    process.exit(0);
+  });
+}
+
+async function open(handover: Handover): Promise<ServedControlPlane> {
+  const context = contextOf(handover);
+  const data = remoteDataPlane(handover.data);
+  const plane = await openControlPlane({ ...handover.parts, folder }, data, context, opened);
+  await plane.openServices();
+  const { takeHost, stored, ...control } = plane.control;
+  const hosts = await receiveHosts(sockets.hosts, takeHost);
+  opened.add(() => hosts.close());
+  const idleMemory = watchIdleMemory(systemClock);
+  opened.add(() => idleMemory.close());
+  const failingWork = () => context.work.failing().map((work) => ({ ...work, node: context.name }));
+  return {
+    control: {
+      ...control,
+      metrics: () => context.metrics.metrics(),
+      failingWork: async () => [...failingWork(), ...(await control.failingWork())],
+    },
+    stored: async (accounts) => accounts.forEach(stored),
+    replaceCertificate: async (pair) => data.tls?.tls.replace(pair),
+    info: plane.info,
+    listen: () => inTurn(plane.listen),
+    startWork: () => inTurn(plane.startWork),
+  };
+}
+
+function contextOf({ context }: Handover): RoleContext {
+  const level = context.settings.cloud.logLevel;
+  const log = createLogger({ level, file: folder.path('log', 'pileus.log') });
+  const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
+  return { ...context, log, metrics, random: systemRandom, work: new WorkHealth(log, systemClock) };
+}
+
+function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): DataPlane {
+  const forwarder = new Forwarder(sockets.objects);
+  const forward: DataPlane['swift'] = (request, response) =>
+    forwarder.request(request, response, () =>
+      refuse(response, 502, 'The object store closed the connection before it answered'),
+    );
+  return {
+    ...rest,
+    tls: tls && { tls: new ServerTls(tls.pair), authority: tls.authority },
+    tables: remoteRows(tables),
+    gateway: { ...gateway, socketOf: (host) => hostSocketOf(folder, host) },
+    swift: forward,
+    s3: forward,
+  };
+}
+
+dieWithParent(Number(parent));
+process.on('SIGTERM', stop);
+// A terminal sends it to the whole group; the data plane stops this process in its turn.
+process.on('SIGINT', () => undefined);
+const served: ControlRoot = { ping: async () => {}, open: (given) => inTurn(() => open(given)) };
+const link = new Link(new Socket({ fd: linkDescriptor }), {
+  peer: 'data plane',
+  root: async () => served,
+  onError: (error) => console.error(error),
+});
+// No step may take the data plane's death for a failure of its own, and undo its work.
+void link.ended.then(() => process.kill(process.pid, 'SIGKILL'));

@@ -1,0 +1,54 @@
+/** What the two processes give each other at the start of the control plane, and the sockets that they share. */
+import type { KeyAndCertificate } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import type { CloudInfo } from '../cloud-types.ts';
+import type { RoleContext } from '../roles/context.ts';
+import type { ControlPlaneParts } from '../roles/control-plane.ts';
+import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
+import type { ServedRows } from './remote-rows.ts';
+import type { GatewayCalls } from './storage-calls.ts';
+
+/** The control plane's file descriptor of the link. */
+export const linkDescriptor = 3;
+
+/** No name is longer than `control.sock`, which sets the limit for the data folder's path. */
+export const socketsOf = (folder: DataFolder) => ({
+  /** The control plane's HTTP APIs. */
+  api: folder.path('run', 'api.sock'),
+  /** Compute hosts' connections, after the data plane has ended their TLS. */
+  hosts: folder.path('run', 'hosts.sock'),
+  /** S3 and Swift, for the dashboard and for stacks. */
+  objects: folder.path('run', 'objects.sock'),
+});
+
+export interface ServedDataPlane
+  extends Omit<DataPlane, 'tls' | 'tables' | 'gateway' | 'swift' | 's3'> {
+  readonly tls:
+    | { readonly pair: KeyAndCertificate; readonly authority: string | undefined }
+    | undefined;
+  readonly tables: ServedRows;
+  readonly gateway: Omit<GatewayCalls, 'socketOf'>;
+}
+
+export interface Handover {
+  readonly data: ServedDataPlane;
+  readonly parts: Omit<ControlPlaneParts, 'folder'>;
+  /** With the settings that the data plane read: a restart of the control plane alone changes none. */
+  readonly context: Pick<RoleContext, 'clusterId' | 'name' | 'settings'>;
+}
+
+export interface ServedControlPlane {
+  readonly control: Omit<ControlPlane, 'takeHost' | 'stored'>;
+  stored(accounts: readonly string[]): Promise<void>;
+  replaceCertificate(pair: KeyAndCertificate): Promise<void>;
+  info(): Promise<CloudInfo>;
+  listen(): Promise<void>;
+  startWork(): Promise<void>;
+}
+
+/** The root of the link, at the control plane's end. */
+export interface ControlRoot {
+  ping(): Promise<void>;
+  /** Opens the database and the services. */
+  open(handover: Handover): Promise<ServedControlPlane>;
+}

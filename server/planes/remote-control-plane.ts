@@ -1,0 +1,73 @@
+/** `ControlPlane` over the control plane's process. Each call says how long it may wait for one that is restarting. */
+import { isFailure, systemClock } from '#common';
+import { type ControlPlane, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
+import { controlWaitMs } from './api-listener.ts';
+import type { ControlProcess } from './control-process.ts';
+import { passHost } from './host-connections.ts';
+
+/** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */
+const reportMsMax = 5_000;
+const storedEveryMs = 100;
+
+export function remoteControlPlane(child: ControlProcess, hostsSocket: string): ControlPlane {
+  const now = async () => (await child.get('opened', 0)).control;
+  const soon = async () => (await child.get('opened', controlWaitMs)).control;
+  const report = <T>(ask: (control: Awaited<ReturnType<typeof now>>) => Promise<T>) =>
+    unlessAway(child.find('listening')?.control, ask);
+  let serviceProject: string | undefined;
+  return {
+    call: async (...call) => (await child.get('listening', controlWaitMs)).control.call(...call),
+    publishIdentity: async (how) => (await now()).publishIdentity(how),
+    logIn: async (...credentials) => (await soon()).logIn(...credentials),
+    validateLentToken: async (token) => (await now()).validateLentToken(token),
+    findVolumeKey: async (keyId) => {
+      const answer = await report(async (control) => ({ key: await control.findVolumeKey(keyId) }));
+      if (answer === undefined) throw child.unavailable();
+      return answer.key;
+    },
+    serviceProject: async () => (serviceProject ??= await (await soon()).serviceProject()),
+    isDiskAt: async (host, disk) => (await soon()).isDiskAt(host, disk),
+    findHost: async (fingerprint) => (await soon()).findHost(fingerprint),
+    takeHost: (connection, socket) => passHost(hostsSocket, connection, socket),
+    stored: batched((accounts) => void child.find('listening')?.stored(accounts)),
+    failingWork: async () => (await report((control) => control.failingWork())) ?? [],
+    metrics: async () => (await report((control) => control.metrics())) ?? '',
+    status: async (): Promise<ControlStatus> => {
+      const own = (await report((control) => control.status())) ?? {
+        outages: [`the ${child.problem()}; S3, Swift and attached volumes are not affected`],
+      };
+      return joinStatus([own, { processes: [child.line()] }]);
+    },
+  };
+}
+
+/** Undefined when the control plane is not there, ends, or takes too long. */
+async function unlessAway<Control, T>(
+  control: Control | undefined,
+  ask: (control: Control) => Promise<T>,
+): Promise<T | undefined> {
+  if (control === undefined) return undefined;
+  const late = Promise.withResolvers<undefined>();
+  const limit = systemClock.after(reportMsMax, () => late.resolve(undefined));
+  try {
+    return await Promise.race([ask(control), late.promise]);
+  } catch (error) {
+    if (isFailure(error) && error.code === 'process-ended') return undefined;
+    throw error;
+  } finally {
+    limit.cancel();
+  }
+}
+
+/** A message for each PUT would cost more than the PUT. */
+function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
+  const accounts = new Set<string>();
+  const flush = () => {
+    send([...accounts]);
+    accounts.clear();
+  };
+  return (account) => {
+    if (accounts.size === 0) systemClock.after(storedEveryMs, flush);
+    accounts.add(account);
+  };
+}

@@ -1,0 +1,78 @@
+/** Rows for the control plane's process. An update's function cannot run in the data plane, so its result is applied there by compare-and-set. */
+import { isDeepStrictEqual } from 'node:util';
+import type { RowChange, RowRef, Rows, StoredRow, UpdateOptions, UpdateOutcome } from '#cluster';
+import { Failure } from '#common';
+import type { Version } from '#wire';
+
+interface Present {
+  readonly row: StoredRow | undefined;
+  readonly deletedAs: Version | undefined;
+}
+
+type Options = Pick<UpdateOptions, 'body' | 'frees'>;
+type Attempt = { readonly seen: Present; readonly next: ReturnType<RowChange> };
+
+export interface ServedRows extends Omit<Rows, 'update'> {
+  /** Applies the attempt if the row is still what it saw; otherwise returns what is there. */
+  replace(
+    ref: RowRef,
+    attempt: Attempt | undefined,
+    options: Options,
+  ): Promise<{ readonly outcome: UpdateOutcome } | { readonly present: Present }>;
+}
+
+const attemptsMax = 20;
+
+export function serveRows({ update, ...rest }: Rows): ServedRows {
+  return {
+    ...rest,
+    replace: async (ref, attempt, options) => {
+      let differing: Present | undefined;
+      const change: RowChange = (row, deletedAs) => {
+        const present = { row, deletedAs };
+        const isSame = attempt !== undefined && isSameContent(attempt.seen, present);
+        differing = isSame ? undefined : present;
+        return isSame ? attempt.next : 'keep';
+      };
+      const outcome = await update(ref, change, options);
+      return differing === undefined ? { outcome } : { present: differing };
+    },
+  };
+}
+
+/** Not by the version: repair and the update itself renew that. */
+function isSameContent(one: Present, other: Present): boolean {
+  const contentOf = ({ row }: Present) => row && [row.meta, row.bytes, row.bodyLength, row.body];
+  return isDeepStrictEqual(contentOf(one), contentOf(other));
+}
+
+export function remoteRows({ replace, ...rest }: ServedRows): Rows {
+  const update = async (ref: RowRef, change: RowChange, options: Options) => {
+    let attempt: Attempt | undefined;
+    for (let tried = 0; tried < attemptsMax; tried++) {
+      const answer = await replace(ref, attempt, options);
+      if ('outcome' in answer) return answer.outcome;
+      const seen = answer.present;
+      attempt = { seen, next: change(seen.row, seen.deletedAs) };
+    }
+    throw new Failure('conflict', 'update-contended', 'Others keep changing the row', {
+      facts: { table: ref.table },
+    });
+  };
+  // Updates of one row take turns; otherwise all but one of them would start again.
+  const last = new Map<string, Promise<unknown>>();
+  return {
+    ...rest,
+    update: async (ref, change, options = {}) => {
+      const key = JSON.stringify([ref.table, ref.partition, ref.sort]);
+      const run = () => update(ref, change, options);
+      const turn = last.get(key)?.then(run, run) ?? run();
+      last.set(key, turn);
+      try {
+        return await turn;
+      } finally {
+        if (last.get(key) === turn) last.delete(key);
+      }
+    },
+  };
+}

@@ -1,0 +1,51 @@
+/** The command that runs a cloud under `supervisor.sh`, and what the data plane knows of its supervisor. */
+import { join } from 'node:path';
+import type { Only } from '../cloud-types.ts';
+
+export interface Supervisor {
+  /** It stands for the whole cloud: in `run/pid`, in `up --json` and in `status`. */
+  readonly pid: number;
+  /** How often it has restarted the data plane. */
+  readonly restarts: number;
+}
+
+/**
+ * A request of a few milliseconds leaves nothing behind, if the young generation is not collected in the midst of it: V8's
+ * own start of 1 MiB lets what is in flight grow old, and only a mark through the whole heap gets rid of that.
+ */
+export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
+/** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). Node.js does not start with a flag that its V8 lacks. */
+if (process.versions.v8.startsWith('13.6.'))
+  dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
+
+/** Idle work slowly fills both halves of the young generation, so a storage-only cloud lets V8 shrink them; under load they grow. */
+const flagsFor = (only: Only): string[] =>
+  dataPlaneFlags.filter((flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'));
+
+/** The program and its arguments, for this program with `args`. */
+export function supervised(args: readonly string[], only: Only): [string, ...string[]] {
+  // Last, the operator's own: of two values of one flag the later counts.
+  const node = [process.execPath, ...flagsFor(only), ...process.execArgv];
+  const script = join(import.meta.dirname, 'supervisor.sh');
+  return ['/bin/sh', script, ...node, process.argv[1] ?? '', ...args];
+}
+
+/** Replaces this process, so that whoever started it (systemd, a container, a shell) has the supervisor's process id. */
+export function becomeSupervisor(only: Only): never {
+  const command = supervised(process.argv.slice(2), only);
+  process.execve?.(command[0], command);
+  throw new Error('this Node.js cannot replace its process');
+}
+
+/** Undefined in a process that has none. The processes that this one starts are not told of it. */
+export function takeSupervisor(): Supervisor | undefined {
+  const { PILEUS_SUPERVISOR: pid, PILEUS_RESTARTS: restarts } = process.env;
+  delete process.env.PILEUS_SUPERVISOR;
+  delete process.env.PILEUS_RESTARTS;
+  return pid === undefined ? undefined : { pid: Number(pid), restarts: Number(restarts) };
+}
+
+/** From now on it restarts this process when it ends. */
+export function tellSupervisorReady({ pid }: Supervisor): void {
+  process.kill(pid, 'SIGUSR1');
+}

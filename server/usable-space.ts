@@ -1,0 +1,8 @@
+/** What volumes could fill: every byte is kept as often as the ring has replicas. */
+import type { CloudStatus } from './cloud-types.ts';
+
+export function usableSpace({ devices, replicas }: Pick<CloudStatus, 'devices' | 'replicas'>) {
+  const sum = (field: 'usedBytes' | 'freeBytes') =>
+    devices.reduce((total, device) => total + device[field], 0) / replicas;
+  return { totalBytes: sum('usedBytes') + sum('freeBytes'), freeBytes: sum('freeBytes') };
+}
