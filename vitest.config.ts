@@ -63,6 +63,7 @@ const beforeRelease = [
     'stack-kills',
   ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
+    'database-outlives-control-plane',
     'database-outlives-front',
     'engine-upgrade',
     'fault-storm',
