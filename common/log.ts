@@ -1,6 +1,7 @@
 /** Structured logging: one pino logger, handed down as a component; children carry the room's name. */
 import * as fs from 'node:fs';
 import { type Logger as PinoLogger, pino } from 'pino';
+import { systemClock } from './clock.ts';
 import { messageOf } from './failure.ts';
 
 export type Logger = PinoLogger;
@@ -42,12 +43,12 @@ function boundedFile(file: string, bytesMax: number) {
   const stat = () => fs.statSync(file, { throwIfNoEntry: false });
   let known = stat();
   let bytes = known?.size ?? 0;
-  let lookedMs = performance.now();
+  let lookedMs = systemClock.monotonicMs();
   into.on('ready', () => {
     known = stat();
   });
   const look = () => {
-    lookedMs = performance.now();
+    lookedMs = systemClock.monotonicMs();
     const now = stat();
     // Before it was opened there is nothing to put aside.
     if (known === undefined) return;
@@ -74,7 +75,7 @@ function boundedFile(file: string, bytesMax: number) {
   };
   return {
     write: (line: string) => {
-      if (bytes >= bytesMax || performance.now() - lookedMs > lookEveryMs) look();
+      if (bytes >= bytesMax || systemClock.monotonicMs() - lookedMs > lookEveryMs) look();
       bytes += Buffer.byteLength(line);
       into.write(line);
     },

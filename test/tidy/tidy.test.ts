@@ -109,7 +109,8 @@ describe('seams', () => {
     {
       what: 'global timers',
       pattern: /(?<![.\w])set(Timeout|Interval)\(/,
-      except: /^(common\/clock|cli\/|server\/|dashboard\/)/,
+      // The watch on a parent process must not keep this one alive, as a clock's timer would.
+      except: /^(common\/clock|common\/system\/parent-death|cli\/|server\/|dashboard\/)/,
     },
     {
       what: 'global randomness',
