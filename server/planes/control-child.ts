@@ -8,7 +8,7 @@ import type { DataFolder } from '#membership/data-folder';
 import { type ControlRoot, linkDescriptor } from './handover.ts';
 import { Link } from './link/link.ts';
 import { pidFileOf, writePidFile } from './pid-files.ts';
-import { dataPlaneFlags } from './supervisor.ts';
+import { controlPlaneFlags, dataPlaneFlags } from './supervisor.ts';
 
 export interface ChildParts {
   readonly folder: DataFolder;
@@ -41,7 +41,13 @@ export class ControlChild {
     const flags = process.execArgv.filter(
       (flag) => !dataPlaneFlags.includes(flag) && !flag.startsWith('--inspect'),
     );
-    const args = [...flags, fileURLToPath(main), folder.root, String(process.pid)];
+    const args = [
+      ...controlPlaneFlags,
+      ...flags,
+      fileURLToPath(main),
+      folder.root,
+      String(process.pid),
+    ];
     const child = spawn(process.execPath, args, {
       stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
     });

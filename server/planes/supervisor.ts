@@ -9,14 +9,19 @@ export interface Supervisor {
   readonly restarts: number;
 }
 
+/** Node.js does not start with a flag that its V8 lacks. */
+const isKnownV8 = process.versions.v8.startsWith('13.6.');
+
 /**
  * A request of a few milliseconds leaves nothing behind, if the young generation is not collected in the midst of it: V8's
  * own start of 1 MiB lets what is in flight grow old, and only a mark through the whole heap gets rid of that.
  */
 export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
-/** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). Node.js does not start with a flag that its V8 lacks. */
-if (process.versions.v8.startsWith('13.6.'))
-  dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
+/** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). */
+if (isKnownV8) dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
+
+/** By default V8 lets a heap grow to four times its live size between collections: past 1 GiB after some large templates. */
+export const controlPlaneFlags = isKnownV8 ? ['--heap-growing-percent=50'] : [];
 
 /** Idle work slowly fills both halves of the young generation, so a storage-only cloud lets V8 shrink them; under load they grow. */
 const flagsFor = (only: Only): string[] =>
