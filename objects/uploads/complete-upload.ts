@@ -24,7 +24,7 @@ import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { writeAgain } from '../rows/write-again.ts';
-import { NameVersions } from '../versions/name-versions.ts';
+import { readVersions } from '../versions/find-version.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
   allParts,
@@ -91,7 +91,7 @@ async function findCompleted(
 }
 
 async function findObject(context: ObjectContext, ref: UploadRef): Promise<ObjectRow | undefined> {
-  const versions = await NameVersions.read(context, ref, false);
+  const versions = await readVersions(context, ref, false);
   const { head } = versions;
   if (head?.uploadId === ref.uploadId) return decodeObjectRow(head.stored);
   return await versions.first(({ uploadId }) => uploadId === ref.uploadId);
