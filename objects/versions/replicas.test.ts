@@ -110,6 +110,26 @@ describe('a failed write that one device holds', () => {
     },
   );
 
+  test('does not replace an object whose completion was repeated after that', async () => {
+    const { put, set, only, world, start, ref, containers } = await open();
+    const { uploads, objects } = start();
+    const { uploadId } = await world.run(uploads.create(ref(), {}));
+    const body = Buffer.from('completed');
+    const part = await world.run(uploads.putPart({ ...ref(), uploadId, number: 1, body }));
+    const complete = () => world.run(uploads.complete({ ...ref(), uploadId, parts: [part] }));
+    await complete();
+    // Otherwise the write would fail before it reaches any device.
+    await containers.open('a', 'box');
+    only(0);
+    await expect(put('failed')).rejects.toThrow();
+    only(1, 2);
+    await set('enabled');
+    await complete();
+    only(0, 1);
+    await world.clock.advance(600_000);
+    expect((await world.run(objects.head(ref()))).kind).toBe('multipart');
+  });
+
   test('is not confused with one that handoff devices acknowledged', async () => {
     const { put, read, set, only, world, containers } = await open(undefined, 5);
     await put('old', { mode: 'available' });
