@@ -13,8 +13,8 @@ export interface ProcessParts extends ChildParts {
 }
 
 const unresponsiveMs = 5_000;
-/** One that listened so long is restarted at once. */
-const steadyMs = 3_000;
+/** One that lived so long, and did not fail to start, is restarted at once. */
+const steadyMs = 5_000;
 const pauseMsMax = 15_000;
 
 export class ControlProcess {
@@ -28,7 +28,7 @@ export class ControlProcess {
   private readonly running: Promise<void>;
   private child: ControlChild | undefined;
   private served: ServedControlPlane | undefined;
-  private listeningSinceMs: number | undefined;
+  private isListening = false;
   private hasListened = false;
   private restarts = 0;
   private lastEnd: string | undefined;
@@ -47,7 +47,7 @@ export class ControlProcess {
   }
 
   find(stage: Stage): ServedControlPlane | undefined {
-    const isThere = stage === 'opened' || this.listeningSinceMs !== undefined;
+    const isThere = stage === 'opened' || this.isListening;
     return isThere && !this.isUnresponsive ? this.served : undefined;
   }
 
@@ -74,9 +74,9 @@ export class ControlProcess {
       ? 'unresponsive'
       : child === undefined
         ? 'stopped'
-        : this.listeningSinceMs === undefined
-          ? 'starting'
-          : 'running';
+        : this.isListening
+          ? 'running'
+          : 'starting';
     return { name: 'control plane', state, pid: child?.pid, restarts, lastEnd };
   }
 
@@ -84,7 +84,7 @@ export class ControlProcess {
   problem(): string {
     const { child, lastEnd, parts } = this;
     if (this.closing.signal.aborted) return 'control plane is stopping';
-    if (this.listeningSinceMs !== undefined)
+    if (this.isListening)
       return `control plane (pid ${child?.pid}) is not responding; it is restarted after ${parts.stallMsMax / 1000} s of that`;
     return lastEnd === undefined
       ? 'control plane is starting'
@@ -106,20 +106,22 @@ export class ControlProcess {
     const { log, retriesFirstStart } = this.parts;
     const { signal } = this.closing;
     for (let pauseMs = 0; !signal.aborted; this.restarts++) {
-      const { end, failure, listenedMs } = await this.live();
+      const { end, failure, livedMs } = await this.live();
       if (signal.aborted) return;
       this.lastEnd = end;
       if (!this.hasListened && !retriesFirstStart)
         return this.first.reject(
           failure ?? new Failure('unreachable', 'start-failed', `The control plane ${end}`),
         );
-      pauseMs = listenedMs >= steadyMs ? 0 : Math.min(pauseMsMax, 2 * pauseMs + 250);
+      const wasSteady = failure === undefined && livedMs >= steadyMs;
+      pauseMs = wasSteady ? 0 : Math.min(pauseMsMax, 2 * pauseMs + 250);
       log.error({ err: failure, pauseMs }, `the control plane ${end}; restarting it`);
       await this.nextChange(pauseMs);
     }
   }
 
   private async live() {
+    const startedMs = this.parts.clock.monotonicMs();
     const child = new ControlChild(this.parts);
     this.child = child;
     let failure: unknown;
@@ -128,12 +130,12 @@ export class ControlProcess {
       await child.stop();
     });
     const how = await child.ended;
-    const nowMs = this.parts.clock.monotonicMs();
-    const listenedMs = nowMs - (this.listeningSinceMs ?? nowMs);
-    this.child = this.served = this.listeningSinceMs = undefined;
+    const livedMs = this.parts.clock.monotonicMs() - startedMs;
+    this.child = this.served = undefined;
+    this.isListening = false;
     await starting;
     const end = failure === undefined ? how : `failed to start: ${messageOf(failure)}`;
-    return { end, failure, listenedMs };
+    return { end, failure, livedMs };
   }
 
   private async start(child: ControlChild): Promise<void> {
@@ -147,7 +149,7 @@ export class ControlProcess {
     await served.listen();
     const info = await served.info();
     if (this.child !== child) return;
-    this.listeningSinceMs = this.parts.clock.monotonicMs();
+    this.isListening = true;
     this.hasListened = true;
     this.changed();
     this.first.resolve(info);
