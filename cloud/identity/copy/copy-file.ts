@@ -10,7 +10,7 @@ import type { FactEntry } from '../facts/facts.ts';
 export const leaseMs = 100;
 
 export interface CopyHeader {
-  /** Random; a file that is written anew gets another. */
+  /** Random; a file that is rewritten gets another. */
   readonly fileId: Buffer;
   /** Where the last complete change ends. Bytes after it do not count. */
   readonly end: number;

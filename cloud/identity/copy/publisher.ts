@@ -55,7 +55,7 @@ export interface PublisherOptions {
 interface Written extends CopyHeader {
   /** The file has every change up to this one. */
   readonly epoch: number;
-  /** The size at which the file is written anew, without the entries that were replaced. */
+  /** The size at which the file is rewritten, without the entries that were replaced. */
   readonly endMax: number;
 }
 
