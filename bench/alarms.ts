@@ -45,8 +45,11 @@ const clock = Object.assign(Object.create(systemClock), { nowUs: () => nowUs });
 const common = { clock, random: systemRandom, log: silentLogger };
 const folder = mkdtempSync(join(tmpdir(), 'pileus-alarms-'));
 const state = await openState({
-  ...{ path: join(folder, 'state.sqlite'), settings: defaultsOf(stateSettings), disk: systemDisk },
-  ...{ clock, log: silentLogger },
+  path: join(folder, 'state.sqlite'),
+  settings: defaultsOf(stateSettings),
+  disk: systemDisk,
+  clock,
+  log: silentLogger,
   migrations: [
     ...[operationMigrations, quotaMigrations, journalMigrations],
     ...[meteringMigrations, alarmMigrations],
@@ -54,7 +57,10 @@ const state = await openState({
 });
 const quotas = createQuotas(state);
 const metering = new MeteringCore({
-  ...{ state, quotas, tables: createMemoryCluster().tables, ...common },
+  state,
+  quotas,
+  tables: createMemoryCluster().tables,
+  ...common,
   settings: defaultsOf(meteringSettings),
   pool: threadPool,
 });
@@ -63,7 +69,9 @@ const ids: string[] = [];
 for (let minute = 0; minute < 10; minute++, nowUs += minuteUs)
   for (let server = 0; server < servers; server++) {
     const meters = Array.from({ length: 10 }, (_, at) => ({
-      ...{ name: `meter-${at}`, unit: '%', value: (server + minute) % 100 },
+      name: `meter-${at}`,
+      unit: '%',
+      value: (server + minute) % 100,
     }));
     const sample = { type: 'generic', id: `server-${server}`, projectId: project, meters };
     ids[server] = await recorder.record(sample, nowUs);
@@ -71,10 +79,16 @@ for (let minute = 0; minute < 10; minute++, nowUs += minuteUs)
 
 const readings = new Readings(metering, new Policy(meteringRules));
 const core = new AlarmCore({
-  ...{ state, quotas, ...common, settings: defaultsOf(alarmSettings) },
+  state,
+  quotas,
+  ...common,
+  settings: defaultsOf(alarmSettings),
   events: new Events(state, clock, systemRandom),
   operations: createOperations({
-    ...{ state, owner: 'bench', metrics: createMetrics(), ...common },
+    state,
+    owner: 'bench',
+    metrics: createMetrics(),
+    ...common,
     settings: defaultsOf(operationSettings),
   }),
   readings: {
@@ -90,16 +104,36 @@ const core = new AlarmCore({
   delegations: memoryDelegations(),
 });
 const row = (at: number): AlarmRow => ({
-  ...{ id: `alarm-${at}`, name: 'busy', description: '', type: 'gnocchi_resources_threshold' },
+  id: `alarm-${at}`,
+  name: 'busy',
+  description: '',
+  type: 'gnocchi_resources_threshold',
   rule: JSON.stringify({
-    ...{ metric: `meter-${at % 10}`, resource_id: ids[at % servers], resource_type: 'generic' },
-    ...{ aggregation_method: 'mean', comparison_operator: 'gt', threshold: 200 },
-    ...{ evaluation_periods: 3, granularity: 60 },
+    metric: `meter-${at % 10}`,
+    resource_id: ids[at % servers],
+    resource_type: 'generic',
+    aggregation_method: 'mean',
+    comparison_operator: 'gt',
+    threshold: 200,
+    evaluation_periods: 3,
+    granularity: 60,
   }),
-  ...{ enabled: 1, severity: 'low', repeat_actions: 0, project_id: project, user_id: 'u' },
-  ...{ ok_actions: '[]', alarm_actions: '[]', insufficient_data_actions: '[]' },
-  ...{ time_constraints: '[]', state: 'ok', state_reason: '', delegation: null },
-  ...{ state_at_us: 0, changed_at_us: 0, evaluated_at_us: 0, next_at_us: nowUs },
+  enabled: 1,
+  severity: 'low',
+  repeat_actions: 0,
+  project_id: project,
+  user_id: 'u',
+  ok_actions: '[]',
+  alarm_actions: '[]',
+  insufficient_data_actions: '[]',
+  time_constraints: '[]',
+  state: 'ok',
+  state_reason: '',
+  delegation: null,
+  state_at_us: 0,
+  changed_at_us: 0,
+  evaluated_at_us: 0,
+  next_at_us: nowUs,
 });
 for (let at = 0; at < alarms; at += 100)
   await core.change((tx) =>

@@ -30,16 +30,14 @@ describe('volume bench', () => {
   });
 
   const options = {
-    ...{
-      objects: () => [],
-      rounds: 1,
-      retries: 0,
-      container: '',
-      workers: 1,
-      deletes: 0,
-      keep: false,
-      say: () => {},
-    },
+    objects: () => [],
+    rounds: 1,
+    retries: 0,
+    container: '',
+    workers: 1,
+    deletes: 0,
+    keep: false,
+    say: () => {},
     volumes: () => volumePreset('quick', { durationS: 1, warmUpS: 0, workers: 1 }, 32 * 1024 ** 2),
   };
 

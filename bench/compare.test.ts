@@ -71,7 +71,11 @@ describe('results', () => {
       const [workload] = objectPreset('quick', { durationS: 1, warmUpS: 0, workers: 1 });
       if (workload === undefined) throw new Error('an empty preset');
       const row = objectRow({
-        ...{ workload, target: 'a', round: 1, startedAt: new Date(0), readBack: undefined },
+        workload,
+        target: 'a',
+        round: 1,
+        startedAt: new Date(0),
+        readBack: undefined,
         result: { tally: newTally(), elapsedS: 1, utilization, written: [] },
         machine: watchMachine(undefined)(),
         diskBytes: undefined,

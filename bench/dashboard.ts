@@ -114,8 +114,12 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   const [first] = (await client.call<Servers>('GET', '/compute/v2.1/servers/detail')).servers;
   if (first === undefined) throw new Error('The server that was made is not there');
   const made = {
-    ...{ name: 'many', imageRef: first.image.id, flavorRef: '1', networks: 'none' },
-    ...{ min_count: count, max_count: count },
+    name: 'many',
+    imageRef: first.image.id,
+    flavorRef: '1',
+    networks: 'none',
+    min_count: count,
+    max_count: count,
   };
   await client.call('POST', '/compute/v2.1/servers', { server: made });
   const building = async () =>

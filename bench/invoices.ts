@@ -35,8 +35,11 @@ let state: State | undefined;
 async function restart(): Promise<State> {
   await state?.close();
   state = await openState({
-    ...{ path: join(folder, 'state.sqlite'), settings: defaultsOf(stateSettings) },
-    ...{ disk: systemDisk, clock, log: silentLogger },
+    path: join(folder, 'state.sqlite'),
+    settings: defaultsOf(stateSettings),
+    disk: systemDisk,
+    clock,
+    log: silentLogger,
     migrations: [usageMigrations, billingMigrations],
   });
   return state;
@@ -66,7 +69,10 @@ const isSame = told.sort().join('\n') === expected.sort().join('\n');
 console.log(`${told.length} spans of ${servers} servers: ${isSame ? 'equal to the µs' : 'WRONG'}`);
 
 const core = new BillingCore({
-  ...{ state: last, clock, random: systemRandom, log: silentLogger },
+  state: last,
+  clock,
+  random: systemRandom,
+  log: silentLogger,
   pool: threadPool,
   events: { emit: async () => undefined },
 });
@@ -77,7 +83,7 @@ for (const [version, text] of [
   await core.change((tx) =>
     tx
       .insertInto('billing_price_book')
-      .values({ ...{ version: version + 1, text, created_at_us: 0 }, valid_from_us: version })
+      .values({ version: version + 1, text, created_at_us: 0, valid_from_us: version })
       .execute(),
   );
 let wrong = isSame ? 0 : 1;
@@ -115,9 +121,12 @@ for (let from = 0; from < spans; from += spansAtOnce)
       .insertInto('usage_span')
       .values(
         Array.from({ length: Math.min(spansAtOnce, spans - from) }, (_, next) => ({
-          ...{ kind: 'server', resource_id: `large-${from + next}`, project_id: 'large' },
+          kind: 'server',
+          resource_id: `large-${from + next}`,
+          project_id: 'large',
           facts: '{"disk_gib":20,"memory_mib":2048,"state":"running","vcpus":2}',
-          ...{ from_us: month.fromUs + next * hourUs, to_us: month.fromUs + (next + 9) * hourUs },
+          from_us: month.fromUs + next * hourUs,
+          to_us: month.fromUs + (next + 9) * hourUs,
         })),
       )
       .execute(),

@@ -18,28 +18,36 @@ describe('targets', () => {
 
   it('reads URLs', () => {
     expect(parseTarget('swift+http://test:tester:testing@h:1/auth/v1.0')).toEqual({
-      ...{ kind: 'swift', name: 'swift h:1', auth: 'http://h:1/auth/v1.0' },
-      ...{ user: 'test:tester', key: 'testing' },
+      kind: 'swift',
+      name: 'swift h:1',
+      auth: 'http://h:1/auth/v1.0',
+      user: 'test:tester',
+      key: 'testing',
     });
     expect(parseTarget('swift+https://a%3Ab:k%2Fey@h/auth')).toMatchObject({
       user: 'a:b',
       key: 'k/ey',
     });
     expect(parseTarget('s3+http://AK:SK@h:2?region=eu')).toMatchObject({
-      ...{ kind: 's3', endpoint: 'http://h:2', access_key: 'AK', secret_key: 'SK', region: 'eu' },
+      kind: 's3',
+      endpoint: 'http://h:2',
+      access_key: 'AK',
+      secret_key: 'SK',
+      region: 'eu',
     });
     expect(parseTarget('keystone+http://u:p@h:3/v3?project=x&domain=D')).toMatchObject({
-      ...{
-        kind: 'keystone',
-        auth: 'http://h:3/v3',
-        username: 'u',
-        password: 'p',
-        project: 'x',
-        domain: 'D',
-      },
+      kind: 'keystone',
+      auth: 'http://h:3/v3',
+      username: 'u',
+      password: 'p',
+      project: 'x',
+      domain: 'D',
     });
     expect(parseTarget('nbd://h:4/vol', { server: { pids: [7] } })).toEqual({
-      ...{ kind: 'nbd', name: 'nbd', uri: 'nbd://h:4/vol', server: { pids: [7] } },
+      kind: 'nbd',
+      name: 'nbd',
+      uri: 'nbd://h:4/vol',
+      server: { pids: [7] },
     });
   });
 
@@ -51,7 +59,8 @@ describe('targets', () => {
       server: { pids: [1], data_folder: '/d' },
     });
     expect(parseTarget(path, { server: { pids: [2] } })).toMatchObject({
-      ...{ name: 'mine', server: { pids: [2], data_folder: '/d' } },
+      name: 'mine',
+      server: { pids: [2], data_folder: '/d' },
     });
   });
 
@@ -87,7 +96,8 @@ describe('targets', () => {
   it('watches a started cloud whose data folder is on this machine', () => {
     mkdirSync(join(folder, 'run'));
     const path = file({
-      ...{ endpoints: { s3: 's', swift_auth_v1: 'http://h', identity: 'i' }, data: folder },
+      endpoints: { s3: 's', swift_auth_v1: 'http://h', identity: 'i' },
+      data: folder,
       admin: { username: 'a', password: 'p', project: 'x', domain: 'd' },
       s3: { access_key: 'AK', secret_key: 'SK' },
     });

@@ -27,12 +27,23 @@ const name = Type.Optional(Type.String({ minLength: 1, maxLength: 64 }));
 export const TargetSchema = Type.Union([
   Type.Object({ kind: Type.Literal('swift'), name, auth: text, user: text, key: text, server }),
   Type.Object({
-    ...{ kind: Type.Literal('keystone'), name, auth: text, username: text, password: text },
-    ...{ project: text, domain: Type.Optional(text), server },
+    kind: Type.Literal('keystone'),
+    name,
+    auth: text,
+    username: text,
+    password: text,
+    project: text,
+    domain: Type.Optional(text),
+    server,
   }),
   Type.Object({
-    ...{ kind: Type.Literal('s3'), name, endpoint: text, access_key: text, secret_key: text },
-    ...{ region: Type.Optional(text), server },
+    kind: Type.Literal('s3'),
+    name,
+    endpoint: text,
+    access_key: text,
+    secret_key: text,
+    region: Type.Optional(text),
+    server,
   }),
   Type.Object({ kind: Type.Literal('nbd'), name, uri: text, server }),
 ]);

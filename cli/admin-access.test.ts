@@ -24,7 +24,10 @@ beforeAll(async () => {
   fs.mkdirSync(folder.path('secrets'));
   const endpoints = endpointsAt({ host: '127.0.0.1', portBase: 8080 }, false);
   access = new AdminAccess({
-    ...{ folder, identity: cloud.identity, admin: cloud.admin, log: silentLogger },
+    folder,
+    identity: cloud.identity,
+    admin: cloud.admin,
+    log: silentLogger,
     cloud: { only: 'all', endpoints, data: folder.root, pid: 1 },
   });
   await access.write();

@@ -21,7 +21,9 @@ test('a command that fails says why in one line, and what to do by its exit code
     pileus('volume', 'sing'),
   ]);
   expect(missing).toEqual({
-    ...{ code: 5, said: '', complained: expect.stringMatching(/^pileus: No cloud runs on .*\n$/) },
+    code: 5,
+    said: '',
+    complained: expect.stringMatching(/^pileus: No cloud runs on .*\n$/),
   });
   expect([invalid.code, usage.code]).toEqual([3, 2]);
 });

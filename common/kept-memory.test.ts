@@ -20,8 +20,12 @@ afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
 async function open(name = 'data'): Promise<KeptMemory> {
   const memory = await openKeptMemory({
-    ...{ disk: systemDisk, clock: systemClock, random: systemRandom, log: silentLogger },
-    ...{ folder: join(root, name), place },
+    disk: systemDisk,
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    folder: join(root, name),
+    place,
   });
   if (memory === undefined) throw new Error('nothing is kept');
   return memory;

@@ -73,18 +73,31 @@ test('sizes, times and lists are taken as people write them', () => {
   const any = { type: 'integer', default: 0, min: 0, max: 2 ** 40, about: 'x' } as const;
   const ports = { type: 'text', default: '', pattern: /^[\w.,]*$/, about: 'x' } as const;
   const room = declareSettings({
-    ...{ copyBytesPerSecond: any, graceMs: any, idleMsMax: any, count: any },
-    ...{ ports, hosts: ports, names: ports },
+    copyBytesPerSecond: any,
+    graceMs: any,
+    idleMsMax: any,
+    count: any,
+    ports,
+    hosts: ports,
+    names: ports,
   });
   const parse = (values: object) => parseSettings({ room }, { room: values }).room;
   expect(
     parse({
-      ...{ copyBytesPerSecond: '50MiB', graceMs: '2d', idleMsMax: '1.5 min' },
-      ...{ ports: 5432, hosts: 'a.org, b.org', names: ['a', 'b'] },
+      copyBytesPerSecond: '50MiB',
+      graceMs: '2d',
+      idleMsMax: '1.5 min',
+      ports: 5432,
+      hosts: 'a.org, b.org',
+      names: ['a', 'b'],
     }),
   ).toMatchObject({
-    ...{ copyBytesPerSecond: 50 * 2 ** 20, graceMs: 172_800_000, idleMsMax: 90_000 },
-    ...{ ports: '5432', hosts: 'a.org,b.org', names: 'a,b' },
+    copyBytesPerSecond: 50 * 2 ** 20,
+    graceMs: 172_800_000,
+    idleMsMax: 90_000,
+    ports: '5432',
+    hosts: 'a.org,b.org',
+    names: 'a,b',
   });
   for (const wrong of [{ count: '5s' }, { graceMs: '5MiB' }, { graceMs: '5' }, { ports: [{}] }])
     expect(() => parse(wrong)).toThrow('expected');

@@ -11,7 +11,9 @@ test('are scraped like those of prom-client', async () => {
   const durations = new Durations({ ...times, bounds, registry: ours });
   const counter = new Counter({ ...about, labelNames: ['of'], registers: [theirs] });
   const histogram = new Histogram({
-    ...{ ...times, labelNames: ['of'], buckets: bounds },
+    ...times,
+    labelNames: ['of'],
+    buckets: bounds,
     registers: [theirs],
   });
   for (const of of ['a', 'b "quoted"']) {

@@ -83,8 +83,12 @@ test('attaching a volume answers the id in every version', async () => {
   const path = `/servers/${id}/os-volume_attachments`;
   const made = await cloud.call('member', 'POST', path, { volumeAttachment: { volumeId } }, latest);
   expect(made.body.volumeAttachment).toEqual({
-    ...{ id: volumeId, volumeId, serverId: id, device: '/dev/vdb' },
-    ...{ tag: null, delete_on_termination: false },
+    id: volumeId,
+    volumeId,
+    serverId: id,
+    device: '/dev/vdb',
+    tag: null,
+    delete_on_termination: false,
   });
 });
 
@@ -325,17 +329,26 @@ describe('what a list is asked for is not passed over', () => {
 
 test('a swap disk is asked for in MiB, and empty disks together are no larger than the flavor has', async () => {
   const flavor = {
-    ...{ name: 'swapping', ram: 64, vcpus: 1, disk: 1, swap: 512 },
+    name: 'swapping',
+    ram: 64,
+    vcpus: 1,
+    disk: 1,
+    swap: 512,
     'OS-FLV-EXT-DATA:ephemeral': 2,
   };
   const made = await cloud.call('admin', 'POST', '/flavors', { flavor });
   const ask = async (...disks: readonly object[]) => {
     const mapped = disks.map((disk) => ({
-      ...{ source_type: 'blank', destination_type: 'local', boot_index: -1 },
+      source_type: 'blank',
+      destination_type: 'local',
+      boot_index: -1,
       ...disk,
     }));
     const server = {
-      ...{ name: 'disks', imageRef: imageId, flavorRef: made.body.flavor.id, networks: 'none' },
+      name: 'disks',
+      imageRef: imageId,
+      flavorRef: made.body.flavor.id,
+      networks: 'none',
       block_device_mapping_v2: mapped,
     };
     const { status, body } = await cloud.call('member', 'POST', '/servers', { server }, latest);

@@ -61,7 +61,8 @@ test.each([
   const [before, root] = [diskIds(), bootDisk(id)];
   fail();
   expect(await act(id, rebuild)).toMatchObject({
-    ...{ status: 'ERROR', name: 'web' },
+    status: 'ERROR',
+    name: 'web',
     fault: { message: refusal.message },
   });
   expect(diskIds()).toEqual(before);

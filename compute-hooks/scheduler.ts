@@ -79,7 +79,10 @@ const takingsOn = (
 type Claimed = Pick<Placing, 'serverId' | 'projectId' | 'userId' | 'flavor'>;
 
 const consumerOf = ({ serverId, projectId, userId }: Claimed, type = 'INSTANCE') => ({
-  ...{ id: serverId, projectId, userId, type },
+  id: serverId,
+  projectId,
+  userId,
+  type,
 });
 
 /** Makes what the server takes of this host, and of no other, what its flavor says: it was there, or is on its way back. */

@@ -116,6 +116,9 @@ export const serversNow: PageOfUsed = async (db, afterId) => {
     .limit(500)
     .execute();
   return rows.map((row) => ({
-    ...{ id: row.id, projectId: row.project_id, facts: factsOf(row), labels: labelsOf(row) },
+    id: row.id,
+    projectId: row.project_id,
+    facts: factsOf(row),
+    labels: labelsOf(row),
   }));
 };

@@ -126,7 +126,9 @@ test('a server that boots from a volume is rebuilt on it, with another image fro
   const root = idOf(6);
   volumes.add(root, 1, 'of-another-image');
   const server = {
-    ...{ name: 'from-volume', flavorRef: '1', networks: 'none' },
+    name: 'from-volume',
+    flavorRef: '1',
+    networks: 'none',
     block_device_mapping_v2: [
       { uuid: root, source_type: 'volume', destination_type: 'volume', boot_index: 0 },
     ],

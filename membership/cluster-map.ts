@@ -53,7 +53,9 @@ export function encodeMap(map: ClusterMap): MapFile {
   const { clusterId, epoch, nodes } = map;
   return {
     version: 1,
-    ...{ clusterId, epoch, nodes: [...nodes] },
+    clusterId,
+    epoch,
+    nodes: [...nodes],
     ring: encodeRingFile(map.ring).toString('base64'),
     ...(map.next === undefined ? {} : { next: encodeRingFile(map.next).toString('base64') }),
   };
@@ -67,7 +69,10 @@ export function decodeMap(document: unknown, where: string): ClusterMap {
   const { clusterId, epoch, nodes, next } = document;
   const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
   return {
-    ...{ clusterId, epoch, nodes, ring: ringIn(document.ring) },
+    clusterId,
+    epoch,
+    nodes,
+    ring: ringIn(document.ring),
     ...(next === undefined ? {} : { next: ringIn(next) }),
   };
 }

@@ -19,7 +19,12 @@ afterEach(() => fs.rmSync(root, { recursive: true }));
 
 function ringOf(count: number): Ring {
   const devices = Array.from({ length: count }, (_, id) => ({
-    ...{ id, region: 1, zone: id + 1, ip: '127.0.0.1', port: 6200, device: `d${id + 1}` },
+    id,
+    region: 1,
+    zone: id + 1,
+    ip: '127.0.0.1',
+    port: 6200,
+    device: `d${id + 1}`,
     weight: 100,
   }));
   return buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices })).ring;

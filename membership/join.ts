@@ -50,7 +50,10 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
   let refused: string | undefined;
   const calls = {
     joining: async () => ({
-      ...{ secret, version, host: options.host, port: options.port },
+      secret,
+      version,
+      host: options.host,
+      port: options.port,
       devices: Math.max(1, options.devices.length),
     }),
     refused: async (args: unknown) => {

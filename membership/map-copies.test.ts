@@ -20,7 +20,12 @@ afterEach(() => fs.rmSync(folder.root, { recursive: true }));
 
 function mapOf(epoch: number, count: number): ClusterMap {
   const devices = Array.from({ length: count }, (_, id) => ({
-    ...{ id, region: 1, zone: id + 1, ip: '127.0.0.1', port: 6200, device: `d${id + 1}` },
+    id,
+    region: 1,
+    zone: id + 1,
+    ip: '127.0.0.1',
+    port: 6200,
+    device: `d${id + 1}`,
     weight: 100,
   }));
   const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));

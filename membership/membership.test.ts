@@ -7,8 +7,11 @@ test('a map is in force when nothing goes by the one before any more, and whoeve
   const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
   const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
   const membership = new Membership({
-    ...{ keep: () => undefined, local: new Map(), clock: new VirtualClock() },
-    ...{ map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] }, log: silentLogger },
+    keep: () => undefined,
+    local: new Map(),
+    clock: new VirtualClock(),
+    map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
+    log: silentLogger,
     connect: () => {
       throw new Error('there are no nodes');
     },

@@ -78,7 +78,9 @@ function joined({ controller, tls }: NodeLinkParts, signal: AbortSignal): Promis
   return new Promise((resolve, reject) => {
     const socket = connectTls({
       ...tlsTo(controller, tls.authority),
-      ...{ cert: tls.certificate, key: tls.key, ALPNProtocols: [nodeAlpn.node] },
+      cert: tls.certificate,
+      key: tls.key,
+      ALPNProtocols: [nodeAlpn.node],
     });
     const giveUp = () => socket.destroy(new Error('closing'));
     signal.addEventListener('abort', giveUp, { once: true });

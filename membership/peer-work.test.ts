@@ -5,8 +5,12 @@ import { Asking, type CallHandler, serveCalls } from '#wire';
 import { PeerWork, workCalls } from './peer-work.ts';
 
 const work = {
-  ...{ name: 'device-upkeep', subject: 'd3', since: '2026-01-31T12:00:00.000Z' },
-  ...{ failures: 3, lastError: 'The disk failed', remedy: 'replace it' },
+  name: 'device-upkeep',
+  subject: 'd3',
+  since: '2026-01-31T12:00:00.000Z',
+  failures: 3,
+  lastError: 'The disk failed',
+  remedy: 'replace it',
 };
 
 function link(calls: Readonly<Record<string, CallHandler>>) {

@@ -16,7 +16,10 @@ const reportedMax = 100;
 const Text = Type.String({ maxLength: errorLengthMax });
 const Report = Type.Array(
   Type.Object({
-    ...{ name: Text, subject: Type.Optional(Text), lastError: Text, remedy: Text },
+    name: Text,
+    subject: Type.Optional(Text),
+    lastError: Text,
+    remedy: Text,
     since: Type.String({ pattern: '^\\d{4}-\\d\\d-\\d\\dT[\\d:.]{12}Z$' }),
     failures: Type.Integer(),
     dependsOnProject: Type.Optional(Type.Boolean()),

@@ -9,7 +9,13 @@ import { RingChange } from './ring-change.ts';
 
 const ringOf = (weights: readonly number[], old?: Ring) => {
   const devices = weights.map((weight, id) => ({
-    ...{ id, region: 1, zone: id + 1, ip: '127.0.0.1', port: 1 + id, device: `d${id + 1}`, weight },
+    id,
+    region: 1,
+    zone: id + 1,
+    ip: '127.0.0.1',
+    port: 1 + id,
+    device: `d${id + 1}`,
+    weight,
   }));
   return buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }), old).ring;
 };
@@ -33,7 +39,11 @@ test.each([true, false])(
       close: async () => undefined,
     };
     const membership = new Membership({
-      ...{ map, keep: () => undefined, local: new Map(), clock: systemClock, log: silentLogger },
+      map,
+      keep: () => undefined,
+      local: new Map(),
+      clock: systemClock,
+      log: silentLogger,
       connect: () => node as NodeClient,
       isFollower,
     });
@@ -43,14 +53,19 @@ test.each([true, false])(
     const settled: Partial<Replicator> = {
       status: () =>
         ({
-          ...{ movedBytes: 0, moves: { settled: 3, partitions: 3 }, fragments: { settled: true } },
+          movedBytes: 0,
+          moves: { settled: 3, partitions: 3 },
+          fragments: { settled: true },
         }) as ReturnType<Replicator['status']>,
       bringFences: async () => undefined,
     };
     const opened = new Undo();
     const change = new RingChange({
-      ...{ kept: { load: () => undefined, save: () => undefined }, membership },
-      ...{ replicator: settled as Replicator, partitionsMax: 64, log: silentLogger },
+      kept: { load: () => undefined, save: () => undefined },
+      membership,
+      replicator: settled as Replicator,
+      partitionsMax: 64,
+      log: silentLogger,
     });
     change.start(opened);
     await membership.adopt({ ...map, epoch: 2, next });

@@ -92,8 +92,14 @@ export class RingChange {
       );
     const { ring } = membership.map;
     this.save({
-      ...{ version: 1, state: 'running', paused: false, wavesDone: 0, movedBytes: 0, plannedBytes },
-      ...{ from: base64(ring), target: base64(target) },
+      version: 1,
+      state: 'running',
+      paused: false,
+      wavesDone: 0,
+      movedBytes: 0,
+      plannedBytes,
+      from: base64(ring),
+      target: base64(target),
       startedAt: this.now(),
       waves: countWaves(ring, target, { partitionsMax }),
     });

@@ -6,7 +6,13 @@ import { planRing, targetOf } from './ring-plan.ts';
 function ringOf(first: number) {
   const zones = [...Array.from({ length: first }, () => 1), 2, 2, 3, 3];
   const devices = zones.map((zone, id) => ({
-    ...{ id, region: 1, zone, ip: `10.0.0.${zone}`, port: 8090, device: `d${id + 1}`, weight: 100 },
+    id,
+    region: 1,
+    zone,
+    ip: `10.0.0.${zone}`,
+    port: 8090,
+    device: `d${id + 1}`,
+    weight: 100,
   }));
   const spec = parseRingSpec({ part_power: 6, replicas: 3, overload: 0, devices });
   return { ring: buildRing(spec).ring, nodeOf: (id: number) => `machine ${zones[id]}` };

@@ -54,7 +54,12 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
   const lifeMs = given.mapLifeMs ?? mapLifeMs;
   const shardMaps = new ShardMaps({ ...given, lifeMs, max: settings.containerCacheMax });
   const shards = createContainerShards({
-    ...{ tables: given.tables, maps: shardMaps, clock, random, log, mapLifeMs: lifeMs },
+    tables: given.tables,
+    maps: shardMaps,
+    clock,
+    random,
+    log,
+    mapLifeMs: lifeMs,
     rowsMax: settings.shardRowsMax,
     withoutShards: given.withoutShards ?? (() => []),
   });

@@ -57,7 +57,12 @@ async function deleteOnly(
 
 function factsOf({ container }: ObjectRef, info: ObjectInfo): DeletionFacts {
   return {
-    ...{ container, info, isLatest: true, isDeleteMarker: false, isExpiredMarker: false },
-    ...{ noncurrentSinceUs: undefined, newerNoncurrent: 0 },
+    container,
+    info,
+    isLatest: true,
+    isDeleteMarker: false,
+    isExpiredMarker: false,
+    noncurrentSinceUs: undefined,
+    newerNoncurrent: 0,
   };
 }

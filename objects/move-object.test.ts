@@ -20,16 +20,30 @@ import { placeRow, wholeMap } from './shards/shard-map.ts';
 
 const settings = {
   ...defaultsOf(objectSettings),
-  ...{ inlineBytesMax: 1000, blobBytesMax: 262_144, bodyBufferBytes: 65_536, partBytesMin: 100 },
-  ...{ containerCacheMs: 0, blobDeleteDelayMs: 0 },
+  inlineBytesMax: 1000,
+  blobBytesMax: 262_144,
+  bodyBufferBytes: 65_536,
+  partBytesMin: 100,
+  containerCacheMs: 0,
+  blobDeleteDelayMs: 0,
   erasurePolicies: 'cold=2+1',
   classPolicies: 'GLACIER_IR=cold STANDARD_IA=copies',
 };
 const code = { k: 2, m: 1 };
 const spec = {
-  ...{ part_power: 4, replicas: 3, overload: 0, min_part_hours: 0, seed: 1 },
+  part_power: 4,
+  replicas: 3,
+  overload: 0,
+  min_part_hours: 0,
+  seed: 1,
   devices: [0, 1, 2].map((id) => ({
-    ...{ id, region: 1, zone: id, ip: '10.0.0.1', port: 6200 + id, device: 'd', weight: 100 },
+    id,
+    region: 1,
+    zone: id,
+    ip: '10.0.0.1',
+    port: 6200 + id,
+    device: 'd',
+    weight: 100,
   })),
 };
 const body = Buffer.alloc(600_000, 'the very same bytes ');

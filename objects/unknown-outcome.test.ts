@@ -48,13 +48,19 @@ function start(seed: number): ObjectService {
     throw contended();
   };
   return createObjectService({
-    ...{ tables: { ...cluster.tables, update }, blobs: cluster.blobs, clock, log: silentLogger },
+    tables: { ...cluster.tables, update },
+    blobs: cluster.blobs,
+    clock,
+    log: silentLogger,
     random: seededRandom(seed),
     deviceCount: () => 3,
     settings: {
       ...defaultsOf(objectSettings),
-      ...{ inlineBytesMax: 10, partBytesMin: 1, blobDeleteDelayMs: 100 },
-      ...{ erasurePolicies: 'cold=2+1', classPolicies: 'GLACIER_IR=cold' },
+      inlineBytesMax: 10,
+      partBytesMin: 1,
+      blobDeleteDelayMs: 100,
+      erasurePolicies: 'cold=2+1',
+      classPolicies: 'GLACIER_IR=cold',
     },
   });
 }

@@ -182,7 +182,10 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
     // Fronts of sockets are for Node's parser, too.
     if (!(socket instanceof Socket)) return handOver(socket);
     const connection = new PlainConnection(socket, {
-      ...{ clock, settings, answer, refuse },
+      clock,
+      settings,
+      answer,
+      refuse,
       handOver: (_, isBehind) => {
         plain.delete(connection);
         if (isBehind) behind.add(socket);
@@ -206,10 +209,20 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
     const { method = '', headers, rawHeaders, socket } = request;
     const { bodyIdleMs, sendIdleMs: idleMs, keepAliveMs } = settings;
     const body = new RequestBody({
-      ...{ request, response, clock, idleMs: bodyIdleMs, expectsContinue },
+      request,
+      response,
+      clock,
+      idleMs: bodyIdleMs,
+      expectsContinue,
     });
     const asked = {
-      ...{ method, url, headers, rawHeaders, body, peer: socket, secure: 'encrypted' in socket },
+      method,
+      url,
+      headers,
+      rawHeaders,
+      body,
+      peer: socket,
+      secure: 'encrypted' in socket,
       ...(prefix === undefined ? {} : { prefix }),
     };
     const { connection } = headers;

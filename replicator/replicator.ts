@@ -121,7 +121,10 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     healFragment: (peer, fragment) => rebuild.heal(peer, fragment),
   });
   const reclaim = new Reclaim({
-    ...{ ...common, log, referrers: parts.referrers, orphanRows: parts.orphanRows },
+    ...common,
+    log,
+    referrers: parts.referrers,
+    orphanRows: parts.orphanRows,
     stillNeeded: parts.stillNeeded ?? (async () => false),
   });
   const closing = new AbortController();
@@ -130,12 +133,17 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   };
   const status = (): ReplicatorStatus => ({
     ...repair.progress(),
-    ...{ copiedRows: tally.rows, copiedBlobs: tally.blobs, copiedBytes: tally.bytes },
-    ...{ handedBack: tally.handedBack, healed: tally.healed },
-    ...{ scrubbedBytes: tally.scrubbedBytes, foundBad: tally.foundBad },
+    copiedRows: tally.rows,
+    copiedBlobs: tally.blobs,
+    copiedBytes: tally.bytes,
+    handedBack: tally.handedBack,
+    healed: tally.healed,
+    scrubbedBytes: tally.scrubbedBytes,
+    foundBad: tally.foundBad,
     irreparable: irreparable.list(),
     reclaim: reclaim.progress(),
-    ...{ freedBlobs: tally.freedBlobs, freedBytes: tally.freedBytes },
+    freedBlobs: tally.freedBlobs,
+    freedBytes: tally.freedBytes,
     forgottenRows: tally.forgottenRows,
     moves: moves.progress,
     movesWaitFor: moves.waitsFor,

@@ -8,7 +8,13 @@ import { World } from './testing/world.ts';
 
 function ringOf(weights: readonly number[], replicas = 3, old?: Ring): Ring {
   const devices = weights.map((weight, id) => ({
-    ...{ id, region: 1, zone: id + 1, ip: `10.0.0.${id}`, port: 6200, device: `d${id}`, weight },
+    id,
+    region: 1,
+    zone: id + 1,
+    ip: `10.0.0.${id}`,
+    port: 6200,
+    device: `d${id}`,
+    weight,
   }));
   return buildRing(parseRingSpec({ part_power: 4, replicas, overload: 0, devices }), old).ring;
 }
@@ -34,7 +40,9 @@ class Written {
         if (this.random.below(5) === 0)
           this.blobs.push(await this.cluster.blobs.put([this.random.bytes(100)]));
         await this.cluster.tables.put(refOf(sort), {
-          ...{ meta: Buffer.from(text), bytes: 1, body: Buffer.alloc(0) },
+          meta: Buffer.from(text),
+          bytes: 1,
+          body: Buffer.alloc(0),
         });
         this.rows.set(sort, text);
       } catch (error) {
@@ -107,7 +115,9 @@ describe('a ring change', () => {
         if (next === undefined) break;
         await awayFor(wave % 4, () => written.more(30));
         await move(ring, next, {
-          ...{ cluster, replicator, world },
+          cluster,
+          replicator,
+          world,
           during: () => awayFor((wave + 1) % 5, () => written.more(30)),
         });
         ring = next;

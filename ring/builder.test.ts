@@ -214,8 +214,13 @@ describe('a changed ring', () => {
     const second = new Set([4, 7, 14, 17, 18, 19, 21]);
     const zones: Readonly<Record<number, number>> = { 12: 1, 17: 3, 18: 3 };
     const devices = weights.map((weight, id) => ({
-      ...{ id, region: second.has(id) ? 2 : 1, zone: zones[id] ?? 0, port: 6200, weight },
-      ...{ ip: id === 18 ? '10.0.0.1' : '10.0.0.0', device: `d${id}` },
+      id,
+      region: second.has(id) ? 2 : 1,
+      zone: zones[id] ?? 0,
+      port: 6200,
+      weight,
+      ip: id === 18 ? '10.0.0.1' : '10.0.0.0',
+      device: `d${id}`,
     }));
     const spec = { part_power: 5, replicas: 2.5, overload: 0, seed: 594434758, devices };
     const old = buildRing(parseRingSpec(spec)).ring;

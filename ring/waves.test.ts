@@ -18,8 +18,13 @@ function specOf({ weights, replicas }: Wanted) {
       ? []
       : [
           {
-            ...{ id, region: 1, zone: (id % 4) + 1, ip: `10.0.0.${id}`, port: 6200 },
-            ...{ device: `d${id}`, weight },
+            id,
+            region: 1,
+            zone: (id % 4) + 1,
+            ip: `10.0.0.${id}`,
+            port: 6200,
+            device: `d${id}`,
+            weight,
           },
         ],
   );

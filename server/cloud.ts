@@ -86,7 +86,10 @@ export async function openCloud(
     const devices = await openDevices(folder, own, context);
     opened.add(() => closeDevices(devices));
     const membership = new Membership({
-      ...{ map, log, clock: systemClock, local: new Map(devices) },
+      map,
+      log,
+      clock: systemClock,
+      local: new Map(devices),
       keep: (next) => {
         saveMap(folder, next);
         void copyMap(folder, next, log);

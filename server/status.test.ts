@@ -11,8 +11,12 @@ import { usableSpace } from './usable-space.ts';
 import { meterWork } from './work-metrics.ts';
 
 const work: NodeWork = {
-  ...{ name: 'lifecycle', node: 'second', since: '2020-01-31T12:00:00.000Z', failures: 4 },
-  ...{ lastError: 'bucket \u001b[2Jsalaries', remedy: 'add a disk' },
+  name: 'lifecycle',
+  node: 'second',
+  since: '2020-01-31T12:00:00.000Z',
+  failures: 4,
+  lastError: 'bucket \u001b[2Jsalaries',
+  remedy: 'add a disk',
 };
 
 let close = async (): Promise<unknown> => undefined;
@@ -21,18 +25,28 @@ afterEach(() => close());
 function cloudWith(failing: readonly NodeWork[], weighted = 4) {
   const world = new World();
   const devices = [0, 1, 2, 3].map((id) => ({
-    ...{ id, region: 1, zone: id, ip: '127.0.0.1', port: 6200, device: `d${id + 1}` },
+    id,
+    region: 1,
+    zone: id,
+    ip: '127.0.0.1',
+    port: 6200,
+    device: `d${id + 1}`,
     weight: id < weighted ? 100 : 0,
   }));
   const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 2, overload: 0, devices }));
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const map = { clusterId: 'cluster-1', epoch: 1, ring, nodes: [] };
   const status = watchStatus({
-    ...{ cluster, replicator, policies: [], failingWork: async () => failing },
+    cluster,
+    replicator,
+    policies: [],
+    failingWork: async () => failing,
     membership: { map, view: ring, devices: world.devices, nodeOf: () => undefined },
-    ...{ ring: () => ({}) },
-    ...{ shards: { moving: async () => [] }, links: { problems: () => [] } },
-    ...{ restored: () => [], notes: () => [] },
+    ring: () => ({}),
+    shards: { moving: async () => [] },
+    links: { problems: () => [] },
+    restored: () => [],
+    notes: () => [],
     control: async () => joinStatus([]),
   } as unknown as StatusParts);
   const metrics = createMetrics();

@@ -165,13 +165,19 @@ function copiesOf(parts: StatusParts): Omit<CopiesLine, 'healed'> {
   const { copiedRows, copiedBlobs, copiedBytes, handedBack, scrubbedBytes } = now;
   return {
     comparedSecondsAgo: now.lagMs === undefined ? undefined : Math.round(now.lagMs / 1000),
-    ...{ copiedRows, copiedBlobs, copiedBytes, handedBack, scrubbedBytes },
+    copiedRows,
+    copiedBlobs,
+    copiedBytes,
+    handedBack,
+    scrubbedBytes,
     fragments: fragmentsOf(now),
     reclaim: reclaimOf(now),
     irreparable: now.irreparable
       .slice(0, irreparableShown)
       .map(({ what, name, device, reason }) => ({
-        ...{ what, name, reason },
+        what,
+        name,
+        reason,
         device: nameOf(parts, device),
       })),
   };
@@ -188,7 +194,12 @@ function reclaimOf(now: ReturnType<Replicator['status']>): CopiesLine['reclaim']
   const { freedBlobs, freedBytes, forgottenRows } = now;
   return {
     searchedSecondsAgo: lagMs === undefined ? undefined : Math.round(lagMs / 1000),
-    ...{ mode, suspects, due, freedBlobs, freedBytes, forgottenRows },
+    mode,
+    suspects,
+    due,
+    freedBlobs,
+    freedBytes,
+    forgottenRows,
     ...(blocked === undefined ? {} : { blocked }),
   };
 }

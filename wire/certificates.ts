@@ -102,7 +102,8 @@ export async function requestCertificate(
   const x509 = await loadX509();
   const keys = await makeKeys();
   const request = await x509.Pkcs10CertificateRequestGenerator.create({
-    ...{ keys, signingAlgorithm: algorithm },
+    keys,
+    signingAlgorithm: algorithm,
     extensions: [
       new x509.SubjectAlternativeNameExtension(names.map((value) => ({ type: 'dns', value }))),
     ],
@@ -111,7 +112,9 @@ export async function requestCertificate(
 }
 
 const rsa = {
-  ...{ name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256', modulusLength: 2048 },
+  name: 'RSASSA-PKCS1-v1_5',
+  hash: 'SHA-256',
+  modulusLength: 2048,
   publicExponent: new Uint8Array([1, 0, 1]),
 } as const;
 

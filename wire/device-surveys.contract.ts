@@ -86,7 +86,11 @@ export function surveyContract(use: () => DeviceService): void {
     expect(page.next).toBe('ö');
     const power = 3;
     const within = await use().survey({
-      ...{ what: 'digests', power, first: 0, count: 8, within: of },
+      what: 'digests',
+      power,
+      first: 0,
+      count: 8,
+      within: of,
     });
     expect(within.digests.length).toBe(64);
     const found: string[] = [];
@@ -180,7 +184,9 @@ export function forgetContract(use: () => DeviceService): void {
     await use().acceptRow(writeOf('a', at(5), gone));
     await use().acceptRow(writeOf('known', at(2)));
     const { versions } = await use().survey({
-      ...{ what: 'versions', of: { table, partition, hash }, limit: 9 },
+      what: 'versions',
+      of: { table, partition, hash },
+      limit: 9,
     });
     expect(versions[0]).toEqual({ sort: 'a', version: at(5), deleted: true });
     expect(await forget('a', at(5))).toBe(1);

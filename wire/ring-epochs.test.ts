@@ -16,14 +16,21 @@ describe('rings have epochs', () => {
   it('a client of an older ring than may be is sent away, until it goes by a newer one', async () => {
     const epochs = { current: 5, least: 0 };
     const server = await serveDevices({
-      ...{ ...common, settings, tls: 'plaintext', ringEpochs: epochs },
+      ...common,
+      settings,
+      tls: 'plaintext',
+      ringEpochs: epochs,
       devices: new Map([[3, createMemoryDevice()]]),
       address: { host: '127.0.0.1', port: 0 },
     });
     const connect = (ringEpoch: number) =>
       connectNode({
-        ...{ ...common, settings, tls: 'plaintext', address: server.address },
-        ...{ client: 'test', ringEpoch },
+        ...common,
+        settings,
+        tls: 'plaintext',
+        address: server.address,
+        client: 'test',
+        ringEpoch,
       });
     const [current, stale] = [connect(5), connect(4)];
     await until(() => current.connected && stale.connected);

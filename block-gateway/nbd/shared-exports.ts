@@ -13,7 +13,8 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
       try {
         const attachment = await exports.attach(name, options);
         return {
-          ...{ device: attachment.device, readOnly: attachment.readOnly },
+          device: attachment.device,
+          readOnly: attachment.readOnly,
           status: (...range) => attachment.status(...range),
           release: () => {
             shares.release(name);

@@ -49,9 +49,16 @@ export class Gateways {
     const { rows, contents, fences } = this.store;
     const view = Object.assign(new MemoryStore(), { rows, contents, fences });
     const volumes = await createVolumes({
-      ...{ tables: view.tables, blobs: view.blobs, gateway: `gateway-${++this.started}` },
-      ...{ disk: new MemoryDisk(), folder: '/log', settings: this.settings, log: silentLogger },
-      ...{ clock: this.clock, random: seededRandom(this.started), metrics: createMetrics() },
+      tables: view.tables,
+      blobs: view.blobs,
+      gateway: `gateway-${++this.started}`,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      settings: this.settings,
+      log: silentLogger,
+      clock: this.clock,
+      random: seededRandom(this.started),
+      metrics: createMetrics(),
       compress: compressInTurn,
     });
     const frozen = Promise.withResolvers<'frozen'>();

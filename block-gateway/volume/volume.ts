@@ -149,7 +149,11 @@ export class Volume {
   private newMover(room: () => Promise<boolean>): SegmentMover {
     const { context, state, reader, id: volumeId } = this;
     return new SegmentMover({
-      ...{ context, state, reader, volumeId, room },
+      context,
+      state,
+      reader,
+      volumeId,
+      room,
       write: ({ offset, data, from, length, kind }) => {
         this.check(offset, length);
         return this.writer.writeNow(offset, data, from, length, kind);

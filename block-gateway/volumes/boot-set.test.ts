@@ -21,13 +21,23 @@ describe('the boot set', () => {
   let seed = 0;
   const gateway = () =>
     createVolumes({
-      ...{ tables: store.tables, blobs: store.blobs, clock, random: seededRandom(++seed) },
-      ...{ disk: new MemoryDisk(), folder: '/log', log: silentLogger, metrics: createMetrics() },
+      tables: store.tables,
+      blobs: store.blobs,
+      clock,
+      random: seededRandom(++seed),
+      disk: new MemoryDisk(),
+      folder: '/log',
+      log: silentLogger,
+      metrics: createMetrics(),
       settings: {
         ...smallSettings,
-        ...{ segmentBytes: 8 * lineBytes, logFileBytes: 16 * lineBytes },
-        ...{ cacheBytes: 128 * lineBytes, readAheadBytes: 0 },
-        ...{ bootSetBytes: 40 * lineBytes, bootLearnMs, idleCloseMs: 1 },
+        segmentBytes: 8 * lineBytes,
+        logFileBytes: 16 * lineBytes,
+        cacheBytes: 128 * lineBytes,
+        readAheadBytes: 0,
+        bootSetBytes: 40 * lineBytes,
+        bootLearnMs,
+        idleCloseMs: 1,
       },
       gateway: 'gateway-1',
     });
@@ -42,7 +52,11 @@ describe('the boot set', () => {
     })();
     image = (
       await volumes.create({
-        ...{ name: 'image', project: 'p', sizeBytes, sealed: true, from: { stream } },
+        name: 'image',
+        project: 'p',
+        sizeBytes,
+        sealed: true,
+        from: { stream },
       })
     ).id;
   });

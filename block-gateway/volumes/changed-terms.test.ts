@@ -14,7 +14,9 @@ async function sceneOf(terms: ChangeVolume = {}) {
   const { volumes } = gateway;
   await volumes.create({ id, name: 'v', project: 'p', sizeBytes, ...terms });
   return {
-    ...{ gateways, gateway, volumes },
+    gateways,
+    gateway,
+    volumes,
     /** Returns an instant at which the volume held that. */
     write: async (byte: number): Promise<number> => {
       const { volume, release } = await volumes.open(id);

@@ -20,9 +20,18 @@ test('an instant that the clock passed twice is the second one', async () => {
   const clock = new SetClock(originUs);
   const { tables, blobs } = new MemoryStore();
   const volumes = await createVolumes({
-    ...{ tables, blobs, clock, gateway: 'one', log: silentLogger, compress: compressInTurn },
-    ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings },
-    ...{ random: seededRandom(1), metrics: createMetrics(), secret: Buffer.alloc(32, 5) },
+    tables,
+    blobs,
+    clock,
+    gateway: 'one',
+    log: silentLogger,
+    compress: compressInTurn,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    settings: smallSettings,
+    random: seededRandom(1),
+    metrics: createMetrics(),
+    secret: Buffer.alloc(32, 5),
   });
   const during = async <T>(work: Promise<T>): Promise<T> => {
     let done = false;

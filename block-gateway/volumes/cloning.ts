@@ -73,8 +73,12 @@ export class Cloning {
     // The source may have been smaller at its point.
     const sizeBytes = wholeSize(wanted.sizeBytes ?? (pin ?? source).sizeBytes);
     const made = await newHead({
-      ...{ wanted: { ...wanted, id }, sizeBytes, source },
-      ...{ nowUs: attempts.nextUs(), random, keys: engine.context.keys },
+      wanted: { ...wanted, id },
+      sizeBytes,
+      source,
+      nowUs: attempts.nextUs(),
+      random,
+      keys: engine.context.keys,
     });
     const parent = { volume: source.id, pin: pinId, user };
     const head = await attempts.begin({ ...made, state: 'creating', parent });

@@ -31,13 +31,18 @@ describe('a volume that another gateway has open', () => {
     const { tables, blobs } = store;
     begin = (gateway, own = new MemoryDisk()) =>
       createVolumes({
-        ...{ tables, blobs, clock, gateway, log: silentLogger, compress: compressInTurn },
-        ...{ disk: own, folder: '/log', settings: smallSettings },
-        ...{
-          random: seededRandom(gateway.length + ++seed),
-          metrics: createMetrics(),
-          secret: Buffer.alloc(32, 5),
-        },
+        tables,
+        blobs,
+        clock,
+        gateway,
+        log: silentLogger,
+        compress: compressInTurn,
+        disk: own,
+        folder: '/log',
+        settings: smallSettings,
+        random: seededRandom(gateway.length + ++seed),
+        metrics: createMetrics(),
+        secret: Buffer.alloc(32, 5),
       });
     first = await begin('one', disk);
     second = await begin('two');

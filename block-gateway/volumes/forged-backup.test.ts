@@ -29,17 +29,26 @@ describe('a forged backup', () => {
     const kept = new MemoryStore();
     store = new MemoryBackups();
     volumes = await createVolumes({
-      ...{ tables: kept.tables, blobs: kept.blobs, keys },
-      ...{ disk: new MemoryDisk(), folder: '/log', clock: new VirtualClock() },
-      ...{ random: seededRandom(1), settings: smallSettings, log: silentLogger },
-      ...{ metrics: createMetrics(), gateway: 'gateway-1' },
+      tables: kept.tables,
+      blobs: kept.blobs,
+      keys,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      clock: new VirtualClock(),
+      random: seededRandom(1),
+      settings: smallSettings,
+      log: silentLogger,
+      metrics: createMetrics(),
+      gateway: 'gateway-1',
     });
   });
   afterEach(() => volumes.close());
 
   async function backUp(keyId?: string): Promise<BackupRecord> {
     const { id } = await volumes.create({
-      ...{ name: 'v', project: 'p', sizeBytes },
+      name: 'v',
+      project: 'p',
+      sizeBytes,
       ...(keyId === undefined ? {} : { encryption: { keyId, cipher: 'aes-256-xts' } }),
     });
     const { volume, release } = await volumes.open(id);
@@ -51,7 +60,10 @@ describe('a forged backup', () => {
 
   const restore = (record: BackupRecord, keyId?: string | null) =>
     volumes.restore({
-      ...{ record, store, name: 'r', project: 'q' },
+      record,
+      store,
+      name: 'r',
+      project: 'q',
       ...(keyId === undefined ? {} : { keyId }),
     });
 

@@ -22,7 +22,10 @@ const segmentBlocks = smallSettings.segmentBytes / blockBytes;
 const blocks = 128;
 const settings = {
   ...smallSettings,
-  ...{ segmentBuffersMax: 12, volumeSegmentsMax: 12, logFilesMax: 16, checkpointSegments: 64 },
+  segmentBuffersMax: 12,
+  volumeSegmentsMax: 12,
+  logFilesMax: 16,
+  checkpointSegments: 64,
 };
 const storeFull = { kind: 'busy', code: 'store-full' };
 /** Headers, checksums and checkpoints. */
@@ -83,9 +86,19 @@ class Cloud {
     };
     const { clock, random, disk, memory } = this;
     this.volumes = await createVolumes({
-      ...{ clock, random, disk, memory, tables, blobs, settings, keys: testKeys },
-      ...{ log: silentLogger, metrics: createMetrics(), compress: compressInTurn },
-      ...{ folder: '/log', gateway: 'gateway-1' },
+      clock,
+      random,
+      disk,
+      memory,
+      tables,
+      blobs,
+      settings,
+      keys: testKeys,
+      log: silentLogger,
+      metrics: createMetrics(),
+      compress: compressInTurn,
+      folder: '/log',
+      gateway: 'gateway-1',
     });
     await this.until(this.volumes.closeLeft());
     return this;

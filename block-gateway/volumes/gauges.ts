@@ -9,7 +9,9 @@ export function exposeVolumes(
 ): void {
   const gauge = (name: string, help: string, value: () => number) =>
     new Gauge({
-      ...{ name, help, registers: [metrics] },
+      name,
+      help,
+      registers: [metrics],
       collect() {
         this.set(value());
       },

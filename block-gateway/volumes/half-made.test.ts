@@ -205,7 +205,10 @@ describe('a volume that another controller has made under the same id', () => {
     const two = await gateway(store, clock, 'second');
     const create = (volumes: VolumesOfGateway) =>
       volumes.create({
-        ...{ id, name: 'v', project: 'p', sizeBytes },
+        id,
+        name: 'v',
+        project: 'p',
+        sizeBytes,
         from: { stream: halves(Promise.resolve()) },
       });
     const first = create(one).catch(messageOf);
@@ -229,7 +232,10 @@ describe('a volume that another controller has made under the same id', () => {
     const volumes = await gateway(new MemoryStore(), new VirtualClock());
     const create = () =>
       volumes.create({
-        ...{ id, name: 'v', project: 'p', sizeBytes },
+        id,
+        name: 'v',
+        project: 'p',
+        sizeBytes,
         from: { stream: halves(Promise.resolve()) },
       });
     const outcomes = await Promise.allSettled([create(), create()]);

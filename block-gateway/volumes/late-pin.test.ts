@@ -47,9 +47,16 @@ class Scene {
       update: (ref, ...rest) => around(ref, () => store.tables.update(ref, ...rest)),
     };
     return createVolumes({
-      ...{ tables, blobs: store.blobs, gateway: `gateway-${++this.gateways}`, clock },
-      ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings, log: silentLogger },
-      ...{ random: seededRandom(this.gateways), metrics: createMetrics() },
+      tables,
+      blobs: store.blobs,
+      gateway: `gateway-${++this.gateways}`,
+      clock,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      settings: smallSettings,
+      log: silentLogger,
+      random: seededRandom(this.gateways),
+      metrics: createMetrics(),
       compress: compressInTurn,
     });
   }

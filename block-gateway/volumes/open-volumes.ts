@@ -101,8 +101,11 @@ export class OpenVolumes {
       });
     }
     const held: Held = {
-      ...{ opening: this.options.open(id), users: 0, clients: 0 },
-      ...{ unused: [], idle: undefined },
+      opening: this.options.open(id),
+      users: 0,
+      clients: 0,
+      unused: [],
+      idle: undefined,
     };
     this.held.set(id, held);
     return held;

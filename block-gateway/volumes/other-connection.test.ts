@@ -16,8 +16,17 @@ test('a FLUSH on one connection makes writes on others survive the loss of power
   const { tables, blobs } = new MemoryStore();
   const begin = (disk: MemoryDisk): Promise<VolumesOfGateway> =>
     createVolumes({
-      ...{ tables, blobs, clock, gateway: 'one', log: silentLogger, compress: compressInTurn },
-      ...{ disk, folder: '/log', settings: smallSettings, random, metrics: createMetrics() },
+      tables,
+      blobs,
+      clock,
+      gateway: 'one',
+      log: silentLogger,
+      compress: compressInTurn,
+      disk,
+      folder: '/log',
+      settings: smallSettings,
+      random,
+      metrics: createMetrics(),
     });
   const disk = new MemoryDisk();
   const volumes = await begin(disk);

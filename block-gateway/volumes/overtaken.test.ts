@@ -26,9 +26,16 @@ class Scene {
   /** Each piece of work has a gateway of its own, which closes afterwards. */
   async at<T>(work: (volumes: VolumesOfGateway) => Promise<T>, store = this.store): Promise<T> {
     const volumes = await createVolumes({
-      ...{ tables: store.tables, blobs: store.blobs, gateway: `gateway-${++this.gateways}` },
-      ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings, log: silentLogger },
-      ...{ clock: this.clock, random: seededRandom(this.gateways), metrics: createMetrics() },
+      tables: store.tables,
+      blobs: store.blobs,
+      gateway: `gateway-${++this.gateways}`,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      settings: smallSettings,
+      log: silentLogger,
+      clock: this.clock,
+      random: seededRandom(this.gateways),
+      metrics: createMetrics(),
       compress: compressInTurn,
     });
     try {

@@ -66,7 +66,11 @@ class Story {
 
   gateway(store: MemoryStore, disk: MemoryDisk): Promise<VolumesOfGateway> {
     return createVolumes({
-      ...{ tables: store.tables, blobs: store.blobs, disk, folder: '/log', clock: this.clock },
+      tables: store.tables,
+      blobs: store.blobs,
+      disk,
+      folder: '/log',
+      clock: this.clock,
       random: seededRandom(100 + ++this.lives),
       settings: { ...smallSettings, instantMs: 1 },
       log: silentLogger,

@@ -26,9 +26,16 @@ beforeEach(async () => {
     await turns(20);
   };
   volumes = await createVolumes({
-    ...{ tables: store.tables, blobs: store.blobs, disk: new MemoryDisk(), folder: '/log' },
-    ...{ clock: systemClock, random, settings: smallSettings, log: silentLogger },
-    ...{ metrics: createMetrics(), gateway: 'gateway-1' },
+    tables: store.tables,
+    blobs: store.blobs,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    clock: systemClock,
+    random,
+    settings: smallSettings,
+    log: silentLogger,
+    metrics: createMetrics(),
+    gateway: 'gateway-1',
   });
 });
 afterEach(() => volumes.close());
@@ -43,7 +50,11 @@ it('clones come and go at once', async () => {
     yield Buffer.alloc(sizeBytes, 7);
   })();
   const image = await volumes.create({
-    ...{ name: 'image', project: 'p', sizeBytes, sealed: true, from: { stream } },
+    name: 'image',
+    project: 'p',
+    sizeBytes,
+    sealed: true,
+    from: { stream },
   });
   const clone = async () => {
     await turns(1500);

@@ -17,9 +17,17 @@ async function start() {
   const store = new MemoryStore();
   const { tables, blobs } = store;
   const volumes = await createVolumes({
-    ...{ tables, blobs, gateway: 'one', log: silentLogger, compress: compressInTurn },
-    ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings },
-    ...{ clock: new VirtualClock(), random: seededRandom(1), metrics: createMetrics() },
+    tables,
+    blobs,
+    gateway: 'one',
+    log: silentLogger,
+    compress: compressInTurn,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    settings: smallSettings,
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    metrics: createMetrics(),
   });
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 1024 * 1024 });
   return { store, volumes, id, snapshot: () => volumes.snapshot(id, { id: 's' }) };

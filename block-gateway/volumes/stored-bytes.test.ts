@@ -31,9 +31,16 @@ let held: Map<string, readonly string[]>;
 
 async function start(on: MemoryStore): Promise<VolumesOfGateway> {
   return await createVolumes({
-    ...{ tables: on.tables, blobs: on.blobs, disk: systemDisk, folder: join(folder, 'log') },
-    ...{ clock: systemClock, random: seededRandom(++starts), settings: smallSettings },
-    ...{ log: silentLogger, metrics: createMetrics(), gateway: 'gateway-1' },
+    tables: on.tables,
+    blobs: on.blobs,
+    disk: systemDisk,
+    folder: join(folder, 'log'),
+    clock: systemClock,
+    random: seededRandom(++starts),
+    settings: smallSettings,
+    log: silentLogger,
+    metrics: createMetrics(),
+    gateway: 'gateway-1',
     holds: {
       release: async (name) => {
         for (const id of held.get(name) ?? []) await on.blobs.delete(id);
@@ -101,7 +108,10 @@ async function write(id: string, offset: number, data: Buffer): Promise<void> {
 it('has the bytes, and none of its own', async () => {
   const sizeBytes = 64 * mib;
   const made = await volumes.create({
-    ...{ name: 'a', project: 'p', sizeBytes, from: { bytes: stored() } },
+    name: 'a',
+    project: 'p',
+    sizeBytes,
+    from: { bytes: stored() },
   });
   expect(made).toMatchObject({ state: 'ready', shares: true, sizeBytes });
   const [ids = []] = [...held.values()];

@@ -27,9 +27,16 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'pileus-together-'));
   store = new MemoryStore();
   volumes = await createVolumes({
-    ...{ tables: store.tables, blobs: store.blobs, disk: systemDisk, folder, clock: systemClock },
-    ...{ random: seededRandom(3), settings: smallSettings, log: silentLogger },
-    ...{ metrics: createMetrics(), gateway: 'gateway-1' },
+    tables: store.tables,
+    blobs: store.blobs,
+    disk: systemDisk,
+    folder,
+    clock: systemClock,
+    random: seededRandom(3),
+    settings: smallSettings,
+    log: silentLogger,
+    metrics: createMetrics(),
+    gateway: 'gateway-1',
   });
   for (const id of ids) await volumes.create({ id, name: id, project: 'p', sizeBytes });
 });

@@ -175,9 +175,16 @@ class Race {
   private async gateway(tables = this.store.tables): Promise<VolumesOfGateway> {
     const number = ++this.gateways;
     return await createVolumes({
-      ...{ tables, blobs: this.store.blobs, disk: new MemoryDisk(), folder: '/log' },
-      ...{ clock: this.clock, random: seededRandom(number), gateway: `g${number}` },
-      ...{ settings: smallSettings, log: silentLogger, metrics: createMetrics() },
+      tables,
+      blobs: this.store.blobs,
+      disk: new MemoryDisk(),
+      folder: '/log',
+      clock: this.clock,
+      random: seededRandom(number),
+      gateway: `g${number}`,
+      settings: smallSettings,
+      log: silentLogger,
+      metrics: createMetrics(),
       compress: compressInTurn,
     });
   }

@@ -145,7 +145,9 @@ export class VolumesOfGateway implements Volumes {
     const onLeft = (id: string) => this.left.closeLater(id);
     this.maker = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
     this.replacements = new Replacements({
-      ...{ tables, points: this.points, held: this.held },
+      tables,
+      points: this.points,
+      held: this.held,
       disconnect: (id) => this.reconnect(id),
       isChangedSince: (head, snapshot) => isChangedSince(this.sourceOf(head), snapshot),
     });

@@ -9,9 +9,17 @@ import { createVolumes } from './volumes.ts';
 test('a volume is reverted while the gateway lets go of a snapshot, and not while a client has it', async () => {
   const { tables, blobs } = new MemoryStore();
   const volumes = await createVolumes({
-    ...{ tables, blobs, gateway: 'one', log: silentLogger, compress: compressInTurn },
-    ...{ disk: new MemoryDisk(), folder: '/log', settings: smallSettings },
-    ...{ clock: new VirtualClock(), random: seededRandom(1), metrics: createMetrics() },
+    tables,
+    blobs,
+    gateway: 'one',
+    log: silentLogger,
+    compress: compressInTurn,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    settings: smallSettings,
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    metrics: createMetrics(),
   });
   const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 1024 * 1024 });
   const { volume, release } = await volumes.open(id);

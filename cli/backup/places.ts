@@ -62,7 +62,8 @@ function bucketPlace(bucket: string, name: string, env: NodeJS.ProcessEnv): Back
     secretKey: wanted('AWS_SECRET_ACCESS_KEY'),
     ...(env.AWS_DEFAULT_REGION === undefined ? {} : { region: env.AWS_DEFAULT_REGION }),
     ...(env.AWS_CA_BUNDLE === undefined ? {} : { caFile: env.AWS_CA_BUNDLE }),
-    ...{ projects: [], buckets: [] },
+    projects: [],
+    buckets: [],
   };
   const store = s3Backups({ target, bucket }, sleep);
   const nameOf = (at: number) => `${name}.${String(at).padStart(5, '0')}`;

@@ -99,7 +99,9 @@ const derive = promisify<string, Buffer, number, object, Buffer>(scrypt);
 
 const keyOf = (passphrase: string, salt: Buffer, cost: number): Promise<Buffer> =>
   derive(passphrase.normalize('NFC'), salt, 32, {
-    ...{ N: 2 ** cost, r: 8, p: 1 },
+    N: 2 ** cost,
+    r: 8,
+    p: 1,
     maxmem: 2 ** cost * 1024 + 2 ** 20,
   });
 

@@ -59,7 +59,7 @@ export function prepareCommand(): Command {
         const machines = machinesAt(host, portBase, nodes);
         const front = { host, port: portBase };
         const files = await prepareCluster(
-          { ...{ folder, machines, replicas, front }, partPower: 10, sockets: true },
+          { folder, machines, replicas, front, partPower: 10, sockets: true },
           systemRandom,
         );
         for (const { roles: named, file } of files)

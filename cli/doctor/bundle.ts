@@ -47,8 +47,12 @@ const answer = (folder: DataFolder, name: string): Promise<string> =>
   call(folder, name).then(json, (error: unknown) => json({ failed: messageOf(error) }));
 
 const machine = () => ({
-  ...{ version, node: process.version, system: `${os.type()} ${os.release()} ${os.arch()}` },
-  ...{ processors: os.cpus().length, memoryBytes: os.totalmem(), freeBytes: os.freemem() },
+  version,
+  node: process.version,
+  system: `${os.type()} ${os.release()} ${os.arch()}`,
+  processors: os.cpus().length,
+  memoryBytes: os.totalmem(),
+  freeBytes: os.freemem(),
   debian: fs.existsSync('/etc/debian_version')
     ? fs.readFileSync('/etc/debian_version', 'utf8').trim()
     : undefined,

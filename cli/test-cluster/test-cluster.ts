@@ -78,18 +78,22 @@ async function writeCluster(options: TestClusterOptions, these: Namespaces): Pro
   const machines = Array.from({ length: options.zones * options.nodes }, (_, at) => {
     const zone = Math.floor(at / options.nodes) + 1;
     return {
-      ...{ name: `z${zone}n${(at % options.nodes) + 1}`, zone, devices: options.devices },
-      ...{ host: addressAt(these, firstPlace + at), port: storagePort },
+      name: `z${zone}n${(at % options.nodes) + 1}`,
+      zone,
+      devices: options.devices,
+      host: addressAt(these, firstPlace + at),
+      port: storagePort,
     };
   });
   const { replicas, partPower, settings } = options;
   const front = { host: addressAt(these, 2), port: frontPort };
   const files = await prepareCluster(
-    { ...{ folder, machines, replicas, partPower, front, sockets: false }, settings },
+    { folder, machines, replicas, partPower, front, sockets: false, settings },
     systemRandom,
   );
   const cluster: ClusterFile = {
-    ...{ version: 1, ...these },
+    version: 1,
+    ...these,
     machines: files.map(({ name, roles, file }) => {
       const at = machines.findIndex((one) => one.name === name);
       const machine = machines[at];
@@ -164,7 +168,8 @@ export async function startMachine(
   const program = how.program ?? own;
   const args = ['netns', 'exec', namespace, ...program, 'run', ...roles, '--config', config];
   const child = spawn('ip', args, {
-    ...{ detached: true, stdio: ['ignore', output, output] },
+    detached: true,
+    stdio: ['ignore', output, output],
     env: { ...process.env, ...how.env },
   });
   fs.closeSync(output);

@@ -30,9 +30,14 @@ const methods = new Set(['mean', 'max', 'rate:mean']);
 const us = (text: string) => Date.parse(`${text}Z`) * 1_000;
 
 const cpu = {
-  ...{ metric: 'cpu_util', resource_id: 's', resource_type: 'instance' },
-  ...{ aggregation_method: 'mean', threshold: 80, comparison_operator: 'gt' },
-  ...{ evaluation_periods: 2, granularity: 60 },
+  metric: 'cpu_util',
+  resource_id: 's',
+  resource_type: 'instance',
+  aggregation_method: 'mean',
+  threshold: 80,
+  comparison_operator: 'gt',
+  evaluation_periods: 2,
+  granularity: 60,
 };
 
 describe('rules', () => {
@@ -87,7 +92,9 @@ describe('rules', () => {
 
   it('hold within their times only', () => {
     const night = {
-      ...{ name: 'night', start: '0 23 * * *', duration: 7_200 },
+      name: 'night',
+      start: '0 23 * * *',
+      duration: 7_200,
       timezone: 'Europe/Ljubljana',
     };
     for (const [time, holds] of [
@@ -107,8 +114,13 @@ describe('rules', () => {
       'compute.instance.create.end',
     ]);
     const event = {
-      ...{ id: 'e', cursor: '', atUs: 0, type: 'server.create.end', projectId: 'p' },
-      ...{ resource: { type: 'server', id: 's' }, payload: { name: 'web', size: 3 } },
+      id: 'e',
+      cursor: '',
+      atUs: 0,
+      type: 'server.create.end',
+      projectId: 'p',
+      resource: { type: 'server', id: 's' },
+      payload: { name: 'web', size: 3 },
     };
     const query = (field: string, op: string, value: string, type = '') =>
       [{ field, op, value, type }] as never;
@@ -137,11 +149,14 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     const clock: Clock = Object.assign(Object.create(systemClock), { nowUs: () => nowUs });
     let isDown = true;
     cloud = await startServiceCloud({
-      ...{ engine, migrations: [journalMigrations, alarmMigrations] },
+      engine,
+      migrations: [journalMigrations, alarmMigrations],
       start: async (parts) => {
         const events = new Events(parts.state, parts.clock, parts.random);
         const made = new AlarmCore({
-          ...{ ...parts, events, clock },
+          ...parts,
+          events,
+          clock,
           settings: { ...defaultsOf(alarmSettings), alarmsPerProject: 3 },
           readings: {
             methods,
@@ -180,7 +195,8 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     );
   const create = async (more: object = {}) => {
     const alarm = {
-      ...{ name: 'busy', type: 'gnocchi_resources_threshold' },
+      name: 'busy',
+      type: 'gnocchi_resources_threshold',
       gnocchi_resources_threshold_rule: cpu,
       ...more,
     };
@@ -237,8 +253,11 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     await expect.poll(() => calls.length).toBe(1);
     expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'member' });
     expect(JSON.parse(calls[0]?.body ?? '')).toMatchObject({
-      ...{ alarm_id: alarm.alarm_id, alarm_name: 'busy', severity: 'low' },
-      ...{ previous: 'insufficient data', current: 'alarm' },
+      alarm_id: alarm.alarm_id,
+      alarm_name: 'busy',
+      severity: 'low',
+      previous: 'insufficient data',
+      current: 'alarm',
     });
     // Nothing is new within the same period, nor after the next one.
     await look(thresholdWatch);
@@ -278,7 +297,9 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     await emit('server.create.end', one);
     const rule = { event_type: 'compute.instance.create.*' };
     const alarm = await create({
-      ...{ type: 'event', event_rule: rule, alarm_actions: ['http://x/'] },
+      type: 'event',
+      event_rule: rule,
+      alarm_actions: ['http://x/'],
       gnocchi_resources_threshold_rule: null,
     });
     await look(eventWatch);
@@ -325,7 +346,8 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     const part = { type: 'gnocchi_resources_threshold', ...cpu };
     const composite = { and: [part, { or: [{ ...part, threshold: 5 }, part] }] };
     const alarm = await create({
-      ...{ type: 'composite', composite_rule: composite },
+      type: 'composite',
+      composite_rule: composite,
       gnocchi_resources_threshold_rule: null,
     });
     values = [50, 50];

@@ -34,7 +34,8 @@ export const alarmDialect: Dialect = {
   failures: alarmFailures,
   body: ({ status, message }) => ({
     error_message: {
-      ...{ faultstring: message, faultcode: status < 500 ? 'Client' : 'Server' },
+      faultstring: message,
+      faultcode: status < 500 ? 'Client' : 'Server',
       debuginfo: null,
     },
   }),

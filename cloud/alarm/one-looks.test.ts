@@ -25,7 +25,9 @@ beforeEach(async () => {
     migrations: [journalMigrations, alarmMigrations],
     start: async (parts) => {
       const core = new AlarmCore({
-        ...{ ...parts, clock, settings: defaultsOf(alarmSettings) },
+        ...parts,
+        clock,
+        settings: defaultsOf(alarmSettings),
         events: new Events(parts.state, parts.clock, parts.random),
         readings: {
           methods: new Set(['mean']),
@@ -43,11 +45,19 @@ beforeEach(async () => {
     },
   });
   const rule = {
-    ...{ metric: 'cpu', resource_id: 's', resource_type: 'instance', aggregation_method: 'mean' },
-    ...{ threshold: 80, comparison_operator: 'gt', evaluation_periods: 1, granularity: 60 },
+    metric: 'cpu',
+    resource_id: 's',
+    resource_type: 'instance',
+    aggregation_method: 'mean',
+    threshold: 80,
+    comparison_operator: 'gt',
+    evaluation_periods: 1,
+    granularity: 60,
   };
   const made = await cloud.call('member', 'POST', '/v2/alarms', {
-    ...{ name: 'busy', type: 'gnocchi_resources_threshold', alarm_actions: [url] },
+    name: 'busy',
+    type: 'gnocchi_resources_threshold',
+    alarm_actions: [url],
     gnocchi_resources_threshold_rule: rule,
   });
   expect(made.status).toBe(201);

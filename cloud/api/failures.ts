@@ -52,7 +52,8 @@ export const usualFailures = {
 
 /** An entry whose sentence is written where the failure happens, and handed over as the fact `why`. */
 export const stated = (kind: FailureKind, status: number): FailureEntry => ({
-  ...{ kind, status },
+  kind,
+  status,
   say: (facts) => String(facts.why ?? ''),
 });
 
@@ -228,8 +229,10 @@ function wordingOf(dialect: Dialect, error: unknown): Wording {
   const entry = entryOf(dialect, error.code);
   if (entry !== undefined)
     return {
-      ...{ status: entry.status, message: entry.say(error.facts) },
-      ...{ code: error.code, facts: error.facts },
+      status: entry.status,
+      message: entry.say(error.facts),
+      code: error.code,
+      facts: error.facts,
     };
   // Not ours: a room below failed. Its facts are for the log, not for the client.
   const status = statusOfKind[error.kind];

@@ -45,7 +45,10 @@ const routes = [
     },
   }),
   route({
-    ...{ method: 'POST', path: '/question', policy: 'public', isQuestion: true },
+    method: 'POST',
+    path: '/question',
+    policy: 'public',
+    isQuestion: true,
     handle: () => ({ body: {} }),
   }),
   route({

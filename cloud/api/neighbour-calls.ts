@@ -61,7 +61,9 @@ async function inject(
 ): Promise<NeighbourReply> {
   try {
     const reply = await app.inject({
-      ...{ method, url: path, headers },
+      method,
+      url: path,
+      headers,
       ...(body === undefined ? {} : { payload: body }),
       ...(from === undefined ? {} : { remoteAddress: from }),
     });

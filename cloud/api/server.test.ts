@@ -229,7 +229,9 @@ describe('an API server', () => {
   it('serves a project while another fills its places and its queue', async () => {
     const released = Promise.withResolvers<undefined>();
     const holds = route({
-      ...{ method: 'POST', path: '/holds', policy: 'any-token' },
+      method: 'POST',
+      path: '/holds',
+      policy: 'any-token',
       handle: () => released.promise.then(() => ({ status: 204 })),
     });
     const services = { '': service([holds]) };
@@ -245,7 +247,9 @@ describe('an API server', () => {
   it('keeps a secret path parameter out of the audit trail and the log', async () => {
     const recorded: unknown[] = [];
     const signal = route({
-      ...{ method: 'POST', path: '/signals/:token', policy: 'public' },
+      method: 'POST',
+      path: '/signals/:token',
+      policy: 'public',
       handle: () => Promise.reject(new Error('broken')),
     });
     const log = Object.assign(Object.create(silentLogger), {

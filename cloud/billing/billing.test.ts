@@ -104,8 +104,12 @@ describe('money', () => {
       // Two that count together.
       for (const resourceId of ['a', 'b'])
         bill.add({
-          ...{ kind: 'volume', resourceId, projectId: one, facts: { size_gib: gib / 2 } },
-          ...{ fromUs: 0, toUs: undefined },
+          kind: 'volume',
+          resourceId,
+          projectId: one,
+          facts: { size_gib: gib / 2 },
+          fromUs: 0,
+          toUs: undefined,
         });
       return bill.done()[0]?.amount.text(3);
     };
@@ -126,8 +130,11 @@ describe('money', () => {
       const bill = new Bill(books.map(parsePriceBook), period);
       for (const day of ['2026-03-31', '2026-04-02', '2026-04-20'])
         bill.add({
-          ...{ kind: 'network-traffic', resourceId: 'r', projectId: one },
-          ...{ fromUs: at(`${day}T00:00:00`), toUs: at(`${day}T20:00:00`) },
+          kind: 'network-traffic',
+          resourceId: 'r',
+          projectId: one,
+          fromUs: at(`${day}T00:00:00`),
+          toUs: at(`${day}T20:00:00`),
           facts: { outgoing_bytes: 50_000_000_000 },
         });
       return bill.done().map(({ amount, quantity }) => [quantity.text(0), amount.text(2)]);
@@ -202,8 +209,13 @@ describe.each(engines)('the billing service on %s', (engine) => {
     });
     const service = billingService(core, async (token) => people[token]);
     server = await startApiServer({
-      ...{ services: { '': service }, host: '127.0.0.1', port: 0, metrics: createMetrics() },
-      ...{ clock: systemClock, random: systemRandom, log: silentLogger },
+      services: { '': service },
+      host: '127.0.0.1',
+      port: 0,
+      metrics: createMetrics(),
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
     });
   });
   afterEach(async () => {
@@ -212,7 +224,9 @@ describe.each(engines)('the billing service on %s', (engine) => {
   });
 
   const caller = (projectId: string, ...roles: string[]): BillingCaller => ({
-    ...{ userId: 'u', projectId, credentials: { roles, user_id: 'u', project_id: projectId } },
+    userId: 'u',
+    projectId,
+    credentials: { roles, user_id: 'u', project_id: projectId },
   });
   const people: Readonly<Record<string, BillingCaller>> = {
     admin: caller('a', 'admin', 'member', 'reader'),
@@ -520,8 +534,11 @@ describe.each(engines)('the billing service on %s', (engine) => {
     const asked = { text, month: '2026-03' };
     const { what_if } = (await call('admin', 'POST', '/v1/price_books/what_if', asked)).body;
     expect(what_if).toEqual({
-      ...{ month: '2026-03', currency: 'EUR' },
-      ...{ was: '13.00', would_be: '28.00', difference: '15.00' },
+      month: '2026-03',
+      currency: 'EUR',
+      was: '13.00',
+      would_be: '28.00',
+      difference: '15.00',
       projects: [
         { project_id: one, was: '10.00', would_be: '25.00', difference: '15.00' },
         { project_id: two, was: '3.00', would_be: '3.00', difference: '0.00' },

@@ -30,8 +30,10 @@ export async function spendingOf(core: BillingCore, projectId: string): Promise<
   ]);
   const book = await core.presentBook();
   return {
-    ...{ currency: book?.currency ?? '', digits: book?.digits ?? 2 },
-    ...{ spent: totalOf(spent.charges), foreseen: totalOf(foreseen.charges) },
+    currency: book?.currency ?? '',
+    digits: book?.digits ?? 2,
+    spent: totalOf(spent.charges),
+    foreseen: totalOf(foreseen.charges),
   };
 }
 
@@ -91,13 +93,16 @@ async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): P
     if (numUpdatedRows === 0n) return;
     for (const type of news)
       await tell({
-        ...{ type, resource: { type: 'budget', id: budget.id }, projectId: budget.project_id },
+        type,
+        resource: { type: 'budget', id: budget.id },
+        projectId: budget.project_id,
         payload: { name: budget.name, amount: budget.amount, percent, ...spendingView(spending) },
       });
   });
 }
 
 export const spendingView = ({ currency, digits, spent, foreseen }: Spending) => ({
-  ...{ currency, spent: decimalText(spent.units(digits), digits) },
+  currency,
+  spent: decimalText(spent.units(digits), digits),
   foreseen: decimalText(foreseen.units(digits), digits),
 });

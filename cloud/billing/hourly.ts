@@ -14,7 +14,8 @@ export async function hourlyPrice(
   if (book === undefined) return undefined;
   const spans = await core.usedNow(ids);
   const wanted = spans.map(({ kind, facts }) => ({
-    ...{ kind, count: 1 },
+    kind,
+    count: 1,
     facts: kind === 'server' ? { ...facts, state: 'running' } : facts,
   }));
   const { hour } = estimateOf(book, wanted, core.nowUs());

@@ -36,8 +36,11 @@ const operatorFactor = 10;
 export function reportBudget(request: Pick<Request, 'may'>): Budget {
   const factor = request.may('context_is_admin') ? operatorFactor : 1;
   return new Budget({
-    ...{ subject: 'The report', remedy: 'Ask for a shorter period.', bytesMax: 128 * 2 ** 20 },
-    ...{ valuesMax: factor * limits.valuesMax, processorMsMax: factor * limits.processorMsMax },
+    subject: 'The report',
+    remedy: 'Ask for a shorter period.',
+    bytesMax: 128 * 2 ** 20,
+    valuesMax: factor * limits.valuesMax,
+    processorMsMax: factor * limits.processorMsMax,
   });
 }
 

@@ -118,7 +118,13 @@ beforeAll(async () => {
   server = await startApiServer({
     services: {
       '/control': controlService({
-        ...{ operations, events, audit, call, ask, emptying, authenticate },
+        operations,
+        events,
+        audit,
+        call,
+        ask,
+        emptying,
+        authenticate,
         policies: () => policies,
         findContainers: async () => [],
         listUsage: async (query) => withLabels(state.db, await listUsage(state.db, query)),
@@ -315,8 +321,12 @@ describe('the control service', () => {
   it('says who asks, and which rules hold for what is their own', async () => {
     const may = async (token: string, query = '') => (await get(token, `me${query}`)).body.me.may;
     expect((await get('reader@p', 'me')).body.me).toEqual({
-      ...{ user: { name: 'ada' }, project: null, domain: null, system: false },
-      ...{ roles: ['reader'], expires_at: 'soon' },
+      user: { name: 'ada' },
+      project: null,
+      domain: null,
+      system: false,
+      roles: ['reader'],
+      expires_at: 'soon',
       may: { thing: ['see'], other: ['rule:own'] },
     });
     expect(await may('member@p')).toEqual({ thing: ['see', 'change'], other: ['rule:own'] });
@@ -338,9 +348,13 @@ describe('the control service', () => {
     const labelled = { kind: 'volume', id: 'v', projectId: 'p' } as const;
     await state.transaction((tx) => labelUsage(tx, labelled, { team: 'red' }));
     const first = {
-      ...{ kind: 'volume', resource_id: 'v', project_id: 'p', facts: { size_gib: 1 } },
+      kind: 'volume',
+      resource_id: 'v',
+      project_id: 'p',
+      facts: { size_gib: 1 },
       labels: { team: 'red' },
-      ...{ from: '2026-01-01T00:00:00.000000Z', to: '2026-01-01T00:00:00.000001Z' },
+      from: '2026-01-01T00:00:00.000000Z',
+      to: '2026-01-01T00:00:00.000001Z',
     };
     const own = (await get('reader@p', 'usage?kind=volume')).body;
     expect(own.usage).toMatchObject([first, { from: first.to, to: null }]);

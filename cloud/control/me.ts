@@ -61,15 +61,27 @@ function ownThings(credentials: PolicyCredentials): PolicyTarget {
   const ours = { project_id, user_id, domain_id, above_managers: false };
   const kept = { project_id, creator_id: user_id, read: 'True', read_project_access: 'True' };
   return {
-    ...{ project_id, user_id, tenant_id: project_id, owner: project_id, visibility: 'private' },
+    project_id,
+    user_id,
+    tenant_id: project_id,
+    owner: project_id,
+    visibility: 'private',
     'network:project_id': project_id,
     'ext_parent:project_id': project_id,
     'security_group:project_id': project_id,
     target: {
       ...ours,
-      ...{ domain: { id }, project: { ...ours, id: project_id }, user: { ...ours, id: user_id } },
-      ...{ group: ours, role: { name: 'member' }, token: ours, credential: ours },
-      ...{ secret: kept, container: kept, order: kept, limit: { project_id, domain: { id } } },
+      domain: { id },
+      project: { ...ours, id: project_id },
+      user: { ...ours, id: user_id },
+      group: ours,
+      role: { name: 'member' },
+      token: ours,
+      credential: ours,
+      secret: kept,
+      container: kept,
+      order: kept,
+      limit: { project_id, domain: { id } },
       trust: { trustor_user_id: user_id, trustee_user_id: user_id },
     },
   };

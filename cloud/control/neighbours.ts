@@ -21,7 +21,8 @@ export async function askAs(
   { method = 'GET', path, body, version, headers = {} }: ServiceRequest,
 ): Promise<Json> {
   const { status, text } = await ask({
-    ...{ method, path },
+    method,
+    path,
     headers: {
       ...headers,
       host: request.headers.host ?? 'localhost',

@@ -40,7 +40,10 @@ beforeAll(async () => {
   const common = { clock: systemClock, random: systemRandom, log: silentLogger };
   server = await startApiServer({
     services: { '/control': controlService(parts as never) },
-    ...{ host: '127.0.0.1', port: 0, metrics: createMetrics(), ...common },
+    host: '127.0.0.1',
+    port: 0,
+    metrics: createMetrics(),
+    ...common,
   });
 });
 afterAll(() => server.close());
@@ -66,7 +69,10 @@ test('a word is looked for among names, eight of each kind', async () => {
   const { body } = await search('reader', ' web&all_tenants=1 ');
   expect(body.results.servers).toHaveLength(8);
   expect(body.results.servers?.[0]).toEqual({
-    ...{ id: '0', name: 'web-0', project_id: null, status: null },
+    id: '0',
+    name: 'web-0',
+    project_id: null,
+    status: null,
   });
   expect(body.results.containers).toMatchObject([{ name: 'web&all_tenants=1 of p' }]);
   // Who may not list something finds none of it; what could not be asked is said.
@@ -85,7 +91,8 @@ test('a word is looked for among names, eight of each kind', async () => {
 
 test('an id, an address and a request are looked up, and nothing goes through names', async () => {
   answers = {
-    ...{ '/identity/v3/projects': [404, {}], '/identity/v3/users': [200, { user: { id } }] },
+    '/identity/v3/projects': [404, {}],
+    '/identity/v3/users': [200, { user: { id } }],
     '/key-manager': [200, { name: 'db', secret_ref: `http://cloud/key-manager/v1/secrets/${id}` }],
     '/orchestration': [200, { stacks: [{ id, stack_name: 'web', stack_user_project_id: 'p' }] }],
   };

@@ -60,25 +60,35 @@ interface Place {
 const compute = 'compute 2.93';
 const places: Readonly<Record<string, Place>> = {
   servers: {
-    ...{ path: '/compute/v2.1/servers/detail', member: 'servers', version: compute },
-    ...{ by: { id: 'uuid', word: 'name~', address: 'ip' }, everywhere: 'all_tenants' },
+    path: '/compute/v2.1/servers/detail',
+    member: 'servers',
+    version: compute,
+    by: { id: 'uuid', word: 'name~', address: 'ip' },
+    everywhere: 'all_tenants',
   },
   volumes: {
-    ...{ path: '/volume/v3/volumes/detail', member: 'volumes', version: 'volume 3.70' },
-    ...{ by: { id: 'id', word: 'name~' }, everywhere: 'all_tenants' },
+    path: '/volume/v3/volumes/detail',
+    member: 'volumes',
+    version: 'volume 3.70',
+    by: { id: 'id', word: 'name~' },
+    everywhere: 'all_tenants',
   },
   images: { path: '/image/v2/images', member: 'images', by: { id: 'id', word: 'name~' } },
   networks: { path: '/network/v2.0/networks', member: 'networks', by: { id: 'id', word: 'name~' } },
   floating_ips: {
-    ...{ path: '/network/v2.0/floatingips', member: 'floatingips' },
+    path: '/network/v2.0/floatingips',
+    member: 'floatingips',
     by: { id: 'id', address: 'floating_ip_address~' },
   },
   stacks: {
-    ...{ path: '/orchestration/v1/{project}/stacks', member: 'stacks' },
-    ...{ by: { id: 'id', word: 'name~' }, everywhere: 'global_tenant' },
+    path: '/orchestration/v1/{project}/stacks',
+    member: 'stacks',
+    by: { id: 'id', word: 'name~' },
+    everywhere: 'global_tenant',
   },
   secrets: {
-    ...{ path: '/key-manager/v1/secrets', member: 'secrets' },
+    path: '/key-manager/v1/secrets',
+    member: 'secrets',
     by: { id: '/', word: 'name~' },
   },
 };
@@ -86,11 +96,13 @@ const places: Readonly<Record<string, Place>> = {
 /** What only those find who may list it. */
 const people: Readonly<Record<string, Place>> = {
   projects: {
-    ...{ path: '/identity/v3/projects', member: 'projects' },
+    path: '/identity/v3/projects',
+    member: 'projects',
     by: { id: '/', word: 'name__icontains' },
   },
   users: {
-    ...{ path: '/identity/v3/users', member: 'users' },
+    path: '/identity/v3/users',
+    member: 'users',
     by: { id: '/', word: 'name__icontains' },
   },
 };

@@ -40,7 +40,9 @@ export function usageRoutes(list: ListUsage): Route<Caller>[] {
           ...(projectId === undefined ? {} : { projectId }),
           ...(kind === undefined ? {} : { kind }),
           ...(marker === null ? {} : { after: placeOf(marker) }),
-          ...{ fromUs: from, toUs: to, limit },
+          fromUs: from,
+          toUs: to,
+          limit,
         });
         const last = spans.length === limit ? spans.at(-1) : undefined;
         return { body: { usage: spans.map(viewOf), marker: last ? markerOf(last) : null } };
@@ -78,7 +80,11 @@ function placeOf(marker: string) {
 
 function viewOf({ kind, resourceId, projectId, facts, labels, fromUs, toUs }: Labelled) {
   return {
-    ...{ kind, resource_id: resourceId, project_id: projectId, facts, labels },
+    kind,
+    resource_id: resourceId,
+    project_id: projectId,
+    facts,
+    labels,
     from: microTime(fromUs),
     to: toUs === undefined ? null : microTime(toUs),
   };

@@ -132,7 +132,9 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       return standingOf(info);
     },
     tokenOf: (delegation) => tokens.lent.tokenOf(delegation),
-    ...{ limitDelegation, memberDelegation, userOfDelegation },
+    limitDelegation,
+    memberDelegation,
+    userOfDelegation,
     s3Secret: (accessKey) => findS3Access(core, contexts, accessKey),
     findOwner: ({ id }) => findProject(core.facts, id),
     projectId: (name) => projectIdOf(core.db, name),

@@ -13,7 +13,10 @@ const nowhere = '00000000-0000-4000-8000-000000000000';
 let remains: Remains;
 let world: World;
 const ids: Record<'secret' | 'shared' | 'community' | 'public', string> = {
-  ...{ secret: '', shared: '', community: '', public: '' },
+  secret: '',
+  shared: '',
+  community: '',
+  public: '',
 };
 
 beforeAll(async () => {
@@ -188,7 +191,10 @@ describe('an image that may be seen', () => {
   it('gives a disk to those alone who may download it, and takes one from those alone who may make an image', async () => {
     const { forVolumes } = world;
     const wanted = {
-      ...{ name: 'of a disk', containerFormat: 'bare', diskFormat: 'raw', protected: false },
+      name: 'of a disk',
+      containerFormat: 'bare',
+      diskFormat: 'raw',
+      protected: false,
       properties: {},
     };
     const made = (token: string, visibility: string) =>

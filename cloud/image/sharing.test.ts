@@ -69,7 +69,10 @@ it('an image of a volume is in the format that was asked for, and boots from the
   disk.write('a disk', 70_000);
   remains.volumes.set('volume', disk);
   const wanted = {
-    ...{ name: 'of a disk', containerFormat: 'bare', visibility: 'private', protected: false },
+    name: 'of a disk',
+    containerFormat: 'bare',
+    visibility: 'private',
+    protected: false,
     properties: {},
   };
   const id = await world.forVolumes.create({ ...wanted, diskFormat: 'qcow2' }, ann);

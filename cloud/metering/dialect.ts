@@ -6,7 +6,8 @@ import { type Explanation, inputProblem, meteringFailures } from './failures.ts'
 export const meteringDialect: Dialect = {
   failures: meteringFailures,
   body: ({ status, title, message, code, facts }) => ({
-    ...{ code: status, title },
+    code: status,
+    title,
     description: code === 'schema-invalid' ? bodyProblem(facts) : descriptionOf(facts, message),
   }),
 };
@@ -18,8 +19,12 @@ function descriptionOf({ cause, reason, detail }: Facts, message: string): unkno
 }
 
 const typeNames: Readonly<Record<string, string>> = {
-  ...{ array: 'a list', object: 'a dictionary', string: 'str', boolean: 'bool' },
-  ...{ integer: 'int', number: 'Real' },
+  array: 'a list',
+  object: 'a dictionary',
+  string: 'str',
+  boolean: 'bool',
+  integer: 'int',
+  number: 'Real',
 };
 
 /** What a schema found, in the words that Gnocchi has for it. */

@@ -66,7 +66,8 @@ describe.each(engines)('the metering service on %s', (engine) => {
       ['io', 'disk.io.*'],
     ])
       await created('admin', '/archive_policy_rule', {
-        ...{ name, metric_pattern },
+        name,
+        metric_pattern,
         archive_policy_name: name === 'io' ? 'cookies' : 'low',
       });
     const of = async (name: string) =>
@@ -107,7 +108,9 @@ describe.each(engines)('the metering service on %s', (engine) => {
     const refused = async (measure: object) =>
       (await cloud.call('member', 'POST', path, [measure])).body;
     expect((await refused({ timestamp: '1915-03-06T14:33:57', value: 1 })).description).toEqual({
-      ...{ cause: 'Invalid input', reason: 'Timestamp must be after Epoch', detail: [] },
+      cause: 'Invalid input',
+      reason: 'Timestamp must be after Epoch',
+      detail: [],
     });
     expect((await refused({ timestamp: '2015-13-06', value: 1 })).code).toBe(400);
     expect((await refused({ timestamp: 'now', value: 'foobar' })).code).toBe(400);
@@ -173,20 +176,31 @@ describe.each(engines)('the metering service on %s', (engine) => {
 
   it('keeps resources with the attributes of their type, and what they were', async () => {
     const instance = {
-      ...{ id: server.toUpperCase(), project_id: projects.one, display_name: 'web', host: 'h1' },
-      ...{ flavor_id: '1', flavor_name: 'tiny', launched_at: '2020-01-01T00:00:00' },
+      id: server.toUpperCase(),
+      project_id: projects.one,
+      display_name: 'web',
+      host: 'h1',
+      flavor_id: '1',
+      flavor_name: 'tiny',
+      launched_at: '2020-01-01T00:00:00',
       metrics: { cpu: { archive_policy_name: 'minutes', unit: 'ns' } },
     };
     const made = await created('member', '/resource/instance', instance);
     expect(made).toMatchObject({
-      ...{ id: server, type: 'instance', display_name: 'web', server_group: null, ended_at: null },
-      ...{ launched_at: '2020-01-01T00:00:00+00:00', original_resource_id: server.toUpperCase() },
+      id: server,
+      type: 'instance',
+      display_name: 'web',
+      server_group: null,
+      ended_at: null,
+      launched_at: '2020-01-01T00:00:00+00:00',
+      original_resource_id: server.toUpperCase(),
       creator: `user-member:${projects.one}`,
     });
     expect((await cloud.call('member', 'POST', '/resource/instance', instance)).status).toBe(409);
     const lacking = await cloud.call('member', 'POST', '/resource/instance', { id: disk });
     expect(lacking.body.description).toMatchObject({
-      ...{ cause: 'Invalid input', detail: ['flavor_id'] },
+      cause: 'Invalid input',
+      detail: ['flavor_id'],
       reason: "required key not provided @ data['flavor_id']",
     });
     const path = `/resource/instance/${server}`;
@@ -202,7 +216,9 @@ describe.each(engines)('the metering service on %s', (engine) => {
   it('finds resources by their attributes, as programs and people ask', async () => {
     for (const [at, id] of ['a', 'b', 'c'].entries())
       await created('member', '/resource/volume', {
-        ...{ id, project_id: projects.one, display_name: `disk ${id}` },
+        id,
+        project_id: projects.one,
+        display_name: `disk ${id}`,
         ...(id === 'c' ? {} : { volume_type: 'fast', instance_id: server }),
         started_at: `201${at}-01-01`,
       });
@@ -278,7 +294,8 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(values(await cloud.get('member', old))).toEqual([5.5, 11]);
     const longer = `${old}&stop=2015-03-06T14:40`;
     expect((await cloud.call('member', 'GET', longer)).body.description).toMatchObject({
-      ...{ cause: "Metrics can't being aggregated", reason: expect.stringContaining('overlap') },
+      cause: "Metrics can't being aggregated",
+      reason: expect.stringContaining('overlap'),
     });
     expect(values(await cloud.get('member', `${longer}&needed_overlap=50`))).toEqual([5.5, 11, 3]);
   });
@@ -290,7 +307,11 @@ describe.each(engines)('the metering service on %s', (engine) => {
       ['s3', 'right'],
     ])
       await created('member', '/resource/instance', {
-        ...{ id, host, display_name: id, flavor_id: '1', flavor_name: 'f' },
+        id,
+        host,
+        display_name: id,
+        flavor_id: '1',
+        flavor_name: 'f',
         metrics: { load: { archive_policy_name: 'minutes' } },
       });
     const measures = [{ timestamp: 1_425_652_440, value: 4 }];

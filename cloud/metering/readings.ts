@@ -133,7 +133,8 @@ export class Readings {
       readonly measures: { readonly aggregated?: readonly (readonly [string, number, number])[] };
     };
     return (measures.aggregated ?? []).map(([time, , value]) => ({
-      ...{ atUs: Date.parse(time) * 1_000, value },
+      atUs: Date.parse(time) * 1_000,
+      value,
     }));
   }
 

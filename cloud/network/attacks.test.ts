@@ -22,8 +22,11 @@ async function fill(token: string, who: string): Promise<void> {
   await make('subnet', 'subnets', 'subnet', { network_id, ip_version: 4, cidr: '10.1.0.0/24' });
   await make('group', 'security-groups', 'security_group', { name: 'web' });
   await make('rule', 'security-group-rules', 'security_group_rule', {
-    ...{ security_group_id: mine('group'), direction: 'ingress', protocol: 'tcp' },
-    ...{ port_range_min: 22, port_range_max: 22 },
+    security_group_id: mine('group'),
+    direction: 'ingress',
+    protocol: 'tcp',
+    port_range_min: 22,
+    port_range_max: 22,
   });
   await make('port', 'ports', 'port', { network_id, security_groups: [mine('group')] });
   await make('child', 'ports', 'port', { network_id });
@@ -40,10 +43,13 @@ async function fill(token: string, who: string): Promise<void> {
   expect(plugged.status).toBe(200);
   await make('floating', 'floatingips', 'floatingip', { floating_network_id: id('external') });
   await make('pool', 'subnetpools', 'subnetpool', {
-    ...{ name: 'pool', prefixes: ['10.64.0.0/16'], default_prefixlen: 24 },
+    name: 'pool',
+    prefixes: ['10.64.0.0/16'],
+    default_prefixlen: 24,
   });
   await make('addresses', 'address-groups', 'address_group', {
-    ...{ name: 'a', addresses: ['192.0.2.0/24'] },
+    name: 'a',
+    addresses: ['192.0.2.0/24'],
   });
   await make('scope', 'address-scopes', 'address_scope', { name: 's', ip_version: 4 });
 }
@@ -72,7 +78,9 @@ beforeAll(async () => {
     shared: true,
   });
   of['cloud subnet'] = await world.make(admin, 'subnets', 'subnet', {
-    ...{ network_id: id('cloud net'), ip_version: 4, cidr: '10.9.0.0/24' },
+    network_id: id('cloud net'),
+    ip_version: 4,
+    cidr: '10.9.0.0/24',
   });
 });
 afterAll(() => world.close());
@@ -91,7 +99,10 @@ const attack = (
   call: Attack['call'],
   by = bob,
 ): Attack => ({
-  ...{ what, answers, call, by },
+  what,
+  answers,
+  call,
+  by,
 });
 
 /** Kinds of which Bob knows an id of Alice's. */
@@ -152,12 +163,16 @@ const references = [
   ),
   attack('a subnet in another’s network', [404], () =>
     post('subnets', 'subnet', {
-      ...{ network_id: id('alice net'), ip_version: 4, cidr: '10.7.0.0/24' },
+      network_id: id('alice net'),
+      ip_version: 4,
+      cidr: '10.7.0.0/24',
     }),
   ),
   attack('a subnet from another’s pool', [404], () =>
     post('subnets', 'subnet', {
-      ...{ network_id: id('bob net'), ip_version: 4, subnetpool_id: id('alice pool') },
+      network_id: id('bob net'),
+      ip_version: 4,
+      subnetpool_id: id('alice pool'),
     }),
   ),
   attack('another’s subnets into one’s pool', [404], () => [
@@ -220,14 +235,20 @@ const references = [
   ),
   attack('a way in through another’s floating IP', [404], () =>
     post(`floatingips/${id('alice floating')}/port_forwardings`, 'port_forwarding', {
-      ...{ protocol: 'tcp', external_port: 22, internal_port: 22 },
-      ...{ internal_port_id: id('bob spare'), internal_ip_address: '10.1.0.5' },
+      protocol: 'tcp',
+      external_port: 22,
+      internal_port: 22,
+      internal_port_id: id('bob spare'),
+      internal_ip_address: '10.1.0.5',
     }),
   ),
   attack('a way through one’s floating IP to another’s port', [404], () =>
     post(`floatingips/${id('bob floating')}/port_forwardings`, 'port_forwarding', {
-      ...{ protocol: 'tcp', external_port: 22, internal_port: 22 },
-      ...{ internal_port_id: id('alice port'), internal_ip_address: '10.1.0.5' },
+      protocol: 'tcp',
+      external_port: 22,
+      internal_port: 22,
+      internal_port_id: id('alice port'),
+      internal_ip_address: '10.1.0.5',
     }),
   ),
   attack('a rule in another’s group', [404], () => ruled({ security_group_id: id('alice group') })),
@@ -306,7 +327,9 @@ const powers = [
   ),
   attack('a subnet in a network that is shared', [403, 404], () =>
     post('subnets', 'subnet', {
-      ...{ network_id: id('cloud net'), ip_version: 4, cidr: '10.8.0.0/24' },
+      network_id: id('cloud net'),
+      ip_version: 4,
+      cidr: '10.8.0.0/24',
     }),
   ),
   attack('a port bound to a host', [403], () =>
@@ -364,14 +387,18 @@ const powers = [
   ),
   attack('another’s network shared with oneself', [404], () =>
     post('rbac-policies', 'rbac_policy', {
-      ...{ object_type: 'network', object_id: id('alice net') },
-      ...{ action: 'access_as_shared', target_tenant: 'bbbb' },
+      object_type: 'network',
+      object_id: id('alice net'),
+      action: 'access_as_shared',
+      target_tenant: 'bbbb',
     }),
   ),
   attack('one’s network forced on all', [403], () =>
     post('rbac-policies', 'rbac_policy', {
-      ...{ object_type: 'network', object_id: id('bob net') },
-      ...{ action: 'access_as_shared', target_tenant: '*' },
+      object_type: 'network',
+      object_id: id('bob net'),
+      action: 'access_as_shared',
+      target_tenant: '*',
     }),
   ),
   attack('a router of one’s choice of place', [403], () =>
@@ -425,8 +452,11 @@ const powers = [
     [403],
     () =>
       post(`floatingips/${id('alice floating')}/port_forwardings`, 'port_forwarding', {
-        ...{ protocol: 'tcp', external_port: 22, internal_port: 22 },
-        ...{ internal_port_id: id('alice port'), internal_ip_address: addressOf('alice port') },
+        protocol: 'tcp',
+        external_port: 22,
+        internal_port: 22,
+        internal_port_id: id('alice port'),
+        internal_ip_address: addressOf('alice port'),
       }),
     carol,
   ),

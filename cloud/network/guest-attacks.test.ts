@@ -54,7 +54,10 @@ const metadata = '169.254.169.254';
 
 type Forge = (self: End, near: End, bobs: End) => string;
 const to = (self: End, near: End) => ({
-  ...{ fromMac: self.mac, toMac: near.mac, from: self.ip, to: near.ip },
+  fromMac: self.mac,
+  toMac: near.mac,
+  from: self.ip,
+  to: near.ip,
 });
 const six = (self: End, from = self.ip6) => ({ fromMac: self.mac, from, ...allNodes });
 const says = (self: End, ip: string, mac = self.mac, operation: 1 | 2 = 2) =>
@@ -197,8 +200,11 @@ async function webGroup(): Promise<string> {
   const group = await cloud.world.make(bob, 'security-groups', 'security_group', { name: 'web' });
   for (const protocol of ['tcp', 'udp'])
     await cloud.world.make(bob, 'security-group-rules', 'security_group_rule', {
-      ...{ security_group_id: group.id, direction: 'ingress', protocol },
-      ...{ port_range_min: 80, port_range_max: 80 },
+      security_group_id: group.id,
+      direction: 'ingress',
+      protocol,
+      port_range_min: 80,
+      port_range_max: 80,
     });
   return String(group.id);
 }
@@ -231,7 +237,8 @@ async function reachOut(): Promise<void> {
   const external = cloud.made['green router']?.external_gateway_info;
   for (const name of ['bob', 'shop']) {
     cloud.made[`${name} floating`] = await world.make(bob, 'floatingips', 'floatingip', {
-      ...{ floating_network_id: external?.network_id, port_id: at(name).port.id },
+      floating_network_id: external?.network_id,
+      port_id: at(name).port.id,
     });
     for (const port of [22, 80]) at(name).guest.serve(port, name);
   }

@@ -28,8 +28,11 @@ beforeAll(async () => {
     (await world.make(alice, 'security-groups', 'security_group', { name: 'web' })).id,
   );
   await world.make(alice, 'security-group-rules', 'security_group_rule', {
-    ...{ security_group_id: group, direction: 'ingress', protocol: 'tcp' },
-    ...{ port_range_min: 80, port_range_max: 80 },
+    security_group_id: group,
+    direction: 'ingress',
+    protocol: 'tcp',
+    port_range_min: 80,
+    port_range_max: 80,
   });
 });
 afterAll(() => cloud?.close(), 60_000);
@@ -46,7 +49,8 @@ const server = async (name: string, at: 0 | 1, values: object = {}): Promise<Plu
 /** The port that keeps an address for others. */
 async function keeper() {
   const port = await cloud.world.make(alice, 'ports', 'port', {
-    ...{ network_id: cloud.id('in'), security_groups: [group] },
+    network_id: cloud.id('in'),
+    security_groups: [group],
   });
   const [fixed] = port.fixed_ips as unknown as { ip_address: string }[];
   return { id: String(port.id), address: fixed?.ip_address ?? '' };
@@ -59,7 +63,8 @@ test('a virtual address leads to whoever has it, from inside and by its floating
   const members = [await server('one', 0, pairs), await server('two', 1, pairs)] as const;
   const client = await server('client', 1);
   const floating = await world.make(alice, 'floatingips', 'floatingip', {
-    ...{ floating_network_id: external, port_id: id },
+    floating_network_id: external,
+    port_id: id,
   });
   for (const [at, { guest }] of members.entries()) guest.serve(80, `member${at}`);
   const inside = `ip netns exec ${client.guest.namespace}`;
@@ -157,7 +162,9 @@ test('options of DHCP reach the guest', async () => {
   };
   const { guest } = await server('booted', 0, {
     extra_dhcp_opts: Object.entries(options).map(([opt_name, opt_value]) => ({
-      ...{ opt_name, opt_value, ip_version: 4 },
+      opt_name,
+      opt_value,
+      ip_version: 4,
     })),
   });
   const lease = await guest.lease();

@@ -316,7 +316,8 @@ except OSError: print("silent", last, flush=True)
     for (const direction of ['egress', 'ingress']) {
       expect(await lost(a.guest, b.port)).toBeLessThan(20);
       const limit = await rule('bandwidth_limit', {
-        ...{ max_kbps: 40, max_burst_kbps: 40 },
+        max_kbps: 40,
+        max_burst_kbps: 40,
         direction,
       });
       await eventually(`${direction} is slow`, async () => (await lost(a.guest, b.port)) > 50);

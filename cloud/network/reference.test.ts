@@ -90,7 +90,10 @@ test('a floating IP is let go by an update of nothing, and held by its forwardin
   const forward = (to: Json, external_port: number, internal_port = 22) =>
     answer(alice, 'POST', `floatingips/${free.id}/port_forwardings`, {
       port_forwarding: {
-        ...{ protocol: 'tcp', external_port, internal_port, internal_port_id: to.id },
+        protocol: 'tcp',
+        external_port,
+        internal_port,
+        internal_port_id: to.id,
         internal_ip_address: to.fixed_ips?.[0]?.ip_address,
       },
     });
@@ -115,7 +118,10 @@ test('ports are forwarded to an IPv4 address, though one of IPv6 comes first', a
   const both = await port(alice, net);
   const { json } = await call(alice, 'POST', `floatingips/${floating.id}/port_forwardings`, {
     port_forwarding: {
-      ...{ protocol: 'tcp', external_port: 2_222, internal_port: 22, internal_port_id: both.id },
+      protocol: 'tcp',
+      external_port: 2_222,
+      internal_port: 22,
+      internal_port_id: both.id,
     },
   });
   expect(both.fixed_ips?.[0]?.ip_address).toMatch(/^2001:db8:/);
@@ -172,7 +178,8 @@ describe('policies', () => {
 test('routers of a flavor that is offered', async () => {
   const profile = await made(admin, 'service_profiles', 'service_profile', { driver: 'ovn' });
   const flavor = await made(admin, 'flavors', 'flavor', {
-    ...{ name: 'plain', service_type: 'L3_ROUTER_NAT' },
+    name: 'plain',
+    service_type: 'L3_ROUTER_NAT',
   });
   const router = { router: { flavor_id: flavor.id } };
   // Nothing says yet how such a router is made.

@@ -38,7 +38,10 @@ test('what is another’s is looked at, and for who would change it is not there
 test('who may make a subnet says what it is for; a rule is changed by either of its names', async () => {
   const net = await world.make(alice, 'networks', 'network', {});
   const subnet = await world.make(alice, 'subnets', 'subnet', {
-    ...{ network_id: net.id, ip_version: 4, cidr: '10.9.0.0/24', service_types: ['compute:'] },
+    network_id: net.id,
+    ip_version: 4,
+    cidr: '10.9.0.0/24',
+    service_types: ['compute:'],
   });
   expect(subnet.service_types).toEqual(['compute:']);
   const policy = await world.make(admin, 'qos/policies', 'policy', { name: 'slow' });

@@ -93,10 +93,13 @@ test.runIf(seconds > 0)(
     });
     const open = { port_security_enabled: false, security_groups: [] };
     const guarded = await world.make(admin, 'security-groups', 'security_group', {
-      ...{ name: 'open', project_id: 'aaaa' },
+      name: 'open',
+      project_id: 'aaaa',
     });
     await world.make(admin, 'security-group-rules', 'security_group_rule', {
-      ...{ security_group_id: guarded.id, direction: 'ingress', project_id: 'aaaa' },
+      security_group_id: guarded.id,
+      direction: 'ingress',
+      project_id: 'aaaa',
     });
     const guard = { security_groups: [guarded.id] };
     const floats = await cloud.server(alice, 'floats', 'in', hosts[0], guard);
@@ -104,12 +107,15 @@ test.runIf(seconds > 0)(
     const behind = await cloud.server(alice, 'behind', 'in', hosts[0], open);
     const address = async (values: object) =>
       await world.make(alice, 'floatingips', 'floatingip', {
-        ...{ floating_network_id: external, ...values },
+        floating_network_id: external,
+        ...values,
       });
     const own = await address({ port_id: floats.port.id });
     const shared = await address({});
     await world.make(alice, `floatingips/${shared.id}/port_forwardings`, 'port_forwarding', {
-      ...{ protocol: 'tcp', external_port: 2_222, internal_port: 80 },
+      protocol: 'tcp',
+      external_port: 2_222,
+      internal_port: 80,
       internal_port_id: forwarded.port.id,
       internal_ip_address: addressOf(forwarded.port),
     });

@@ -180,7 +180,9 @@ export class Executor {
     const holders = Map.groupBy(this.running.values(), poolOf);
     return [...Map.groupBy(due, poolOf)].flatMap(([pool, groups]) =>
       planStarts({
-        ...{ placesMax: limitsOf(settings, pool).placesMax, due: groups, servedAt },
+        placesMax: limitsOf(settings, pool).placesMax,
+        due: groups,
+        servedAt,
         holders: (holders.get(pool) ?? []).map((one) => ({ ...one, isParked: one.awaited > 0 })),
       }),
     );

@@ -26,10 +26,13 @@ let effects: string[];
 
 const workflow = (name: string, more: Partial<WorkflowDeclaration<typeof input>> = {}) =>
   declareWorkflow({
-    ...{ name, input },
+    name,
+    input,
     steps: [
       {
-        ...{ name: 'work', timeoutMs: 5_000, retriesMax: 0 },
+        name: 'work',
+        timeoutMs: 5_000,
+        retriesMax: 0,
         run: async (step) => {
           effects.push(`run ${name}`);
           if (step.input.fails) throw new Failure('invalid', 'broken', 'It fails');
@@ -59,8 +62,12 @@ describe.each(engines)('after a restore on %s', (engine) => {
     operations = createOperations({
       state: await database.open([operationMigrations]),
       settings: { ...defaultsOf(operationSettings), pollMs: 20, retryMsMax: 20 },
-      ...{ owner: 'one', needsCheck: true, clock: systemClock, random: systemRandom },
-      ...{ log: silentLogger, metrics: createMetrics() },
+      owner: 'one',
+      needsCheck: true,
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
+      metrics: createMetrics(),
     });
     operations.add([
       workflow('make'),

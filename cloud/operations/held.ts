@@ -33,8 +33,14 @@ export async function dropHeld(parts: Dropping, row: OperationRow): Promise<Oper
   const ended = await tx
     .updateTable('operation')
     .set({
-      ...{ state: 'cancelled', cancel_asked: 1, held: holds.none, error: null },
-      ...{ owner: null, lease_until_us: 0, ended_at_us: nowUs, updated_at_us: nowUs },
+      state: 'cancelled',
+      cancel_asked: 1,
+      held: holds.none,
+      error: null,
+      owner: null,
+      lease_until_us: 0,
+      ended_at_us: nowUs,
+      updated_at_us: nowUs,
       step: Math.max(0, Math.min(row.step, row.step_count - 1)),
     })
     .where('id', '=', row.id)

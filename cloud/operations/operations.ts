@@ -116,7 +116,9 @@ class OperationRoom implements Operations {
     const log = options.log.child({ room: 'operations' });
     this.backlog = new Backlog({ store: this.store, workflows: this.workflows, settings, clock });
     this.restore = new RestoreState({
-      ...{ store: this.store, workflows: this.workflows, clock },
+      store: this.store,
+      workflows: this.workflows,
+      clock,
       needsCheck: options.needsCheck === true,
       wake: () => this.wake(),
     });

@@ -58,8 +58,11 @@ export function planStarts({ placesMax, holders, due, servedAt }: PoolState): Co
   const present = Map.groupBy(holders, keyOf);
   const candidates = due.map(
     (group): Candidate => ({
-      ...{ projectId: group.projectId, workflow: group.workflow, wanted: group.count },
-      ...{ granted: 0, present: present.get(keyOf(group))?.length ?? 0 },
+      projectId: group.projectId,
+      workflow: group.workflow,
+      wanted: group.count,
+      granted: 0,
+      present: present.get(keyOf(group))?.length ?? 0,
     }),
   );
   const servedOf = ({ projectId }: Group) => servedAt.get(projectId) ?? 0;

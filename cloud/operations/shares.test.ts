@@ -54,10 +54,14 @@ describe.each(engines)('shares of operations on %s', (engine) => {
 
   const workflow = (name: string, pool: PoolName, run: (signal: AbortSignal) => Promise<unknown>) =>
     declareWorkflow({
-      ...{ name, pool, input: Type.Object({}) },
+      name,
+      pool,
+      input: Type.Object({}),
       steps: [
         {
-          ...{ name: 'only', timeoutMs: 20_000, retriesMax: 0 },
+          name: 'only',
+          timeoutMs: 20_000,
+          retriesMax: 0,
           run: async ({ signal }) => void (await run(signal)),
         },
       ],

@@ -21,7 +21,9 @@ test.each([
   const workflows = [declareWorkflow({ name: 'copy', input: Type.Object({}), steps, ...more })];
   const database = new TestDatabase('sqlite');
   const room = await openSample(database.folder, {
-    ...{ workflows, log, state: await database.open([operationMigrations]) },
+    workflows,
+    log,
+    state: await database.open([operationMigrations]),
   });
   try {
     const { id } = await room.operations.start({ workflow: 'copy', input: {} });

@@ -15,7 +15,11 @@ test('what a project has becomes a template, and a stack adopts it', async () =>
   const make = async (service: 'network' | 'volume' | 'compute', path: string, thing: object) => {
     const [entity = ''] = Object.keys(thing);
     const { body } = await cloud.services.call({
-      ...{ token: '', service, method: 'POST', path, body: thing },
+      token: '',
+      service,
+      method: 'POST',
+      path,
+      body: thing,
       headers: { 'idempotency-key': `by hand ${++count}` },
     });
     return (body as Record<string, { id: string }>)[entity]?.id ?? '';
@@ -34,8 +38,11 @@ test('what a project has becomes a template, and a stack adopts it', async () =>
   const disk = await make('volume', '/volumes', { volume: { name: 'disk', size: 2 } });
   await make('compute', '/servers', {
     server: {
-      ...{ name: 'web', flavor: { original_name: 'small' }, image: { id: 'blank' } },
-      ...{ key_name: 'mine', networks: [{ port }] },
+      name: 'web',
+      flavor: { original_name: 'small' },
+      image: { id: 'blank' },
+      key_name: 'mine',
+      networks: [{ port }],
     },
   });
 
@@ -53,12 +60,17 @@ test('what a project has becomes a template, and a stack adopts it', async () =>
     mine: is('Nova::KeyPair', { name: 'mine' }),
     disk: is('Cinder::Volume', { name: 'disk', size: 2 }),
     web: is('Nova::Server', {
-      ...{ name: 'web', flavor: 'small', image: 'blank', key_name: get('mine') },
+      name: 'web',
+      flavor: 'small',
+      image: 'blank',
+      key_name: get('mine'),
       networks: [{ port: get('port') }],
     }),
   });
   expect(written.resources.disk).toEqual({
-    ...{ name: 'disk', type: 'OS::Cinder::Volume', resource_id: disk },
+    name: 'disk',
+    type: 'OS::Cinder::Volume',
+    resource_id: disk,
   });
 
   const before = cloud.services.changes.length;
@@ -105,7 +117,11 @@ test('a check finds what others have changed, and an update changes it back', as
   let asked = 0;
   const byHand = (method: 'POST' | 'PUT' | 'DELETE', place: string, body?: object) =>
     cloud.services.call({
-      ...{ token: '', service: 'network', method, path: place, body },
+      token: '',
+      service: 'network',
+      method,
+      path: place,
+      body,
       headers: { 'idempotency-key': `by hand ${++asked}` },
     });
   const rule = {

@@ -131,12 +131,14 @@ export class StackCore {
   readonly log: Logger;
   /** A revision never changes, and a stack under way is looked at again and again. By stack and revision. */
   readonly defined = new LRUCache<string, Defined>({
-    ...{ max: 1_000, maxSize: 16 * 2 ** 20 },
+    max: 1_000,
+    maxSize: 16 * 2 ** 20,
     sizeCalculation: ({ size }) => size,
   });
   /** The hidden parameters of revisions, by the same key. */
   readonly hidden = new LRUCache<string, Hidden>({
-    ...{ max: 5_000, maxSize: 8 * 2 ** 20 },
+    max: 5_000,
+    maxSize: 8 * 2 ** 20,
     sizeCalculation: (hidden) => JSON.stringify(hidden).length,
   });
   /** Stacks within resources are looked at as any other: the two would need each other to load. */

@@ -39,7 +39,11 @@ const secret = (payload: string) => of('Barbican::Secret', { payload });
 const nested = (resources: Json) => of('Heat::Stack', { template: JSON.stringify(hot(resources)) });
 const scaling = (size: number, resource: Json, more: Json = {}) =>
   of('Heat::AutoScalingGroup', {
-    ...{ min_size: 0, max_size: 5, desired_capacity: size, resource, ...more },
+    min_size: 0,
+    max_size: 5,
+    desired_capacity: size,
+    resource,
+    ...more,
   });
 
 const mixed = (version: string): Json => ({
@@ -47,7 +51,8 @@ const mixed = (version: string): Json => ({
   word: of('Heat::RandomString', { salt: version }),
   outer: nested({ inner: nested({ key: secret(version) }) }),
   group: of('Heat::ResourceGroup', {
-    ...{ count: 2, resource_def: volume(version) },
+    count: 2,
+    resource_def: volume(version),
     removal_policies: version === 'a' ? [] : [{ resource_list: ['0'] }],
   }),
   auto: scaling(2, secret(version), { rolling_updates: { min_in_service: 2 } }),
@@ -183,7 +188,8 @@ test.concurrent('scaling in retires the member', async ({ expect }) => {
   await stack.create({
     auto: scaling(2, volume('a')),
     down: of('Heat::ScalingPolicy', {
-      ...{ auto_scaling_group_id: get('auto'), adjustment_type: 'change_in_capacity' },
+      auto_scaling_group_id: get('auto'),
+      adjustment_type: 'change_in_capacity',
       scaling_adjustment: -1,
     }),
   });

@@ -38,7 +38,8 @@ const scaling = (name = 'web'): Json => ({
   net: net(name),
   group: of('Heat::AutoScalingGroup', { min_size: 0, max_size: 9, resource: net('member') }),
   grow: of('Heat::ScalingPolicy', {
-    ...{ adjustment_type: 'change_in_capacity', scaling_adjustment: 1 },
+    adjustment_type: 'change_in_capacity',
+    scaling_adjustment: 1,
     auto_scaling_group_id: get('group'),
   }),
 });

@@ -91,7 +91,8 @@ const inner = (parameters: Json = {}) => ({
 const scaling: Json = {
   pool: of('Heat::AutoScalingGroup', { min_size: 0, max_size: 9, resource: of('Heat::None') }),
   grow: of('Heat::ScalingPolicy', {
-    ...{ adjustment_type: 'change_in_capacity', scaling_adjustment: 1 },
+    adjustment_type: 'change_in_capacity',
+    scaling_adjustment: 1,
     auto_scaling_group_id: get('pool'),
   }),
 };
@@ -108,7 +109,8 @@ describe('what a stack generates', () => {
     };
     const { stack, path, name } = await created(
       {
-        ...{ ...scaling, ...copiesOf(generated) },
+        ...scaling,
+        ...copiesOf(generated),
         handle: of('Heat::WaitConditionHandle'),
         cfn: { type: 'AWS::CloudFormation::WaitConditionHandle' },
         password: of('Heat::RandomString'),
@@ -160,8 +162,11 @@ describe('a hidden parameter', () => {
   const secrets = ['by-request', 'by-environment', 'by-default', 'of-nested', 'in-json'];
   const sections = {
     parameters: {
-      ...{ one: hidden(), two: hidden(), three: hidden({ default: 'by-default' }) },
-      ...{ four: hidden({ type: 'json' }), open: { type: 'string' } },
+      one: hidden(),
+      two: hidden(),
+      three: hidden({ default: 'by-default' }),
+      four: hidden({ type: 'json' }),
+      open: { type: 'string' },
     },
     ...outputsOf({ one: parameter('one') }),
   };

@@ -30,8 +30,13 @@ beforeAll(async () => {
   });
   await room.operations.open();
   server = await startApiServer({
-    ...{ services: { '': room.service }, host: '127.0.0.1', port: 0, metrics: createMetrics() },
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger },
+    services: { '': room.service },
+    host: '127.0.0.1',
+    port: 0,
+    metrics: createMetrics(),
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
   });
 });
 afterAll(async () => {

@@ -46,7 +46,9 @@ describe('a stack', () => {
     expect([made.status, made.body.stack.links[0].href]).toEqual([201, made.location]);
     const stack = await cloud.settled('web');
     expect(stack).toMatchObject({
-      ...{ stack_status: 'CREATE_COMPLETE', description: 'a web server', disable_rollback: true },
+      stack_status: 'CREATE_COMPLETE',
+      description: 'a web server',
+      disable_rollback: true,
       parameters: { secret: '******', flavor: 'small', 'OS::stack_name': 'web' },
     });
     const [password, name] = stack.outputs;
@@ -211,7 +213,11 @@ describe('a stack', () => {
       ).physical_resource_id;
     const [port, former] = [`/v2.0/ports/${await physical('port')}`, await physical('sub')];
     await cloud.services.call({
-      ...{ token: '', service: 'network', method: 'PUT', path: port, headers: {} },
+      token: '',
+      service: 'network',
+      method: 'PUT',
+      path: port,
+      headers: {},
       body: { port: { fixed_ips: [{ subnet_id: former, ip_address: '10.0.0.5' }] } },
     });
     await cloud.call('member', 'PUT', await own('moves'), { template: template('10.1.0.0/24') });
@@ -447,7 +453,8 @@ outputs:
     const { net: _, ...others } = data.resources;
     const adopt = (from: object) =>
       cloud.call('member', 'POST', '/stacks', {
-        ...{ stack_name: 'found', adopt_stack_data: JSON.stringify(from) },
+        stack_name: 'found',
+        adopt_stack_data: JSON.stringify(from),
       });
     expect((await adopt({ ...data, resources: others })).body.error.message).toBe(
       'resources.net: Resource ID was not provided.',
@@ -512,7 +519,8 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
     const changes = cloud.services.changes.length;
     const data = (await cloud.call('member', 'DELETE', `${path}/abandon`)).body;
     const adopted = await cloud.call('member', 'POST', '/stacks', {
-      ...{ stack_name: 'nested', adopt_stack_data: JSON.stringify(data) },
+      stack_name: 'nested',
+      adopt_stack_data: JSON.stringify(data),
     });
     expect(adopted.status).toBe(201);
     const found = await cloud.settled('nested');
@@ -541,11 +549,14 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
       (all as { resource_name: string }[]).map((one) => one.resource_name),
     ]);
     expect(Object.fromEntries(names)).toEqual({
-      ...{ unchanged: ['net', 'port'], updated: ['server'], replaced: ['subnet'] },
-      ...{ added: [], deleted: ['password'] },
+      unchanged: ['net', 'port'],
+      updated: ['server'],
+      replaced: ['subnet'],
+      added: [],
+      deleted: ['password'],
     });
     expect(body.resource_changes.replaced[0]).toMatchObject({
-      ...{ reason: null },
+      reason: null,
       property_changes: [
         { property: 'cidr', before: '10.0.0.0/24', after: '10.1.0.0/24', replaces: true },
       ],
@@ -634,7 +645,8 @@ describe('the API', () => {
       files: { 'inner.yaml': sized(10) },
     });
     expect(nested.body.NestedParameters.within.Parameters.size).toMatchObject({
-      ...{ Default: 10, Value: 5 },
+      Default: 10,
+      Value: 5,
     });
     const path = '/template_versions/heat_template_version.2015-04-30/functions';
     const functions = (await cloud.call('member', 'GET', path)).body.template_functions;

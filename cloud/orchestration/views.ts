@@ -39,13 +39,20 @@ const tagsOf = ({ tags_json: tags }: StackRow): string[] | null => {
 };
 
 export const stackSummary = (request: Base, stack: StackRow, withProject = false) => ({
-  ...{ id: stack.id, links: [linkTo(request, stackPath(stack))] },
+  id: stack.id,
+  links: [linkTo(request, stackPath(stack))],
   ...(withProject ? { project: stack.project_id } : {}),
-  ...{ stack_name: stack.name, description: '' },
-  ...{ stack_status: `${stack.action}_${statusOf(stack)}`, stack_status_reason: reasonOf(stack) },
-  ...{ creation_time: timeOf(stack.created_at_us), updated_time: timeOrNull(stack.updated_at_us) },
-  ...{ deletion_time: timeOrNull(stack.deleted_at_us), stack_owner: stack.user_name },
-  ...{ parent: stack.parent_id, stack_user_project_id: stack.project_id, tags: tagsOf(stack) },
+  stack_name: stack.name,
+  description: '',
+  stack_status: `${stack.action}_${statusOf(stack)}`,
+  stack_status_reason: reasonOf(stack),
+  creation_time: timeOf(stack.created_at_us),
+  updated_time: timeOrNull(stack.updated_at_us),
+  deletion_time: timeOrNull(stack.deleted_at_us),
+  stack_owner: stack.user_name,
+  parent: stack.parent_id,
+  stack_user_project_id: stack.project_id,
+  tags: tagsOf(stack),
 });
 
 export const stackDetail = (
@@ -60,9 +67,12 @@ export const stackDetail = (
   const hidden = new Set(['OS::region']);
   return {
     ...stackSummary(request, stack),
-    ...{ description: template.description, template_description: template.description },
+    description: template.description,
+    template_description: template.description,
     parameters: Object.fromEntries(shown.filter(([name = '']) => !hidden.has(name))),
-    ...{ capabilities: [], notification_topics: [], disable_rollback: stack.rollback === 0 },
+    capabilities: [],
+    notification_topics: [],
+    disable_rollback: stack.rollback === 0,
     timeout_mins: stack.timeout_mins === null ? null : Number(stack.timeout_mins),
   };
 };
@@ -134,17 +144,14 @@ const resourceFields = (
   { action, status }: { readonly action: string; readonly status: string },
   parts: ResourceParts,
 ) => ({
-  ...{
-    resource_name: row.name,
-    logical_resource_id: row.name,
-    physical_resource_id: row.physical_id ?? '',
-  },
-  ...{
-    resource_type: row.type,
-    resource_status: `${action}_${status}`,
-    resource_status_reason: row.reason,
-  },
-  ...{ creation_time: timeOf(row.created_at_us), updated_time: timeOf(row.updated_at_us) },
+  resource_name: row.name,
+  logical_resource_id: row.name,
+  physical_resource_id: row.physical_id ?? '',
+  resource_type: row.type,
+  resource_status: `${action}_${status}`,
+  resource_status_reason: row.reason,
+  creation_time: timeOf(row.created_at_us),
+  updated_time: timeOf(row.updated_at_us),
   required_by: parts.requiredBy,
   links: [
     linkTo(request, resourcePath(stack, row.name)),
@@ -163,12 +170,11 @@ export const eventView = (
   detail?: Value,
 ) => ({
   id: event.id,
-  ...{
-    event_time: timeOf(event.at_us),
-    resource_name: event.resource_name,
-    logical_resource_id: event.resource_name,
-  },
-  ...{ resource_status: `${event.action}_${event.status}`, resource_status_reason: event.reason },
+  event_time: timeOf(event.at_us),
+  resource_name: event.resource_name,
+  logical_resource_id: event.resource_name,
+  resource_status: `${event.action}_${event.status}`,
+  resource_status_reason: event.reason,
   physical_resource_id: event.physical_id,
   links: [
     linkTo(request, `${resourcePath(stack, event.resource_name)}/events/${event.id}`),

@@ -21,12 +21,18 @@ it('is filled whole, wherever that was broken off', async () => {
     return {
       open: async (reached) => {
         const cloud = await startServiceCloud({
-          ...{ database, reached, migrations: [secretMigrations] },
+          database,
+          reached,
+          migrations: [secretMigrations],
           start: async (parts) => {
             const settings = defaultsOf(secretSettings);
             const authenticate = async () => undefined;
             const { service } = await createSecrets({
-              ...{ ...parts, keyCopies: memoryCopies(), masterKeys, settings, authenticate },
+              ...parts,
+              keyCopies: memoryCopies(),
+              masterKeys,
+              settings,
+              authenticate,
             });
             return { services: { '': service } };
           },
@@ -40,10 +46,16 @@ it('is filled whole, wherever that was broken off', async () => {
           await roomOf<SecretTables>(untyped)
             .insertInto('secret_order')
             .values({
-              ...{ id, project_id: 'p', creator_id: 'u', type: 'asymmetric' },
+              id,
+              project_id: 'p',
+              creator_id: 'u',
+              type: 'asymmetric',
               meta_json: JSON.stringify({ algorithm: 'rsa', bit_length: 1024 }),
-              ...{ secret_id: null, container_id: null, failure: null },
-              ...{ created_at_us: now, updated_at_us: now },
+              secret_id: null,
+              container_id: null,
+              failure: null,
+              created_at_us: now,
+              updated_at_us: now,
             })
             .execute();
           const order = { workflow: 'secret.order', input: { orderId: id } };

@@ -91,7 +91,10 @@ async function openEngine(options: StateOptions): Promise<Engine> {
   // Only those who use it load its client.
   const { postgresEngine, probe } = await import('./postgres/engine.ts');
   const engine = postgresEngine({
-    ...{ settings, clock, random: options.random ?? systemRandom, log },
+    settings,
+    clock,
+    random: options.random ?? systemRandom,
+    log,
     strict: options.strict === true,
   });
   try {

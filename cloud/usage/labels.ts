@@ -17,7 +17,11 @@ export async function labelUsage(
   labels: Labels,
 ): Promise<void> {
   const rows = Object.entries(labels).map(([name, value]) => ({
-    ...{ kind, resource_id: id, project_id: projectId, name, value },
+    kind,
+    resource_id: id,
+    project_id: projectId,
+    name,
+    value,
   }));
   if (rows.length === 0) return;
   await roomOf<UsageTables>(transaction)
@@ -89,6 +93,7 @@ export async function withLabels(
     }
   }
   return spans.map((span) => ({
-    ...{ ...span, labels: found.get(`${span.kind} ${span.resourceId}`) ?? {} },
+    ...span,
+    labels: found.get(`${span.kind} ${span.resourceId}`) ?? {},
   }));
 }

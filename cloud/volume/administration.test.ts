@@ -566,8 +566,16 @@ describe('an image', () => {
   it('takes the place of what is in a volume whose server stands still', async () => {
     const id = '11111111-2222-3333-4444-666666666666';
     const image = {
-      ...{ id, name: 'anew', virtualBytes: 2 ** 20, minDiskGib: 0, minRamMib: 0, sizeBytes: 50 },
-      ...{ checksum: 'c', containerFormat: 'bare', diskFormat: 'raw', properties: {} },
+      id,
+      name: 'anew',
+      virtualBytes: 2 ** 20,
+      minDiskGib: 0,
+      minRamMib: 0,
+      sizeBytes: 50,
+      checksum: 'c',
+      containerFormat: 'bare',
+      diskFormat: 'raw',
+      properties: {},
     };
     const [sealed, root] = [await makeVolume(), await makeVolume()];
     cloud.imageVolumes.set(id, sealed.id);
@@ -575,7 +583,9 @@ describe('an image', () => {
     const attachmentId = '11111111-2222-3333-4444-777777777777';
     const connector = { host: 'one', mountpoint: '/dev/vda' };
     await forServers.reserve({
-      ...{ attachmentId, volumeId: root.id, projectId: projects.one },
+      attachmentId,
+      volumeId: root.id,
+      projectId: projects.one,
       serverId: id,
     });
     await forServers.connect(attachmentId, connector);

@@ -121,7 +121,8 @@ function ordered<O>(
   return result.where(
     rowsBehind(
       keys.map(({ column, descending }) => ({
-        ...{ key: value(column), descending },
+        key: value(column),
+        descending,
         at: Reflect.get(after, column) ?? zeroOf(column),
       })),
     ),

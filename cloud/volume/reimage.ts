@@ -46,7 +46,9 @@ export async function refuseReimage(
 }
 
 export const reimageInput = (volumeId: string, image: ImageSource) => ({
-  ...{ volumeId, imageId: image.id, imageMetadata: imageMetadata(image) },
+  volumeId,
+  imageId: image.id,
+  imageMetadata: imageMetadata(image),
 });
 
 export interface ReimageOptions {

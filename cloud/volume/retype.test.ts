@@ -90,8 +90,10 @@ it.each([
           const kept = [...remains.engine.kept.values()].map(({ id, keyId }) => ({ id, keyId }));
           const [keyId, ...more] = remains.keys;
           expect({ diedAt, state, kept, more }).toEqual({
-            ...{ diedAt, state: 'succeeded' },
-            ...{ kept: [{ id: volume, keyId }], more: [] },
+            diedAt,
+            state: 'succeeded',
+            kept: [{ id: volume, keyId }],
+            more: [],
           });
           expect(keysBefore).not.toContain(keyId);
         },

@@ -58,7 +58,11 @@ export class BlobReader {
   ): Promise<HedgedOutcome<T>> {
     const send = (replica: Replica) => replica.call('blob', 0, run);
     return askHedged<T>({
-      ...{ wheel: this.core.wheel, kind: 'blob', candidates, needed: 1, send },
+      wheel: this.core.wheel,
+      kind: 'blob',
+      candidates,
+      needed: 1,
+      send,
       ...(late === undefined ? {} : { late }),
     });
   }

@@ -57,7 +57,11 @@ export class ReplicatedTables implements Tables {
     this.locks = new RowLocks(core.settings.updatesWaitingMax);
     const { register, reader, writer, locks } = this;
     this.passages = new Passages({
-      ...{ core, register, reader, writer, locks },
+      core,
+      register,
+      reader,
+      writer,
+      locks,
       change: (key, change, options) => this.change(key, change, options),
     });
   }

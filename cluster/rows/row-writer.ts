@@ -122,7 +122,8 @@ export function allowed(value: RowValue | undefined, allow: WriteOptions['allow'
 export function plainFailure(error: unknown, { table }: RowKey): unknown {
   if (!isFailure(error, 'conflict') || error.code === 'row-moved') return error;
   return new Failure('unreachable', 'no-quorum', 'This write may have taken effect or not', {
-    ...{ facts: { what: 'write', table }, cause: error },
+    facts: { what: 'write', table },
+    cause: error,
   });
 }
 

@@ -38,7 +38,10 @@ class Follower {
       }
     };
     const moving: Tables = {
-      ...{ list: tables.list, totals: tables.totals, carry: tables.carry, putAt: tables.putAt },
+      list: tables.list,
+      totals: tables.totals,
+      carry: tables.carry,
+      putAt: tables.putAt,
       get: (_, want) => at((here) => tables.get(here, want)),
       lookUp: (_, want) => at((here) => tables.lookUp(here, want)),
       put: (_, value, options) => at((here) => tables.put(here, value, options)),
@@ -120,7 +123,9 @@ test('what stand-ins took before a row moved, and give back after, still counts'
   const world = new World({ replicas: 3, devices: 3 });
   const cluster = world.cluster();
   const rowOf = (text: string) => ({
-    ...{ meta: Buffer.from(text), bytes: 0, body: Buffer.alloc(0) },
+    meta: Buffer.from(text),
+    bytes: 0,
+    body: Buffer.alloc(0),
   });
   const textAt = async (partition: string) =>
     (await cluster.tables.get({ ...ref, partition }))?.meta.toString();

@@ -2,8 +2,11 @@ import { expect, test } from 'vitest';
 import { Budget } from './budget.ts';
 
 const limits = {
-  ...{ subject: 'The work', remedy: 'Ask for less.' },
-  ...{ valuesMax: Number.POSITIVE_INFINITY, bytesMax: 1_000, processorMsMax: 5 },
+  subject: 'The work',
+  remedy: 'Ask for less.',
+  valuesMax: Number.POSITIVE_INFINITY,
+  bytesMax: 1_000,
+  processorMsMax: 5,
 };
 
 test('bytes that were released can be charged again', () => {

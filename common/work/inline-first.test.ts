@@ -5,7 +5,9 @@ import { type RepeatableTask, runInlineFirst } from './inline-first.ts';
 import { inProcessPool, type TaskPool } from './task.ts';
 
 const task: RepeatableTask<readonly string[], number, Source> = {
-  ...{ module: new URL('../testing/sample-tasks.ts', import.meta.url), name: 'sum', run: sum },
+  module: new URL('../testing/sample-tasks.ts', import.meta.url),
+  name: 'sum',
+  run: sum,
   inlineMax: { values: 2, bytes: 1_000 },
 };
 
@@ -18,8 +20,11 @@ test('only a task that passes its allowance goes to the pool, and each is charge
     },
   };
   const budget = new Budget({
-    ...{ subject: 'The sum', remedy: 'Add fewer.' },
-    ...{ valuesMax: 5, bytesMax: 1_000, processorMsMax: 60_000 },
+    subject: 'The sum',
+    remedy: 'Add fewer.',
+    valuesMax: 5,
+    bytesMax: 1_000,
+    processorMsMax: 60_000,
   });
   const host: Source = { read: async (key) => key.length };
   const run = (...keys: string[]) =>

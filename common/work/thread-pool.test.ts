@@ -19,8 +19,12 @@ const mebibyte = 2 ** 20;
 const asked = (limits: Partial<BudgetLimits> = {}, project = 'a') => ({
   project,
   budget: new Budget({
-    ...{ subject: 'The sum', remedy: 'Add fewer.' },
-    ...{ valuesMax: 5, bytesMax: 1_000, processorMsMax: 60_000, ...limits },
+    subject: 'The sum',
+    remedy: 'Add fewer.',
+    valuesMax: 5,
+    bytesMax: 1_000,
+    processorMsMax: 60_000,
+    ...limits,
   }),
 });
 const host: Source = { read: async (key) => key.length };
@@ -35,7 +39,9 @@ describe.each([
     expect(await tasks.run(sum, ['a', 'bb', 'ccc'], options)).toBe(6);
     expect(options.budget.used).toMatchObject({ values: 3, bytes: 24 });
     await expect(tasks.run(sum, ['a', 'b', 'c'], options)).rejects.toMatchObject({
-      ...{ kind: 'invalid', code: 'limit-exceeded', facts: { limit: 'values', max: 5 } },
+      kind: 'invalid',
+      code: 'limit-exceeded',
+      facts: { limit: 'values', max: 5 },
       message: 'The sum exceeds the limit of 5 values. Add fewer.',
     });
   });

@@ -109,8 +109,13 @@ export class ThreadPool implements TaskPool {
     const { port1, port2: port } = new MessageChannel();
     const release = this.attend(running, port1, functions, signal);
     const assignment: Assignment = {
-      ...{ module: task.module.href, name: task.name, input, port },
-      ...{ limits: budget.limits, used: budget.used, hostNames: Object.keys(functions) },
+      module: task.module.href,
+      name: task.name,
+      input,
+      port,
+      limits: budget.limits,
+      used: budget.used,
+      hostNames: Object.keys(functions),
     };
     let isReusable = false;
     try {
@@ -135,8 +140,12 @@ export class ThreadPool implements TaskPool {
     const lane: Lane = new Piscina({
       filename: fileURLToPath(new URL('./task-thread.ts', import.meta.url)),
       name: 'runTask',
-      ...{ minThreads: 0, maxThreads: 1, idleTimeout: this.limits.idleMs },
-      ...{ execArgv: [], atomics: 'disabled', recordTiming: false },
+      minThreads: 0,
+      maxThreads: 1,
+      idleTimeout: this.limits.idleMs,
+      execArgv: [],
+      atomics: 'disabled',
+      recordTiming: false,
       resourceLimits: {
         // One allocation far past this limit would end the whole process, so it lies above ours.
         maxOldGenerationSizeMb: (3 * this.limits.taskBytesMax) / mebibyte,

@@ -46,9 +46,17 @@ async function record(
   await core.db
     .insertInto('compute_action')
     .values({
-      ...{ id, server_id: serverId, request_id: `req-${id}`, action: 'extend_volume' },
-      ...{ project_id: server.project_id, user_id: server.user_id, host: server.host },
-      ...{ message, detail: null, started_at_us: startedUs, ended_at_us: core.clock.nowUs() },
+      id,
+      server_id: serverId,
+      request_id: `req-${id}`,
+      action: 'extend_volume',
+      project_id: server.project_id,
+      user_id: server.user_id,
+      host: server.host,
+      message,
+      detail: null,
+      started_at_us: startedUs,
+      ended_at_us: core.clock.nowUs(),
     })
     .execute();
 }

@@ -93,9 +93,20 @@ export async function attachedSince(
             `Server ${server.id} has no free device name`,
           );
         const disk: DiskRow = {
-          ...{ id, volume_id, size_gib, device, server_id: server.id, kind: 'volume' },
-          ...{ boot_index: null, source_id: null, image_id: null, tag: null, ...unswapped },
-          ...{ delete_on_termination: 0, connected: 0, created_at_us: core.clock.nowUs() },
+          id,
+          volume_id,
+          size_gib,
+          device,
+          server_id: server.id,
+          kind: 'volume',
+          boot_index: null,
+          source_id: null,
+          image_id: null,
+          tag: null,
+          ...unswapped,
+          delete_on_termination: 0,
+          connected: 0,
+          created_at_us: core.clock.nowUs(),
         };
         await transaction.insertInto('compute_disk').values(disk).execute();
       }).then(() => 'the volume is listed on the server again'),

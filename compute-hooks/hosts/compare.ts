@@ -118,7 +118,9 @@ async function* compareServer(
     };
     yield {
       ...about(what),
-      ...{ kind: isGone ? 'missing' : 'changed', atRisk: wasInBin && !isGone, delete: remove },
+      kind: isGone ? 'missing' : 'changed',
+      atRisk: wasInBin && !isGone,
+      delete: remove,
       repair: isBroken(server)
         ? undefined
         : () => amend(core, server, failed).then(() => 'its status is now ERROR'),
@@ -128,7 +130,9 @@ async function* compareServer(
   if (wasInBin && lostDisks.length < Math.max(disks.length, 1))
     yield {
       ...about('was in the bin at the time of the backup, and may have been restored since'),
-      ...{ kind: 'pending', atRisk: true, delete: remove },
+      kind: 'pending',
+      atRisk: true,
+      delete: remove,
       adopt: () => leaveBin(core, server, guest ?? guests[0]),
     };
   else if (
@@ -140,7 +144,8 @@ async function* compareServer(
       ...about(
         `runs on host ${guest.host}, but the database has it ${server.power} on ${server.host ?? 'no host'}`,
       ),
-      ...{ kind: 'changed', atRisk: guest.host !== server.host },
+      kind: 'changed',
+      atRisk: guest.host !== server.host,
       repair: () =>
         follow(core, server, guest).then(() => `it is now ${guest.power} on host ${guest.host}`),
     };
@@ -230,7 +235,10 @@ async function deleteServer(
 
 function unknownGuest(core: ComputeCore, { id, host, power }: Guest): Difference {
   return {
-    ...{ resource: 'guest', id, kind: 'unknown', atRisk: true },
+    resource: 'guest',
+    id,
+    kind: 'unknown',
+    atRisk: true,
     detail: `is ${power} on host ${host}, where the database has no such server`,
     delete: async () => {
       await core.host(host).hypervisor.remove(id);

@@ -68,8 +68,13 @@ export async function* measuredServers(core: ComputeCore): AsyncIterable<Measure
 
 function factsOf(row: ServerRow): Omit<MeasuredServer, 'load' | 'ports'> {
   return {
-    ...{ id: row.id, projectId: row.project_id, userId: row.user_id, name: row.name },
-    ...{ host: row.host, imageId: row.image_id, zone: row.zone },
+    id: row.id,
+    projectId: row.project_id,
+    userId: row.user_id,
+    name: row.name,
+    host: row.host,
+    imageId: row.image_id,
+    zone: row.zone,
     metadata: JSON.parse(row.metadata_json) as Record<string, string>,
     flavor: parseFlavor(row.flavor_json),
     createdUs: row.created_at_us,

@@ -30,7 +30,11 @@ const refillMs = 10_000;
 
 /** Of a signal that whoever waits for it does not take; anything else is a fault of this cloud. */
 const statuses: Partial<Record<FailureKind, number>> = {
-  ...{ invalid: 400, denied: 401, missing: 404, conflict: 409, busy: 503 },
+  invalid: 400,
+  denied: 401,
+  missing: 404,
+  conflict: 409,
+  busy: 503,
 };
 
 /** Nothing when it was longer than that. */

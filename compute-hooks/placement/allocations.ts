@@ -18,12 +18,16 @@ const path = '/allocations/:uuid';
 export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     placement({
-      ...{ method: 'GET', path, policy: 'placement:allocations:list' },
+      method: 'GET',
+      path,
+      policy: 'placement:allocations:list',
       handle: async (request) => fresh(core, request, await consumerView(core, request)),
     }),
     ...putRoutes(core),
     placement({
-      ...{ method: 'DELETE', path, policy: 'placement:allocations:delete' },
+      method: 'DELETE',
+      path,
+      policy: 'placement:allocations:delete',
       handle: async (request) => {
         const id = idOf(parameter(request, 'uuid'));
         await core.change(async (transaction) => {
@@ -47,7 +51,10 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     body: (typeof consumers)[0 | 8 | 12 | 28 | 34 | 38],
   ) =>
     placement({
-      ...{ method: 'PUT', path, policy: 'placement:allocations:update', body },
+      method: 'PUT',
+      path,
+      policy: 'placement:allocations:update',
+      body,
       versions: { from: `1.${from}`, ...(until === undefined ? {} : { until: `1.${until}` }) },
       handle: async (request) => {
         const id = parameter(request, 'uuid');
@@ -79,8 +86,12 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: `1.${first}`, ...(until === undefined ? {} : { until: `1.${until}` }) },
     });
     const manage = placement({
-      ...{ method: 'POST', path: '/allocations', policy: 'placement:allocations:manage' },
-      ...{ ...range(from), body: many(consumer), bodyBytesMax },
+      method: 'POST',
+      path: '/allocations',
+      policy: 'placement:allocations:manage',
+      ...range(from),
+      body: many(consumer),
+      bodyBytesMax,
       handle: async (request) => {
         const wanted = request.body as Readonly<Record<string, Wanted>>;
         await core.change((transaction) => replaceAll(core, transaction, wanted));
@@ -89,8 +100,12 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     });
     if (from < 28) return [manage];
     const reshape = placement({
-      ...{ method: 'POST', path: '/reshaper', policy: 'placement:reshaper:reshape' },
-      ...{ ...range(Math.max(from, 30)), body: reshaped(consumer), bodyBytesMax },
+      method: 'POST',
+      path: '/reshaper',
+      policy: 'placement:reshaper:reshape',
+      ...range(Math.max(from, 30)),
+      body: reshaped(consumer),
+      bodyBytesMax,
       handle: async ({ body, minor }) => {
         await core.change((transaction) => reshapeAll(core, transaction, body as Reshaping, minor));
         return done;
@@ -128,7 +143,11 @@ async function reshapeAll(core: ComputeCore, transaction: Tx, body: Reshaping, m
     const provider = providerIn(before, id);
     const set = written.inventories as Record<string, object>;
     await writeInventories(core, transaction, {
-      ...{ world: before, provider, minor, set, movesAllocations: true },
+      world: before,
+      provider,
+      minor,
+      set,
+      movesAllocations: true,
       generation: written.resource_provider_generation,
       drop: Object.keys(provider.inventories).filter((name) => !Object.hasOwn(set, name)),
     });

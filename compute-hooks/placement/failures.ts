@@ -42,7 +42,10 @@ export const placementDialect: Dialect = {
   body: ({ status, title, message, code }) => ({
     errors: [
       {
-        ...{ status, title, detail: message, code: codeOf(code) },
+        status,
+        title,
+        detail: message,
+        code: codeOf(code),
         // Clients ask for the newest they know, and learn from this what there is.
         ...(status === 406 ? { max_version: placementMax, min_version: placementMin } : {}),
       },

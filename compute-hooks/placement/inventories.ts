@@ -46,11 +46,16 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     placement({ method: 'GET', path, policy: rule('list'), handle: showAll }),
     placement({
-      ...{ method: 'GET', path: one, policy: rule('show') },
+      method: 'GET',
+      path: one,
+      policy: rule('show'),
       handle: (request) => showOne(request, parameter(request, 'name')),
     }),
     placement({
-      ...{ method: 'POST', path, policy: rule('create'), body: schemas.newInventory },
+      method: 'POST',
+      path,
+      policy: rule('create'),
+      body: schemas.newInventory,
       handle: async (request): Promise<ApiReply> => {
         const { resource_class: name, ...written } = request.body;
         await write(request, ({ inventories }) => {
@@ -67,7 +72,10 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{ method: 'PUT', path, policy: rule('update'), body: schemas.allInventories },
+      method: 'PUT',
+      path,
+      policy: rule('update'),
+      body: schemas.allInventories,
       handle: async (request) => {
         const { inventories: set, resource_provider_generation: generation } = request.body;
         await write(request, ({ inventories }) => ({
@@ -79,7 +87,10 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{ method: 'PUT', path: one, policy: rule('update'), body: schemas.inventory },
+      method: 'PUT',
+      path: one,
+      policy: rule('update'),
+      body: schemas.inventory,
       handle: async (request) => {
         const name = parameter(request, 'name');
         await write(request, ({ inventories }) => {
@@ -96,14 +107,19 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{ method: 'DELETE', path, policy: rule('delete'), versions: { from: '1.5' } },
+      method: 'DELETE',
+      path,
+      policy: rule('delete'),
+      versions: { from: '1.5' },
       handle: async (request) => {
         await write(request, ({ inventories }) => ({ set: {}, drop: Object.keys(inventories) }));
         return done;
       },
     }),
     placement({
-      ...{ method: 'DELETE', path: one, policy: rule('delete') },
+      method: 'DELETE',
+      path: one,
+      policy: rule('delete'),
       handle: async (request) => {
         const name = parameter(request, 'name');
         await write(request, ({ id, inventories }) => {

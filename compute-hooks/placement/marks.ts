@@ -31,11 +31,17 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const aggregates = '/resource_providers/:uuid/aggregates';
   return [
     placement({
-      ...{ method: 'GET', path: traits, policy: rule('traits:list'), versions: { from: '1.6' } },
+      method: 'GET',
+      path: traits,
+      policy: rule('traits:list'),
+      versions: { from: '1.6' },
       handle: traitsOf,
     }),
     placement({
-      ...{ method: 'PUT', path: traits, policy: rule('traits:update'), versions: { from: '1.6' } },
+      method: 'PUT',
+      path: traits,
+      policy: rule('traits:update'),
+      versions: { from: '1.6' },
       body: schemas.traits,
       handle: async (request) => {
         const { traits: names, resource_provider_generation: generation } = request.body;
@@ -44,37 +50,39 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{
-        method: 'DELETE',
-        path: traits,
-        policy: rule('traits:delete'),
-        versions: { from: '1.6' },
-      },
+      method: 'DELETE',
+      path: traits,
+      policy: rule('traits:delete'),
+      versions: { from: '1.6' },
       handle: async (request) => {
         await write(request, { kind: 'trait', names: [] });
         return done;
       },
     }),
     placement({
-      ...{
-        method: 'GET',
-        path: aggregates,
-        policy: rule('aggregates:list'),
-        versions: { from: '1.1' },
-      },
+      method: 'GET',
+      path: aggregates,
+      policy: rule('aggregates:list'),
+      versions: { from: '1.1' },
       handle: aggregatesOf,
     }),
     placement({
-      ...{ method: 'PUT', path: aggregates, policy: rule('aggregates:update') },
-      ...{ versions: { from: '1.1', until: '1.18' }, body: schemas.oldAggregates },
+      method: 'PUT',
+      path: aggregates,
+      policy: rule('aggregates:update'),
+      versions: { from: '1.1', until: '1.18' },
+      body: schemas.oldAggregates,
       handle: async (request) => {
         await write(request, { kind: 'aggregate', names: request.body.map(idOf) });
         return aggregatesOf(request);
       },
     }),
     placement({
-      ...{ method: 'PUT', path: aggregates, policy: rule('aggregates:update') },
-      ...{ versions: { from: '1.19' }, body: schemas.aggregates },
+      method: 'PUT',
+      path: aggregates,
+      policy: rule('aggregates:update'),
+      versions: { from: '1.19' },
+      body: schemas.aggregates,
       handle: async (request) => {
         const { aggregates: ids, resource_provider_generation: generation } = request.body;
         await write(request, { kind: 'aggregate', names: ids.map(idOf), generation });

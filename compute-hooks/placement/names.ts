@@ -26,21 +26,30 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const named = (request: Request) => parameter(request, 'name');
   return [
     placement({
-      ...{ method: 'GET', path, policy: rule('list'), versions: { from: '1.2' } },
+      method: 'GET',
+      path,
+      policy: rule('list'),
+      versions: { from: '1.2' },
       handle: async (request) => {
         const { classes } = await readWorld(core, core.db);
         return fresh(core, request, { resource_classes: [...classes].map(classView) });
       },
     }),
     placement({
-      ...{ method: 'GET', path: `${path}/:name`, policy: rule('show'), versions: { from: '1.2' } },
+      method: 'GET',
+      path: `${path}/:name`,
+      policy: rule('show'),
+      versions: { from: '1.2' },
       handle: async (request) => {
         await refuseMissing(core, 'class', named(request));
         return fresh(core, request, classView(named(request)));
       },
     }),
     placement({
-      ...{ method: 'POST', path, policy: rule('create'), versions: { from: '1.2' } },
+      method: 'POST',
+      path,
+      policy: rule('create'),
+      versions: { from: '1.2' },
       body: schemas.customClass,
       handle: async (request) => {
         const { name } = request.body;
@@ -50,8 +59,11 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{ method: 'PUT', path: `${path}/:name`, policy: rule('update') },
-      ...{ versions: { from: '1.2', until: '1.6' }, body: schemas.customClass },
+      method: 'PUT',
+      path: `${path}/:name`,
+      policy: rule('update'),
+      versions: { from: '1.2', until: '1.6' },
+      body: schemas.customClass,
       handle: async (request) => {
         const { name } = request.body;
         await core.change((transaction) => rename(core, transaction, named(request), name));
@@ -59,16 +71,16 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{
-        method: 'PUT',
-        path: `${path}/:name`,
-        policy: rule('update'),
-        versions: { from: '1.7' },
-      },
+      method: 'PUT',
+      path: `${path}/:name`,
+      policy: rule('update'),
+      versions: { from: '1.7' },
       handle: (request) => put(core, request, 'class'),
     }),
     placement({
-      ...{ method: 'DELETE', path: `${path}/:name`, policy: rule('delete') },
+      method: 'DELETE',
+      path: `${path}/:name`,
+      policy: rule('delete'),
       versions: { from: '1.2' },
       handle: (request) => remove(core, request, 'class'),
     }),
@@ -80,7 +92,10 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const versions = { from: '1.6' };
   return [
     placement({
-      ...{ method: 'GET', path, policy: 'placement:traits:list', versions },
+      method: 'GET',
+      path,
+      policy: 'placement:traits:list',
+      versions,
       handle: async (request) => {
         refuseUnknown(request, { name: 6, associated: 6 });
         const { traits, providers } = await readWorld(core, core.db);
@@ -94,18 +109,27 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     placement({
-      ...{ method: 'GET', path: `${path}/:name`, policy: 'placement:traits:show', versions },
+      method: 'GET',
+      path: `${path}/:name`,
+      policy: 'placement:traits:show',
+      versions,
       handle: async (request) => {
         await refuseMissing(core, 'trait', parameter(request, 'name'));
         return done;
       },
     }),
     placement({
-      ...{ method: 'PUT', path: `${path}/:name`, policy: 'placement:traits:update', versions },
+      method: 'PUT',
+      path: `${path}/:name`,
+      policy: 'placement:traits:update',
+      versions,
       handle: (request) => put(core, request, 'trait'),
     }),
     placement({
-      ...{ method: 'DELETE', path: `${path}/:name`, policy: 'placement:traits:delete', versions },
+      method: 'DELETE',
+      path: `${path}/:name`,
+      policy: 'placement:traits:delete',
+      versions,
       handle: (request) => remove(core, request, 'trait'),
     }),
   ];

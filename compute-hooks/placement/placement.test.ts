@@ -21,7 +21,8 @@ async function ask(method: string, path: string, options: Options = {}) {
   const response = await fetch(`${cloud.url}/placement${path}`, {
     method,
     headers: {
-      ...{ 'X-Auth-Token': token, 'OpenStack-API-Version': `placement ${version}` },
+      'X-Auth-Token': token,
+      'OpenStack-API-Version': `placement ${version}`,
       ...(body === undefined ? {} : { 'Content-Type': 'application/json' }),
     },
     body: body === undefined ? null : JSON.stringify(body),
@@ -144,7 +145,10 @@ test('whoever writes by an old reading is refused, and nothing of it is written'
   const consumer = '11111111-0000-4000-8000-000000000001';
   const taking = (provider: string, generation: number | null, amount = 6) => ({
     allocations: { [provider]: { resources: { DISK_GB: amount } } },
-    ...{ project_id: 'p', user_id: 'u', consumer_generation: generation, consumer_type: 'DISK' },
+    project_id: 'p',
+    user_id: 'u',
+    consumer_generation: generation,
+    consumer_type: 'DISK',
   });
   const put = (body: object) => ask('PUT', `/allocations/${consumer}`, { body });
   expect((await put(taking(from, null, 11))).status).toBe(409);

@@ -21,8 +21,11 @@ export function placementRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         body: {
           versions: [
             {
-              ...{ id: 'v1.0', min_version: placementMin, max_version: placementMax },
-              ...{ status: 'CURRENT', links: [{ rel: 'self', href: '' }] },
+              id: 'v1.0',
+              min_version: placementMin,
+              max_version: placementMax,
+              status: 'CURRENT',
+              links: [{ rel: 'self', href: '' }],
             },
           ],
         },

@@ -42,8 +42,11 @@ export async function readWorld(core: ComputeCore, db: Db | Tx): Promise<World> 
   const providers = [
     ...hosts.map((view) => hostProvider(view, marksOf(view.row.id))),
     ...others.map((row) => ({
-      ...{ id: row.id, name: row.name, generation: Number(row.generation) },
-      ...{ parentId: row.parent_id, rootId: rootOf(parents, row.id) },
+      id: row.id,
+      name: row.name,
+      generation: Number(row.generation),
+      parentId: row.parent_id,
+      rootId: rootOf(parents, row.id),
       inventories: withWritten(
         {},
         written.filter((one) => one.provider_id === row.id),

@@ -22,10 +22,15 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     ...collection({
       route: (declaration) => compute(declaration),
-      ...{ path: '/os-aggregates', id: 'aggregate_id', names: ['aggregate', 'aggregates'] },
+      path: '/os-aggregates',
+      id: 'aggregate_id',
+      names: ['aggregate', 'aggregates'],
       policies: {
-        ...{ list: policy('index'), create: policy('create'), show: policy('show') },
-        ...{ update: policy('update'), delete: policy('delete') },
+        list: policy('index'),
+        create: policy('create'),
+        show: policy('show'),
+        update: policy('update'),
+        delete: policy('delete'),
       },
       find: (_request, id) => findAggregate(core, id),
       views: (request, rows, verb) =>

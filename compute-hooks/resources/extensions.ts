@@ -109,7 +109,11 @@ const extensions = new Map<string, View>(
     .map(([alias, name]) => [
       alias,
       {
-        ...{ alias, name, description: `${name}.`, links: [], updated: '2014-12-03T00:00:00Z' },
+        alias,
+        name,
+        description: `${name}.`,
+        links: [],
+        updated: '2014-12-03T00:00:00Z',
         namespace: 'http://docs.openstack.org/compute/ext/fake_xml',
       },
     ]),

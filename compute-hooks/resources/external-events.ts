@@ -82,7 +82,9 @@ async function bring(
   const port = (await portsOf(core.db, row.id)).find(({ port_id }) => port_id === tag);
   if (port === undefined) return;
   await beginChange(core, request, row, {
-    ...{ action: 'detach_interface', kind: 'server.detach-port', change: 'detach-port' },
+    action: 'detach_interface',
+    kind: 'server.detach-port',
+    change: 'detach-port',
     states: ['active', 'stopped', 'paused', 'suspended'],
     input: { portId: tag },
   });

@@ -40,7 +40,12 @@ export async function ensureFlavors(core: ComputeCore): Promise<void> {
     .insertInto('compute_flavor')
     .values(
       defaultFlavors.map(([id, name, memory_mib, vcpus, disk_gib]) => ({
-        ...{ id, name, memory_mib, vcpus, disk_gib, created_at_us },
+        id,
+        name,
+        memory_mib,
+        vcpus,
+        disk_gib,
+        created_at_us,
         ephemeral_gib: 0,
         swap_mib: 0,
         rxtx_factor: '1.0',

@@ -207,8 +207,13 @@ const central = ['nova-scheduler', 'nova-conductor'].map((binary, at) => ({
 
 function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const centralView = (request: Request, { id, binary }: (typeof central)[number]): View => ({
-    ...{ id: idOf(request, id), binary, host: 'controller', zone: 'internal' },
-    ...{ status: 'enabled', state: 'up', disabled_reason: null },
+    id: idOf(request, id),
+    binary,
+    host: 'controller',
+    zone: 'internal',
+    status: 'enabled',
+    state: 'up',
+    disabled_reason: null,
     updated_at: fields.stampOf(core.clock.nowUs()),
     ...(request.minor >= 11 ? { forced_down: false } : {}),
   });
@@ -371,7 +376,8 @@ function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       { active: true, available: true, updated_at },
     ]);
     return {
-      ...{ zoneName: 'internal', zoneState: { available: true } },
+      zoneName: 'internal',
+      zoneState: { available: true },
       hosts: { controller: Object.fromEntries(services) },
     };
   };

@@ -40,16 +40,21 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return collection({
     route: (declaration, verb) =>
       compute(verb === 'show' || verb === 'delete' ? { ...declaration, target } : declaration),
-    ...{ path: '/os-server-groups', id: 'group_id', names: ['server_group', 'server_groups'] },
+    path: '/os-server-groups',
+    id: 'group_id',
+    names: ['server_group', 'server_groups'],
     policies: {
-      ...{ list: policy('index'), create: policy('create') },
-      ...{ show: policy('show'), delete: policy('delete') },
+      list: policy('index'),
+      create: policy('create'),
+      show: policy('show'),
+      delete: policy('delete'),
     },
     find: (request, id) => findGroup(core, request, id),
     views: (request, rows) => Promise.all(rows.map((row) => view(core, request, row))),
     list: async (request) => ({ rows: await listGroups(core, request) }),
     create: {
-      ...{ status: 200, body: createBody },
+      status: 200,
+      body: createBody,
       run: async (request) => {
         const { name, policies: older, policy: newer, rules } = request.body.server_group;
         const chosen = request.minor >= 64 ? newer : older?.[0];

@@ -135,8 +135,18 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   });
   const { compute } = made;
   return {
-    ...{ url: server.url, disks, hypervisors, state, operations, filled, signals, deployments },
-    ...{ emptying: compute.emptying, answerGuest: compute.answerGuest, settled, close },
+    url: server.url,
+    disks,
+    hypervisors,
+    state,
+    operations,
+    filled,
+    signals,
+    deployments,
+    emptying: compute.emptying,
+    answerGuest: compute.answerGuest,
+    settled,
+    close,
     compare: compute.compare,
     reconcile: () => compute.reconcile(),
     isDiskAt: (host, volume, attachment) => serverDisksOf(state).isAt(host, { volume, attachment }),

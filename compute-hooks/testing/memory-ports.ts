@@ -26,9 +26,20 @@ export function memoryPorts(network: { readonly id: string; readonly name: strin
     },
     create: async ({ id = '', projectId, deviceId, host }) => {
       kept.set(id, {
-        ...{ id, projectId, deviceId, host, adopted: false, mtu: 1442, up: true, status: 'ACTIVE' },
-        ...{ networkId: network.id, networkName: network.name, name: '', securityGroups: [] },
-        ...{ macAddress: 'fa:16:3e:00:00:01', fixedIps: [] },
+        id,
+        projectId,
+        deviceId,
+        host,
+        adopted: false,
+        mtu: 1442,
+        up: true,
+        status: 'ACTIVE',
+        networkId: network.id,
+        networkName: network.name,
+        name: '',
+        securityGroups: [],
+        macAddress: 'fa:16:3e:00:00:01',
+        fixedIps: [],
       });
       return the(id);
     },

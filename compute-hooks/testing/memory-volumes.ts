@@ -29,7 +29,8 @@ export function memoryVolumes(): MemoryVolumes {
   const of = (attachment: string): Kept | undefined =>
     [...kept.values()].find(({ attachments }) => attachments.has(attachment));
   return {
-    ...{ kept, detaching },
+    kept,
+    detaching,
     add: (id, sizeGib = 1, imageId = '') => {
       kept.set(id, { sizeGib, imageId, attachments: new Map() });
       return id;
@@ -38,7 +39,10 @@ export function memoryVolumes(): MemoryVolumes {
     find: async (id) => {
       const { sizeGib, attachments, imageId } = the(id);
       return {
-        ...{ id, sizeGib, bootable: imageId !== '', multiattach: false },
+        id,
+        sizeGib,
+        bootable: imageId !== '',
+        multiattach: false,
         status: attachments.size === 0 ? 'available' : 'in-use',
         imageProperties: imageId === '' ? {} : { image_id: imageId },
       };

@@ -40,7 +40,8 @@ export async function createCredential(name: string): Promise<ApplicationCredent
   const body = { application_credential: { name } };
   const path = `${user()}/application_credentials`;
   const made = await call<{ application_credential: ApplicationCredential }>(path, {
-    ...{ method: 'POST', body },
+    method: 'POST',
+    body,
   });
   applicationCredentials.touch();
   return made.application_credential;
@@ -49,7 +50,8 @@ export async function createCredential(name: string): Promise<ApplicationCredent
 export async function createS3Key(): Promise<S3Key> {
   const body = { tenant_id: own('project') };
   const made = await call<{ credential: Omit<S3Key, 'id'> }>(`${user()}/credentials/OS-EC2`, {
-    ...{ method: 'POST', body },
+    method: 'POST',
+    body,
   });
   s3Keys.touch();
   return { id: made.credential.access, ...made.credential };

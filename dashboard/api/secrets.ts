@@ -28,8 +28,10 @@ interface Told {
 const utc = (time: string): string => `${time}Z`;
 
 const secretOf = (told: Told): Secret => ({
-  ...{ id: told.secret_ref.split('/').at(-1) ?? '', name: told.name ?? '' },
-  ...{ type: told.secret_type, created: utc(told.created) },
+  id: told.secret_ref.split('/').at(-1) ?? '',
+  name: told.name ?? '',
+  type: told.secret_type,
+  created: utc(told.created),
   ends: told.expiration === null ? null : utc(told.expiration),
   users: told.consumers.map(({ resource_type: kind, resource_id: id }) => ({ kind, id })),
 });
@@ -69,7 +71,10 @@ export interface NewSecret {
 
 export async function storeSecret({ name, text, type, ends }: NewSecret): Promise<void> {
   const body = {
-    ...{ name, secret_type: type, payload: text, payload_content_type: 'text/plain' },
+    name,
+    secret_type: type,
+    payload: text,
+    payload_content_type: 'text/plain',
     ...(ends === '' ? {} : { expiration: ends }),
   };
   await ask('', { method: 'POST', body });

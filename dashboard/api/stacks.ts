@@ -44,9 +44,12 @@ export type Place = Pick<Stack, 'id' | 'name'>;
 export const pathOf = ({ name, id }: Place): string => `/stacks/${encodeURIComponent(name)}/${id}`;
 
 const stackOf = (told: Told): Stack => ({
-  ...{ id: told.id, name: told.stack_name },
-  ...{ status: told.stack_status, reason: told.stack_status_reason },
-  ...{ created: told.creation_time, updated: told.updated_time },
+  id: told.id,
+  name: told.stack_name,
+  status: told.stack_status,
+  reason: told.stack_status_reason,
+  created: told.creation_time,
+  updated: told.updated_time,
 });
 
 export const stacks = new Collection<Stack>(async () =>
@@ -61,7 +64,9 @@ export async function findStack(place: Place): Promise<WholeStack> {
   if (stack.stack_status === 'DELETE_COMPLETE') throw new Problem('', { status: 404 });
   const { description, parameters, outputs = [] } = stack;
   return {
-    ...{ ...stackOf(stack), description: said(description), parameters },
+    ...stackOf(stack),
+    description: said(description),
+    parameters,
     outputs: outputs.map((one) => ({ ...one, description: said(one.description) })),
   };
 }
@@ -99,8 +104,11 @@ export async function resourcesOf(place: Place): Promise<readonly Resource[]> {
     `${pathOf(place)}/resources`,
   );
   return resources.map((told) => ({
-    ...{ id: told.resource_name, type: told.resource_type, thing: told.physical_resource_id },
-    ...{ status: told.resource_status, reason: told.resource_status_reason },
+    id: told.resource_name,
+    type: told.resource_type,
+    thing: told.physical_resource_id,
+    status: told.resource_status,
+    reason: told.resource_status_reason,
     needs: resources
       .filter((other) => other.required_by.includes(told.resource_name))
       .map((other) => other.resource_name),

@@ -67,9 +67,13 @@ export async function changesOf(place: Place, wanted: Wanted): Promise<readonly 
     lists[list]
       .filter((told) => list !== 'unchanged' || told.data_loss.length > 0)
       .map((told) => ({
-        ...{ effect, resource: told.resource_name, type: told.resource_type },
-        ...{ reason: told.reason, properties: told.property_changes },
-        ...{ refusal: told.refusal, losses: told.data_loss },
+        effect,
+        resource: told.resource_name,
+        type: told.resource_type,
+        reason: told.reason,
+        properties: told.property_changes,
+        refusal: told.refusal,
+        losses: told.data_loss,
       })),
   );
 }
@@ -86,8 +90,13 @@ export async function foreseen(name: string, wanted: Wanted): Promise<readonly C
     stack: { resources: readonly Pick<ToldChange, 'resource_name' | 'resource_type'>[] };
   }>('/stacks/preview', asked('POST', body));
   return stack.resources.map((told) => ({
-    ...{ effect: 'create', resource: told.resource_name, type: told.resource_type },
-    ...{ reason: null, properties: [], refusal: null, losses: [] },
+    effect: 'create',
+    resource: told.resource_name,
+    type: told.resource_type,
+    reason: null,
+    properties: [],
+    refusal: null,
+    losses: [],
   }));
 }
 

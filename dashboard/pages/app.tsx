@@ -59,7 +59,10 @@ function Frame() {
         </a>
         <Search
           pages={allPages().map(({ name, label }) => ({
-            ...{ id: name, name: label, kind: w.palette.kinds.page, href: `/${name}` },
+            id: name,
+            name: label,
+            kind: w.palette.kinds.page,
+            href: `/${name}`,
           }))}
         />
         <span

@@ -36,8 +36,10 @@ const entriesOf = (results: Results): readonly Entry[] =>
     (results[kind] ?? [])
       .filter((thing) => !ownOnly.includes(kind) || thing.project_id === who.value?.project?.id)
       .map((thing) => ({
-        ...{ id: `${kind} ${thing.id}`, name: thing.name || thing.id },
-        ...{ kind: w.palette.kinds[kind], href: places[kind](thing) },
+        id: `${kind} ${thing.id}`,
+        name: thing.name || thing.id,
+        kind: w.palette.kinds[kind],
+        href: places[kind](thing),
       })),
   );
 

@@ -20,7 +20,8 @@ export function LogIn() {
     failure.value = '';
     try {
       await logIn({
-        ...{ username: username.value, password: password.value },
+        username: username.value,
+        password: password.value,
         ...(passcode.value === undefined ? {} : { passcode: passcode.value }),
       });
     } catch (error) {

@@ -27,7 +27,10 @@ export function Field(props: FieldProps) {
     if (focus === true) document.getElementById(id)?.focus();
   }, [focus]);
   const own = {
-    ...{ id, value, autofocus: focus === true, spellcheck: false },
+    id,
+    value,
+    autofocus: focus === true,
+    spellcheck: false,
     'aria-describedby': hint === undefined ? undefined : `${id}-hint`,
     onInput: (event: { currentTarget: { value: string } }) => set(event.currentTarget.value),
   };

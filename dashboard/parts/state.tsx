@@ -19,12 +19,30 @@ export function State({ word, kind = 'working' }: StateProps) {
 
 /** By the words of the APIs, for all kinds of things; what is not here is on its way to something. */
 const kinds: Readonly<Record<string, StateKind>> = {
-  ...{ ACTIVE: 'good', RESCUE: 'good', VERIFY_RESIZE: 'good', ERROR: 'bad' },
-  ...{ SHUTOFF: 'off', PAUSED: 'off', SUSPENDED: 'off', SHELVED: 'off', SHELVED_OFFLOADED: 'off' },
-  ...{ available: 'off', 'in-use': 'good', error: 'bad' },
-  ...{ active: 'good', queued: 'off', killed: 'bad' },
-  ...{ succeeded: 'good', failed: 'bad', cancelled: 'off' },
-  ...{ ok: 'good', full: 'bad', 'read-only': 'bad', up: 'good', down: 'bad', awaited: 'off' },
+  ACTIVE: 'good',
+  RESCUE: 'good',
+  VERIFY_RESIZE: 'good',
+  ERROR: 'bad',
+  SHUTOFF: 'off',
+  PAUSED: 'off',
+  SUSPENDED: 'off',
+  SHELVED: 'off',
+  SHELVED_OFFLOADED: 'off',
+  available: 'off',
+  'in-use': 'good',
+  error: 'bad',
+  active: 'good',
+  queued: 'off',
+  killed: 'bad',
+  succeeded: 'good',
+  failed: 'bad',
+  cancelled: 'off',
+  ok: 'good',
+  full: 'bad',
+  'read-only': 'bad',
+  up: 'good',
+  down: 'bad',
+  awaited: 'off',
 };
 
 interface KnownProps {

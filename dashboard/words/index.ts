@@ -38,7 +38,9 @@ const moments = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeSty
 export const moment = (time: string): string => moments.format(new Date(time));
 
 const months = new Intl.DateTimeFormat(language, {
-  ...{ year: 'numeric', month: 'long', timeZone: 'UTC' },
+  year: 'numeric',
+  month: 'long',
+  timeZone: 'UTC',
 });
 export const month = (time: Date): string => months.format(time);
 
@@ -55,7 +57,9 @@ export const amount = (value: number): string =>
 /** Small prices are seen to their last digit. */
 export const money = (value: number, currency: string): string =>
   new Intl.NumberFormat(language, {
-    ...{ style: 'currency', currency, maximumFractionDigits: value < 0.1 ? 5 : 2 },
+    style: 'currency',
+    currency,
+    maximumFractionDigits: value < 0.1 ? 5 : 2,
   }).format(value);
 
 const steps = [
@@ -71,7 +75,9 @@ export function duration(seconds: number): string {
   for (const [unit, count] of steps) {
     if (value < count)
       return Math.ceil(value).toLocaleString(language, {
-        ...{ style: 'unit', unit, unitDisplay: 'long' },
+        style: 'unit',
+        unit,
+        unitDisplay: 'long',
       });
     value /= count;
   }

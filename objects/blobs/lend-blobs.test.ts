@@ -29,8 +29,13 @@ let borrowed: Container;
 beforeEach(async () => {
   cluster = createMemoryCluster(seededRandom(1));
   service = createObjectService({
-    ...{ tables: cluster.tables, blobs: cluster.blobs, settings },
-    ...{ clock: systemClock, random: seededRandom(2), log: silentLogger, soleCoordinator: true },
+    tables: cluster.tables,
+    blobs: cluster.blobs,
+    settings,
+    clock: systemClock,
+    random: seededRandom(2),
+    log: silentLogger,
+    soleCoordinator: true,
   });
   const make = async (name: string, system = {}) =>
     (await service.containers.create({ account: 'AUTH_a', name, system })).container;

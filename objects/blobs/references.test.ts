@@ -69,8 +69,12 @@ class Story {
     this.random = seededRandom(seed);
     this.cluster = createMemoryCluster(seededRandom(seed + 1000));
     this.service = createObjectService({
-      ...{ tables: this.cluster.tables, blobs: this.cluster.blobs, settings },
-      ...{ clock: new VirtualClock(), random: this.random, log: silentLogger },
+      tables: this.cluster.tables,
+      blobs: this.cluster.blobs,
+      settings,
+      clock: new VirtualClock(),
+      random: this.random,
+      log: silentLogger,
     });
   }
 

@@ -8,8 +8,12 @@ test('the row of a container that is not cached is read once, by whichever name 
   const cluster = createMemoryCluster(seededRandom(3));
   const start = (seed: number) =>
     createObjectService({
-      ...{ tables: cluster.tables, blobs: cluster.blobs, log: silentLogger, soleCoordinator: true },
-      ...{ clock: new VirtualClock(), random: seededRandom(seed) },
+      tables: cluster.tables,
+      blobs: cluster.blobs,
+      log: silentLogger,
+      soleCoordinator: true,
+      clock: new VirtualClock(),
+      random: seededRandom(seed),
       settings: defaultsOf(objectSettings),
     }).containers;
   await start(4).create({ account: 'a', name: 'box' });

@@ -11,7 +11,8 @@ function open(given: Pick<ObjectServiceOptions, 'withoutShards'> = {}) {
   const service = createObjectService({
     changeSettleMs: 0,
     ...cluster,
-    ...{ clock, log: silentLogger },
+    clock,
+    log: silentLogger,
     // Every write has its container counted.
     random: { ...seededRandom(1), below: () => 0 },
     settings: { ...defaultsOf(objectSettings), shardRowsMax: 10 },

@@ -58,15 +58,21 @@ export function encodeShardRow({ account, name, map }: ShardRow): RowValue {
   const { epoch, now, move, wanted = 0, left } = map;
   const { objects, versions } = move?.after ?? {};
   const meta = encodeJsonRow('m', {
-    ...{ account, name, epoch, wanted },
-    ...{ generation: now.generation, count: now.count },
+    account,
+    name,
+    epoch,
+    wanted,
+    generation: now.generation,
+    count: now.count,
     left: left.map((set) => [`${set.generation}`, set.count]),
     step: move?.step ?? '',
     ...(move === undefined
       ? {}
       : {
-          ...{ toGeneration: move.to.generation, toCount: move.to.count },
-          ...{ startedUs: move.startedUs, rowsMoved: move.rowsMoved },
+          toGeneration: move.to.generation,
+          toCount: move.to.count,
+          startedUs: move.startedUs,
+          rowsMoved: move.rowsMoved,
           after: {
             ...(objects === undefined ? {} : { objects }),
             ...(versions === undefined ? {} : { versions }),

@@ -18,7 +18,10 @@ test('a deletion made while rows move is carried along, however far ahead the cl
         return cluster.tables.carry(request);
       },
     },
-    ...{ clock, log: silentLogger, random: seededRandom(1), withoutShards: () => [] },
+    clock,
+    log: silentLogger,
+    random: seededRandom(1),
+    withoutShards: () => [],
     settings: defaultsOf(objectSettings),
   });
   const { container } = await service.containers.create({ account: 'AUTH_k', name: 'photos' });

@@ -20,7 +20,11 @@ beforeEach(() => {
 
 function start(seed: number, soleCoordinator = false, tables = cluster.tables): ObjectService {
   return createObjectService({
-    ...{ tables, blobs: cluster.blobs, clock, log: silentLogger, soleCoordinator },
+    tables,
+    blobs: cluster.blobs,
+    clock,
+    log: silentLogger,
+    soleCoordinator,
     random: seededRandom(seed),
     settings: { ...defaultsOf(objectSettings), blobDeleteDelayMs: 10 },
     changeSettleMs: 0,

@@ -73,7 +73,9 @@ function claimOf({ by, atUs }: Fields): { readonly claim?: Claim } {
 
 export function encodeUpload({ upload, state, claim }: UploadRow): RowValue {
   const meta = encodeJsonRow('u', {
-    ...{ startedUs: upload.startedUs, ...upload.fields, state },
+    startedUs: upload.startedUs,
+    ...upload.fields,
+    state,
     ...(claim === undefined ? {} : { claim: { by: claim.by, atUs: String(claim.atUs) } }),
   });
   return { meta, bytes: 0, body: noBytes };
@@ -103,7 +105,11 @@ export function encodePart({ part, blobs, iv }: PartRow): RowValue {
   const { size, etag, modifiedUs, checksums } = part;
   const pairs = blobs.map((blob) => [blob.id, blob.length]);
   const meta = encodeJsonRow('p', {
-    ...{ size, etag, modifiedUs, checksums, blobs: pairs },
+    size,
+    etag,
+    modifiedUs,
+    checksums,
+    blobs: pairs,
     ...(iv === undefined ? {} : { encryption: { iv } }),
   });
   return { meta, bytes: size, body: noBytes };

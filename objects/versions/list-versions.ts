@@ -87,7 +87,9 @@ async function* rowsOf(
   const { prefix, delimiter } = request;
   const list = (table: string, from: string | undefined, endMarker?: string) =>
     context.tables.list({
-      ...{ table, partition: container.id, limit: Math.min(request.limit + 1, windowMax) },
+      table,
+      partition: container.id,
+      limit: Math.min(request.limit + 1, windowMax),
       ...(prefix ? { prefix } : {}),
       ...(delimiter ? { delimiter } : {}),
       ...(from === undefined ? {} : { from }),
@@ -198,8 +200,10 @@ class NameLines {
     if (version.kind !== 'object' && version.kind !== 'marker') return;
     const summary: VersionSummary = {
       ...decodeSummary(stored),
-      ...{ versionId: publicVersionId(version), position: version.order },
-      ...{ isLatest, isDeleteMarker: version.kind === 'marker' },
+      versionId: publicVersionId(version),
+      position: version.order,
+      isLatest,
+      isDeleteMarker: version.kind === 'marker',
     };
     this.entries.push(summary);
   }

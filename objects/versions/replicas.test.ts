@@ -16,8 +16,13 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
   const world = new World({ devices });
   const start = (more: Partial<ObjectServiceOptions> = {}) =>
     createObjectService({
-      ...{ ...world.cluster(), clock: world.clock, random: world.random, log: silentLogger },
-      ...{ settings: defaultsOf(objectSettings), soleCoordinator: true, ...more },
+      ...world.cluster(),
+      clock: world.clock,
+      random: world.random,
+      log: silentLogger,
+      settings: defaultsOf(objectSettings),
+      soleCoordinator: true,
+      ...more,
     });
   const { objects, containers } = start();
   const system = versioning === undefined ? {} : { versioning };
@@ -28,7 +33,11 @@ async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
   };
   const ref = (name = 'k') => ({ container, name });
   return {
-    ...{ world, start, containers, objects, ref },
+    world,
+    start,
+    containers,
+    objects,
+    ref,
     put: (text: string, more: Partial<PutObject> = {}) =>
       step(
         async () =>

@@ -29,8 +29,13 @@ class World {
 
   private open(tables: Tables, seed: number): ObjectService {
     return createObjectService({
-      ...{ tables, blobs: this.cluster.blobs, clock: this.clock, random: seededRandom(seed) },
-      ...{ log: silentLogger, changeSettleMs: 0, settings: defaultsOf(objectSettings) },
+      tables,
+      blobs: this.cluster.blobs,
+      clock: this.clock,
+      random: seededRandom(seed),
+      log: silentLogger,
+      changeSettleMs: 0,
+      settings: defaultsOf(objectSettings),
     });
   }
 

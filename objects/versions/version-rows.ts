@@ -23,8 +23,10 @@ const firstRandom = '0'.repeat(19);
 export function toVersionRow(stored: StoredRow): VersionRow {
   const row = decodeObjectRow(stored);
   const written: RowVersion = row.version ?? {
-    ...{ order: orderOf(row.info.modifiedUs, firstRandom), isNull: true },
-    ...{ kind: 'object', legacy: true },
+    order: orderOf(row.info.modifiedUs, firstRandom),
+    isNull: true,
+    kind: 'object',
+    legacy: true,
   };
   const isCopy = written.kind === 'object' && stored.sort !== row.info.name;
   const version = isCopy ? { ...written, hasCopy: true as const } : written;
@@ -69,9 +71,17 @@ export function noncurrentValue(entry: Entry): RowValue {
 /** A delete marker, an absence, or the head of a name without versions. */
 export function bytelessEntry(name: string, version: RowVersion): Entry {
   const info: ObjectInfo = {
-    ...{ name, kind: 'plain', size: 0, etag: 'd41d8cd98f00b204e9800998ecf8427e', contentType: '' },
-    ...{ metadata: noFields, headers: noFields, system: noFields, checksums: noFields },
-    ...{ modifiedUs: orderTimeUs(version.order), versionId: publicVersionId(version) },
+    name,
+    kind: 'plain',
+    size: 0,
+    etag: 'd41d8cd98f00b204e9800998ecf8427e',
+    contentType: '',
+    metadata: noFields,
+    headers: noFields,
+    system: noFields,
+    checksums: noFields,
+    modifiedUs: orderTimeUs(version.order),
+    versionId: publicVersionId(version),
   };
   return { info, blobs: [], version };
 }

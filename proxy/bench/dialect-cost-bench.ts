@@ -56,7 +56,11 @@ function exchange(
     ...(sent ? { 'content-length': String(sent.length) } : {}),
   }).filter(([name]) => name.toLowerCase() !== 'content-length' || sent);
   return {
-    ...{ method, url, secure: false, transactionId: 'tx', startedMs: 0 },
+    method,
+    url,
+    secure: false,
+    transactionId: 'tx',
+    startedMs: 0,
     headers: Object.fromEntries(named.map(([name, value]) => [name.toLowerCase(), value])),
     rawHeaders: named.flat(),
     body: {

@@ -90,7 +90,9 @@ function threadUs(thread: string | undefined): number {
 
 async function serve(folder: string, rows: readonly Row[]): Promise<void> {
   const shared = {
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger },
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
     metrics: createMetrics(),
   };
   const ids = [0, 1, 2];
@@ -111,7 +113,10 @@ async function serve(folder: string, rows: readonly Row[]): Promise<void> {
   const fronts = new Fronts({ settings, ...shared });
   const address = { host, port: 0 };
   const door = {
-    ...{ ...shared, settings, objects, address },
+    ...shared,
+    settings,
+    objects,
+    address,
     swift: defaultsOf(swiftSettings),
     authenticator: createTestAuthenticator(),
   };

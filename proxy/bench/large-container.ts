@@ -43,7 +43,9 @@ export async function openStore(folder: string | undefined, count = 3): Promise<
   const openOne = (at: number) =>
     openDevice({
       ...shared,
-      ...{ folder: join(folder, String(at)), disk: systemDisk, metrics: createMetrics() },
+      folder: join(folder, String(at)),
+      disk: systemDisk,
+      metrics: createMetrics(),
       settings: defaultsOf(storageNodeSettings),
     });
   const devices = await Promise.all(Array.from({ length: count }, (_, at) => openOne(at)));
@@ -79,7 +81,10 @@ async function saltOf(folder: string): Promise<Buffer> {
 export function openFront(store: Store, coordinator: number, shardRowsMax: number): Front {
   const { salt, devices } = store;
   const cluster = createCluster({
-    ...{ ...shared, salt, coordinator, metrics: createMetrics() },
+    ...shared,
+    salt,
+    coordinator,
+    metrics: createMetrics(),
     ring: fixedPlacement(devices.map((_, at) => at)),
     devices: new Map(devices.map((device, at) => [at, device])),
     settings: defaultsOf(clusterSettings),
@@ -128,8 +133,13 @@ export async function loadObjects(
     for (let next = waiting.next(); next.done !== true; next = waiting.next()) {
       const key = { table: objectTable, partition, sort: next.value, hash };
       const write: RowWrite = {
-        ...{ key, version, deleted: false, copied: true },
-        ...{ meta, bytes, body: none },
+        key,
+        version,
+        deleted: false,
+        copied: true,
+        meta,
+        bytes,
+        body: none,
       };
       await Promise.all(store.devices.map((device) => device.acceptRow(write)));
     }

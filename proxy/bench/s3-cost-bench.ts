@@ -54,7 +54,13 @@ function signed(method: string, path: string, body?: Buffer): Exchange {
     if (body) yield body;
   };
   return {
-    ...{ method, url: path, headers, rawHeaders, secure: false, transactionId: 'tx', startedMs: 0 },
+    method,
+    url: path,
+    headers,
+    rawHeaders,
+    secure: false,
+    transactionId: 'tx',
+    startedMs: 0,
     body: Object.assign(wire(), { whole: async () => body ?? Buffer.alloc(0) }) as never,
   };
 }
@@ -76,8 +82,12 @@ const gets = Array.from({ length: times }, (_, at) => signed('GET', `/bench/o${a
 await cost('PUT 4 KiB', times * 0.9, (at) => handler(puts[at] ?? signed('PUT', '/bench/o', body)));
 await cost('GET 4 KiB', times * 0.9, (at) => handler(gets[at] ?? signed('GET', '/bench/o')));
 const options = {
-  ...{ authenticator: testAuthenticator, clock: systemClock, keys: new SigningKeys(100) },
-  ...{ clockSkewMaxS: 900, region: '', baseDomains: [] },
+  authenticator: testAuthenticator,
+  clock: systemClock,
+  keys: new SigningKeys(100),
+  clockSkewMaxS: 900,
+  region: '',
+  baseDomains: [],
 };
 const heads = gets.map(({ method, url, rawHeaders }) => readHead(method, url, rawHeaders));
 await cost('verifying a signature', times, (at) => {

@@ -31,7 +31,9 @@ beforeAll(async () => {
   const forwarder = new Forwarder(port2);
   server = await listenHttp(
     {
-      ...{ clock: systemClock, random: seededRandom(1), settings: defaultsOf(proxySettings) },
+      clock: systemClock,
+      random: seededRandom(1),
+      settings: defaultsOf(proxySettings),
       log: silentLogger,
       handler: forwarder.handler('d'),
       refuse: forwarder.refuser('d'),

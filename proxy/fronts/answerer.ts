@@ -73,7 +73,12 @@ export class Answerer {
   private exchangeOf(asked: Ask): Exchange {
     const { id, method, url, headers, rawHeaders, transactionId, secure, remoteAddress } = asked;
     return {
-      ...{ method, url, headers, rawHeaders, transactionId, secure },
+      method,
+      url,
+      headers,
+      rawHeaders,
+      transactionId,
+      secure,
       body: this.bodies.receive(id, asked.length, asked),
       startedMs: this.parts.clock.monotonicMs(),
       peer: { remoteAddress },

@@ -76,8 +76,18 @@ export class Forwarder {
     const isSummed = isWorthSumming(exchange);
     this.turns.say({
       say: 'ask',
-      ...{ id, door, method, url, headers, rawHeaders, transactionId, secure },
-      ...{ remoteAddress: peer?.remoteAddress, length: body.length, isAwaited, isSummed },
+      id,
+      door,
+      method,
+      url,
+      headers,
+      rawHeaders,
+      transactionId,
+      secure,
+      remoteAddress: peer?.remoteAddress,
+      length: body.length,
+      isAwaited,
+      isSummed,
     });
     if (body.length === 0) return;
     const trailers = () => body.trailers ?? [];

@@ -16,7 +16,9 @@ const servers = await Promise.all(
   doors.map(({ name, address }) =>
     listenHttp(
       {
-        ...{ clock: systemClock, random: systemRandom, settings },
+        clock: systemClock,
+        random: systemRandom,
+        settings,
         log: { info: (facts, text) => forwarder.note(facts, text) },
         handler: forwarder.handler(name),
         refuse: forwarder.refuser(name),

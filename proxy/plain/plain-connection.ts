@@ -172,7 +172,9 @@ export class PlainConnection implements Way {
     const { sendIdleMs: idleMs, keepAliveMs } = settings;
     const { connection } = head.headers;
     const request = Object.assign(new IncomingMessage(socket), {
-      ...{ method: head.method, httpVersionMajor: 1, httpVersionMinor: 1 },
+      method: head.method,
+      httpVersionMajor: 1,
+      httpVersionMinor: 1,
     });
     const response = new ServerResponse(request);
     if (this.isLast) response.setHeader('Connection', 'close');

@@ -105,7 +105,11 @@ export class AccessLog {
     const { account, bucket, prefix, format, source, day, lines } = gathered;
     const { objects, clock, random, log, region } = this.options;
     const name = logKey({
-      ...{ prefix, format, account: ownerId(account), bucket: source, day },
+      prefix,
+      format,
+      account: ownerId(account),
+      bucket: source,
+      day,
       region: regionName(region),
       now: new Date(clock.nowUs() / 1000).toISOString(),
       unique: randomHex(random, 8).toUpperCase(),

@@ -193,7 +193,8 @@ describe('uploads', () => {
       'Checksum Type mismatch occurred, expected checksum Type: sha1, actual checksum Type: null',
     ]);
     const other = await put('sha', sha, 1, {
-      ...{ body: 'x', headers: { 'x-amz-checksum-crc32': crc('x') } },
+      body: 'x',
+      headers: { 'x-amz-checksum-crc32': crc('x') },
     });
     expect(other.code).toBe('InvalidRequest');
     const full = { 'x-amz-checksum-algorithm': 'CRC32', 'x-amz-checksum-type': 'FULL_OBJECT' };

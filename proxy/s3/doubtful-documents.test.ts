@@ -63,15 +63,13 @@ test('policies that would be refused now are listed, and shut nobody out', async
   await stored('bad', { 's3-policy': policyOf(bad, of('bad')) });
   await stored('good', { 's3-policy': policyOf(good, of('good')) });
   const role = {
-    ...{
-      name: 'r',
-      id: 'r',
-      path: '/',
-      createdMs: 0,
-      attached: [],
-      maxSessionS: 1,
-      description: '',
-    },
+    name: 'r',
+    id: 'r',
+    path: '/',
+    createdMs: 0,
+    attached: [],
+    maxSessionS: 1,
+    description: '',
     policies: { p: policyOf(bad, { Resource: '*' }), q: policyOf(good, { Resource: '*' }) },
     trust: policyOf(bad, { Principal: '*' }),
   };

@@ -13,9 +13,15 @@ let world: S3World;
 
 beforeAll(async () => {
   const store = createCluster({
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: createMetrics() },
-    ...{ ring: fixedPlacement([0, 1, 2]), salt: Buffer.alloc(16), coordinator: 1 },
-    ...{ devices: new Map(devices.entries()), settings: defaultsOf(clusterSettings) },
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    metrics: createMetrics(),
+    ring: fixedPlacement([0, 1, 2]),
+    salt: Buffer.alloc(16),
+    coordinator: 1,
+    devices: new Map(devices.entries()),
+    settings: defaultsOf(clusterSettings),
   });
   world = await startS3World({
     store,
@@ -37,7 +43,8 @@ async function s3(method: string, path: string, body = '', more = {}) {
 
 async function swift(method: string, path: string, headers = {}, body?: string) {
   const answer = await fetch(`${world.swift}/AUTH_blue${path}`, {
-    ...{ method, body: body ?? null },
+    method,
+    body: body ?? null,
     headers: { 'x-auth-token': 'token-blue', ...headers },
   });
   const text = await answer.text();

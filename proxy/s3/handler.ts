@@ -88,7 +88,13 @@ export function createS3Handler(options: S3Options): Handler {
     let reply: S3Reply;
     try {
       reply = await serve(exchange, {
-        ...{ baseDomains, websites, proving, services, progress, requestId, nowMs },
+        baseDomains,
+        websites,
+        proving,
+        services,
+        progress,
+        requestId,
+        nowMs,
       });
     } catch (error) {
       exchange.failure = error;

@@ -100,7 +100,9 @@ describe('what nobody signed', () => {
     }
     // Swift's name for it means nothing here, signed or not.
     const other = await send(world, {
-      ...{ method: 'PUT', path, anonymous: true },
+      method: 'PUT',
+      path,
+      anonymous: true,
       headers: { 'x-copy-from': '/bucket/secret' },
     });
     expect(other.status).toBe(200);
@@ -174,12 +176,10 @@ describe('smuggling', () => {
 
 describe('policies', () => {
   const statement = (more: object) => ({
-    ...{
-      Effect: 'Allow',
-      Principal: '*',
-      Action: 's3:GetObject',
-      Resource: 'arn:aws:s3:::bucket/*',
-    },
+    Effect: 'Allow',
+    Principal: '*',
+    Action: 's3:GetObject',
+    Resource: 'arn:aws:s3:::bucket/*',
     ...more,
   });
   const put = (statements: readonly object[]) =>

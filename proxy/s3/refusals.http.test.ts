@@ -113,7 +113,9 @@ describe('signatures', () => {
       Object.entries(headers).find(([name]) => name === 'Authorization')?.[1],
     ).replace(from, to);
     const answer = await sendRaw(world, {
-      ...{ method: 'GET', path, headers: { ...headers, Authorization: authorization } },
+      method: 'GET',
+      path,
+      headers: { ...headers, Authorization: authorization },
     });
     const [status, found, sentence] = said(answer);
     expect([status, found]).toEqual([400, code]);
@@ -141,8 +143,11 @@ describe('signatures', () => {
 
 test('of names that are free only those are told which the caller might list', async () => {
   const statement = (Action: string, Resource: string, more = {}) => ({
-    ...{ Effect: 'Allow', Principal: { AWS: 'red' }, Action },
-    ...{ Resource: `arn:aws:s3:::homes${Resource}`, ...more },
+    Effect: 'Allow',
+    Principal: { AWS: 'red' },
+    Action,
+    Resource: `arn:aws:s3:::homes${Resource}`,
+    ...more,
   });
   await call('PUT', '/homes');
   const put = async (operator: string) => {
@@ -164,8 +169,11 @@ test('a policy may ask for tags of what is put', async () => {
   await call('PUT', '/tagged');
   const Condition = { StringEquals: { 's3:RequestObjectTag/Team': 'blue' } };
   const statement = {
-    ...{ Effect: 'Allow', Principal: { AWS: 'red' }, Action: 's3:PutObject' },
-    ...{ Resource: 'arn:aws:s3:::tagged/*', Condition },
+    Effect: 'Allow',
+    Principal: { AWS: 'red' },
+    Action: 's3:PutObject',
+    Resource: 'arn:aws:s3:::tagged/*',
+    Condition,
   };
   const body = JSON.stringify({ Version: '2012-10-17', Statement: [statement] });
   await call('PUT', '/tagged?policy', { body });
@@ -233,7 +241,8 @@ test('an answer to somebody who still sends arrives', async () => {
 
 test('listings tell which checksum there is', async () => {
   await call('PUT', '/words/summed', {
-    ...{ body: 'abc', headers: { 'x-amz-checksum-sha1': 'qZk+NkcGgWq6PiVxeFDCbJzQ2J0=' } },
+    body: 'abc',
+    headers: { 'x-amz-checksum-sha1': 'qZk+NkcGgWq6PiVxeFDCbJzQ2J0=' },
   });
   for (const path of ['/words?list-type=2&prefix=summed', '/words?versions&prefix=summed'])
     expect(texts(await call('GET', path), 'ChecksumAlgorithm')).toEqual(['SHA1']);

@@ -185,7 +185,9 @@ describe('static large objects', () => {
     expect(await copy(path)).toEqual([
       202,
       expect.objectContaining({
-        ...{ 'Response Status': '201 Created', 'X-Copied-From': from, Etag: md5('aaa') },
+        'Response Status': '201 Created',
+        'X-Copied-From': from,
+        Etag: md5('aaa'),
         Errors: [],
       }),
     ]);

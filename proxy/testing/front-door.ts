@@ -98,14 +98,17 @@ export async function openFrontDoor(
   const server = await createSwiftServer({
     ...shared,
     address: { host: '127.0.0.1', port: 0 },
-    ...{ objects, fronts, isNodeOnly },
+    objects,
+    fronts,
+    isNodeOnly,
     authenticator: createTestAuthenticator(),
     swift: { ...defaultsOf(swiftSettings), ...swift },
     metrics: createMetrics(),
   });
   const port = await portThrough(fronts, 'swift', server.port);
   return {
-    ...{ origin: `http://127.0.0.1:${port}`, port },
+    origin: `http://127.0.0.1:${port}`,
+    port,
     cluster,
     objects,
     close: async () => {

@@ -69,7 +69,10 @@ async function pass(devices: readonly DeviceStore[], what: string): Promise<void
     clock: systemClock,
     settings: {
       ...defaultsOf(replicatorSettings),
-      ...{ enabled: false, settleMs: 0, restRatio: 0, scrubPassRestRatio: 0 },
+      enabled: false,
+      settleMs: 0,
+      restRatio: 0,
+      scrubPassRestRatio: 0,
     },
     log: silentLogger,
     metrics: createMetrics(),

@@ -175,7 +175,9 @@ function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsAske
   return async (last: ListedVersion | undefined): Promise<Page<ListedVersion>> => {
     const askedMs = peer.nowMs();
     const reply = await peer.survey({
-      ...{ what: 'versions', of, limit: surveyEntriesMax },
+      what: 'versions',
+      of,
+      limit: surveyEntriesMax,
       ...(last === undefined ? {} : { after: last.sort }),
       ...(buckets === undefined ? {} : { power: bucketPower, buckets }),
       ...(contentBytesMax === undefined ? {} : { contentBytesMax }),

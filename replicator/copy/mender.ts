@@ -92,7 +92,9 @@ export class Mender {
       await window.run(async () => {
         if (targets.length > 0) {
           const outcome = await copyRow(key, holders, targets, {
-            ...{ wait, held: stillFresh(sent, targets), renew: this.parts.renew },
+            wait,
+            held: stillFresh(sent, targets),
+            renew: this.parts.renew,
             isNewcomer: ({ device }) => this.isNewcomer(device, key.hash),
           });
           this.settle('row', rowName(key), key.hash, { targets, outcome, behind });

@@ -75,7 +75,12 @@ export class World {
       this.memories.map((_, at) => ({ id: (partition + at) % devices }));
     this.ring = options.ring ?? {
       devices: this.memories.map((_, id) => ({
-        ...{ id, region: 1, zone: id, ip: '127.0.0.1', port: 1, weight: 1 },
+        id,
+        region: 1,
+        zone: id,
+        ip: '127.0.0.1',
+        port: 1,
+        weight: 1,
       })),
       partitionCount: 2 ** power,
       partitionOf: (hash) => (power === 0 ? 0 : hash >>> (32 - power)),

@@ -133,7 +133,9 @@ export class Reclaim {
     this.tombstones.begin();
     const orphans = orphanRows?.begin();
     await readRoots({
-      ...{ layout: this.parts.layout, referrers, rest },
+      layout: this.parts.layout,
+      referrers,
+      rest,
       found: (id) => candidates.delete(id),
       onRow: (row) => orphans?.see(row),
       onTombstone: (key, version) => this.tombstones.note(key, version),

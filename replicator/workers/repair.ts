@@ -147,8 +147,14 @@ export class Repair {
       generation,
       startedMs: nowMs,
       whole: from === 0,
-      ...{ refilling, behind: new Set(), away: new Set(), chunk: undefined },
-      ...{ reachable: new Set(), waiting: [], next: from, differing: 0 },
+      refilling,
+      behind: new Set(),
+      away: new Set(),
+      chunk: undefined,
+      reachable: new Set(),
+      waiting: [],
+      next: from,
+      differing: 0,
     };
   }
 

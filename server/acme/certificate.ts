@@ -77,7 +77,9 @@ export class AcmeCertificate {
     const { settings, clock, log, place } = this.parts;
     const { acmeDirectory, acmeContact, acmeTrustFile, acmePort } = settings;
     const client = new AcmeClient({
-      ...{ directory: acmeDirectory, contact: acmeContact, clock },
+      directory: acmeDirectory,
+      contact: acmeContact,
+      clock,
       ...(acmeTrustFile === '' ? {} : { trusted: fs.readFileSync(acmeTrustFile, 'utf8') }),
       accountKey: this.accountKey(),
     });

@@ -38,8 +38,9 @@ const Order = Type.Object({
   error: Type.Optional(Problem),
 });
 const Challenge = Type.Object({
-  ...{ type: Text, url: Text },
-  ...{ token: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{1,200}$' })) },
+  type: Text,
+  url: Text,
+  token: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{1,200}$' })),
   error: Type.Optional(Problem),
 });
 const Authorization = Type.Object({
@@ -178,7 +179,9 @@ export class AcmeClient {
         headers,
         body: answer,
       } = await request(url, {
-        ...{ method, dispatcher: this.agent, signal: AbortSignal.timeout(answerMs) },
+        method,
+        dispatcher: this.agent,
+        signal: AbortSignal.timeout(answerMs),
         headers: { 'content-type': 'application/jose+json', 'user-agent': 'pileus' },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });

@@ -105,7 +105,8 @@ async function make(): Promise<Bundle> {
     const type = path.endsWith('.css') ? 'css' : 'javascript';
     assets.set(`/${assetsPath}/${basename(path)}`, {
       type: `text/${type}; charset=utf-8`,
-      ...{ body, gzipped: await compress(body) },
+      body,
+      gzipped: await compress(body),
     });
   }
   const entry = (name: string): string =>

@@ -49,11 +49,14 @@ beforeAll(async () => {
         socket.end(`HTTP/1.1 418 ${address} ${headers.cookie}\r\n\r\n`);
       },
     },
-    ...{ authenticate, identity: cloud.identity },
+    authenticate,
+    identity: cloud.identity,
     cookies: cookiesAt(() => systemClock.nowUs()),
     downloads: new Downloads(systemClock, systemRandom),
     singleSignOn: signOnBy({}),
-    ...{ live, bundler: new Bundler(), log: silentLogger },
+    live,
+    bundler: new Bundler(),
+    log: silentLogger,
   });
   url = `http://127.0.0.1:${door.port}`;
 });
@@ -65,20 +68,22 @@ afterAll(async () => {
 
 const signOnBy = (signOns: SignOns) =>
   new SingleSignOn({
-    ...{
-      signOns: () => signOns,
-      sealer,
-      clock: systemClock,
-      random: systemRandom,
-      port: 11,
-      isSecure: false,
-    },
+    signOns: () => signOns,
+    sealer,
+    clock: systemClock,
+    random: systemRandom,
+    port: 11,
+    isSecure: false,
   });
 
 const sealer = new Sealer(seededRandom(1).bytes(32), systemRandom);
 const cookiesAt = (nowUs: () => number) =>
   new SessionCookies({
-    ...{ sealer, clock: { ...systemClock, nowUs }, port: 11, isSecure: false, idleMs: 600_000 },
+    sealer,
+    clock: { ...systemClock, nowUs },
+    port: 11,
+    isSecure: false,
+    idleMs: 600_000,
   });
 
 interface Ask {
@@ -97,7 +102,9 @@ async function ask(path: string, { method = 'GET', headers = own, body }: Ask = 
 async function logIn(): Promise<{ cookie: string; project: string }> {
   const { username, password } = cloud.admin;
   const answer = await ask('/session', {
-    ...{ method: 'POST', headers: { ...own, ...json }, body: { username, password } },
+    method: 'POST',
+    headers: { ...own, ...json },
+    body: { username, password },
   });
   expect(answer.status).toBe(200);
   const [cookie = ''] = String(answer.headers['set-cookie']).split(';');
@@ -204,7 +211,9 @@ describe('a session', () => {
 
 describe('a download', () => {
   const link = (path: string, userId = 'u', projectId = 'p') => ({
-    ...{ path, token: 't', owner: { userId, projectId } },
+    path,
+    token: 't',
+    owner: { userId, projectId },
   });
 
   test('is never pushed out by those of other users, and each project gets a share', () => {
@@ -260,8 +269,16 @@ describe('the live line', () => {
     const socket = await opened(await logInWithoutProject('roleless'));
     const heard = once(socket, 'message');
     live.answered({
-      ...{ atUs: 0, service: 'orchestration', action: '', method: 'POST', path: '/private' },
-      ...{ status: 200, userId: undefined, projectId: undefined, from: '', requestId: '' },
+      atUs: 0,
+      service: 'orchestration',
+      action: '',
+      method: 'POST',
+      path: '/private',
+      status: 200,
+      userId: undefined,
+      projectId: undefined,
+      from: '',
+      requestId: '',
       globalRequestId: undefined,
     });
     expect(JSON.parse(String((await heard)[0]))).toEqual({ changed: 'orchestration' });

@@ -364,7 +364,10 @@ const statusOf: Readonly<Record<string, number>> = {
   'body-too-large': 413,
 };
 const statusOfKind: Readonly<Record<string, number>> = {
-  ...{ invalid: 400, denied: 401, missing: 404, busy: 503 },
+  invalid: 400,
+  denied: 401,
+  missing: 404,
+  busy: 503,
 };
 
 function refuse(response: Response, error: unknown): void {

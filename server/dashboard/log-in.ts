@@ -108,7 +108,10 @@ export class Accounts {
     if (reply.status !== 200) throw refusal(reply);
     const { user, project, roles, expires_at } = (JSON.parse(reply.text) as TokenBody).token;
     return {
-      ...{ user, expires_at, project: project ?? null, only: this.only },
+      user,
+      expires_at,
+      project: project ?? null,
+      only: this.only,
       roles: (roles ?? []).map(({ name }) => name),
       projects: await this.projects(token, from),
       may: await this.may(token, from),

@@ -103,8 +103,11 @@ export class SingleSignOn {
           ? {}
           : { authorization: `Basic ${Buffer.from(proof).toString('base64')}` },
       form: {
-        ...{ grant_type: 'authorization_code', code, redirect_uri: backTo(origin) },
-        ...{ client_id: clientId, code_verifier: begun.verifier },
+        grant_type: 'authorization_code',
+        code,
+        redirect_uri: backTo(origin),
+        client_id: clientId,
+        code_verifier: begun.verifier,
       },
     });
     const accessToken = body?.access_token;

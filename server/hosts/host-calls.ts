@@ -44,7 +44,9 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
       (await members().list()).map(({ name, tunnel }) => {
         const since = parts.sinceUs(name);
         return {
-          ...{ name, tunnel, joined: since !== undefined },
+          name,
+          tunnel,
+          joined: since !== undefined,
           since: since === undefined ? null : new Date(since / 1_000).toISOString(),
         };
       }),
@@ -72,7 +74,9 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
     throw new Failure('conflict', 'host-exists', `${name} is this machine (${os.hostname()})`);
   const authority = await authorityOf(folder, random, clusterId);
   const issued = await issueCertificate({
-    ...{ authority, random, clock: systemClock },
+    authority,
+    random,
+    clock: systemClock,
     name: `compute ${name}`,
   });
   const tag = clusterId.replaceAll('-', '').slice(0, 6);
@@ -86,7 +90,8 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
   await parts.dismiss(name);
   return {
     config: {
-      ...{ clusterId, name },
+      clusterId,
+      name,
       controller: parts.address,
       gateway: gateway.socketOf(name),
       data: './data',

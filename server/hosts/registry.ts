@@ -57,7 +57,10 @@ export function freeTunnel(range: string, hosts: readonly Member[]): string {
 export function uplinkOf(tunnel: string, tag: string, card: string) {
   const [address = '', bits] = tunnel.split('/');
   return {
-    ...{ device: 'uplink', address, prefixLength: Number(bits), bridge: `pb-${tag}` },
+    device: 'uplink',
+    address,
+    prefixLength: Number(bits),
+    bridge: `pb-${tag}`,
     ...(card === '' ? {} : { card }),
   };
 }

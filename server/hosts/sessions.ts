@@ -89,13 +89,17 @@ export class HostSessions {
     if (!Value.Check(Hello, hello))
       throw new Failure('invalid', 'bad-hello', 'A host does not say what it must');
     const leaveNetwork = networks.hosts.join({
-      ...{ hostname: name, asking },
+      hostname: name,
+      asking,
       address: tunnel.split('/')[0],
     });
     const hypervisor = new RemoteHypervisor(asking, { clock: systemClock, log: context.log });
     const network = networks.hosts.get(name);
     const leaveCompute = await compute.join({
-      ...{ name, hypervisor, space, nbdSocketPath: hello.nbdSocketPath },
+      name,
+      hypervisor,
+      space,
+      nbdSocketPath: hello.nbdSocketPath,
       ...(network === undefined ? {} : { network }),
     });
     const member = {

@@ -41,7 +41,8 @@ export const rowCalls = (tables: Tables): Rows =>
 export function gatewayCalls(gateway: Gateway): GatewayCalls {
   const { volumes, socketPath } = gateway;
   return {
-    ...{ socketPath, ...methodsOf(gateway, ['socketOf', 'admit']) },
+    socketPath,
+    ...methodsOf(gateway, ['socketOf', 'admit']),
     keys: methodsOf(gateway.keys, ['ensure', 'copyFiles', 'compare']),
     volumes: {
       ...methodsOf(volumes, ['create', 'get', 'find', 'list', 'delete', 'usage', 'reconnect']),

@@ -32,7 +32,10 @@ export function startTwoProcesses(
   const { clusterId, name, settings, log } = context;
   const retriesFirstStart = supervisor.restarts > 0;
   const child = new ControlProcess({
-    ...{ folder, log, retriesFirstStart, clock: systemClock },
+    folder,
+    log,
+    retriesFirstStart,
+    clock: systemClock,
     stallMsMax: settings.cloud.controlPlaneStallMs,
   });
   opened.add(() => child.close());
@@ -46,8 +49,11 @@ export function startTwoProcesses(
     await dataPlane.listenForObjects();
     await dataPlane.listenForVolumes();
     const api = await listenForApi({
-      ...{ address: addressOf(place, 'identity'), tls: data.tls?.tls },
-      ...{ data, control: child, socketPath: sockets.api },
+      address: addressOf(place, 'identity'),
+      tls: data.tls?.tls,
+      data,
+      control: child,
+      socketPath: sockets.api,
     });
     opened.add(() => api.close());
     await listenForChild(sockets.objects, data, opened);

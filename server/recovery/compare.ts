@@ -93,7 +93,10 @@ async function* compareWith(parts: CompareParts, projectIds: readonly string[]):
 async function* withoutService(imageIds: AsyncIterable<string>): Differences {
   for await (const id of imageIds)
     yield {
-      ...{ resource: 'image', id, kind: 'unchecked', atRisk: true },
+      resource: 'image',
+      id,
+      kind: 'unchecked',
+      atRisk: true,
       detail: 'is in the store, and the image service is not enabled: start with --only all',
     };
 }
@@ -111,7 +114,9 @@ async function* unusedKeys(parts: CompareParts, projects: readonly string[]): Di
   for await (const id of catalog.ids()) unused.delete((await catalog.find(id))?.encryption_key_id);
   for (const id of [...unused].filter((one) => typeof one === 'string'))
     yield {
-      ...{ resource: 'key', id, kind: 'unknown' },
+      resource: 'key',
+      id,
+      kind: 'unknown',
       detail: 'is in the store, but no secret, volume or known backup has it',
       delete: () => keys.destroyLost(id).then(() => 'destroyed'),
     };

@@ -222,12 +222,13 @@ const timeOf = (us: number): string => new Date(us / 1000).toISOString();
 function heldLine(operation: Operation): HeldLine {
   const { id, workflow, resource, projectId, step } = operation;
   return {
-    ...{ id, workflow, resource_type: resource?.type ?? null, resource_id: resource?.id ?? null },
-    ...{
-      project_id: projectId ?? null,
-      step,
-      undoes: operation.state === 'undoing' || operation.cancelAsked,
-    },
+    id,
+    workflow,
+    resource_type: resource?.type ?? null,
+    resource_id: resource?.id ?? null,
+    project_id: projectId ?? null,
+    step,
+    undoes: operation.state === 'undoing' || operation.cancelAsked,
     created_at: timeOf(operation.createdAtUs),
   };
 }

@@ -28,7 +28,12 @@ export function followIdentity(
   opened: Undo,
 ): { readonly authenticator: Authenticator; changed(): Promise<void> } {
   const follower = new IdentityFollower({
-    ...{ ...identityFiles(folder), source, random, log, disk: systemDisk, clock: systemClock },
+    ...identityFiles(folder),
+    source,
+    random,
+    log,
+    disk: systemDisk,
+    clock: systemClock,
     verifiedMax: settings.identity.verifiedTokensMax,
     isShared: settings.state.url !== '',
   });

@@ -61,7 +61,10 @@ export async function openCompute(
     });
   }
   const compute = await createCompute({
-    ...{ state, operations, quotas, takeSignal: parts.takeSignal },
+    state,
+    operations,
+    quotas,
+    takeSignal: parts.takeSignal,
     deploymentsFor: parts.deploymentsFor,
     engine: gateway.volumes,
     images: parts.images.forVolumes,

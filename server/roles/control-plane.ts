@@ -76,9 +76,15 @@ export async function openControlPlane(
   const traffic = new ObjectTraffic({ ...common, isMeasured, collect: () => data.takeTraffic() });
   traffic.follow(opened);
   const access = new AdminAccess({
-    ...{ folder, log, identity, admin },
+    folder,
+    log,
+    identity,
+    admin,
     cloud: {
-      ...{ endpoints: published, only, data: folder.root, pid: parts.pid },
+      endpoints: published,
+      only,
+      data: folder.root,
+      pid: parts.pid,
       ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
     },
   });
@@ -134,7 +140,8 @@ export async function openControlPlane(
     listen: async () => {
       await services.listen('beforeApi');
       const api = await controller.listen({
-        ...{ ...addressOf(place, 'identity'), ...secure },
+        ...addressOf(place, 'identity'),
+        ...secure,
         socketPath: parts.apiSocket,
         services: services.joined('apis'),
         unavailable: {

@@ -224,7 +224,11 @@ export async function openController(
       await operations.open();
       const rules = new Map<string, Policy>();
       const control = controlService({
-        ...{ operations, events, audit, ask, authenticate },
+        operations,
+        events,
+        audit,
+        ask,
+        authenticate,
         listUsage: async (query) => withLabels(state.db, await listUsage(state.db, query)),
         ...ofControl,
         policies: () => rules,

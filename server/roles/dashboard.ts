@@ -37,7 +37,9 @@ export function dashboardOf(
   controller.onAnswered((record) => live.answered(record));
   followStores((account) => live.stored(account));
   const sealing = {
-    ...{ sealer: new Sealer(key, random), clock: systemClock, port: address.port },
+    sealer: new Sealer(key, random),
+    clock: systemClock,
+    port: address.port,
     isSecure: tls !== undefined,
   };
   const cookies = new SessionCookies({
@@ -47,9 +49,19 @@ export function dashboardOf(
   const secure = tls === undefined ? {} : { tls };
   const downloads = new Downloads(systemClock, random);
   return openDoor({
-    ...{ address, ...secure, api, authenticate, identity, cookies, live, downloads, log },
+    address,
+    ...secure,
+    api,
+    authenticate,
+    identity,
+    cookies,
+    live,
+    downloads,
+    log,
     singleSignOn: new SingleSignOn({
-      ...{ ...sealing, random, signOns: followSignOns(signOnsPath, log) },
+      ...sealing,
+      random,
+      signOns: followSignOns(signOnsPath, log),
     }),
     only,
     bundler: new Bundler(),

@@ -103,7 +103,10 @@ export async function openDataPlane(
   const replicator = await openReplicator({ folder, membership, cluster }, context, opened);
   membership.followedBy([cluster, replicator]);
   const change = new RingChange({
-    ...{ kept: changeIn(folder), membership, replicator, log },
+    kept: changeIn(folder),
+    membership,
+    replicator,
+    log,
     partitionsMax: settings.cloud.waveMovesMax,
   });
   const tls = settings.api.tls
@@ -124,7 +127,12 @@ export async function openDataPlane(
   ];
   meterWork(failingWork, metrics, systemClock);
   const status = watchStatus({
-    ...{ policies, failingWork, membership, cluster, replicator, links },
+    policies,
+    failingWork,
+    membership,
+    cluster,
+    replicator,
+    links,
     endpoints: publishedEndpoints(endpoints, parts.only),
     supervisor: parts.supervisor,
     ring: () => change.progress(),
@@ -136,7 +144,13 @@ export async function openDataPlane(
   opened.add(() => links.close());
   membership.tells([links]);
   const nodeParts = {
-    ...{ folder, random, membership, links, replicator, change, clusterId: context.clusterId },
+    folder,
+    random,
+    membership,
+    links,
+    replicator,
+    change,
+    clusterId: context.clusterId,
     deviceIds: new DeviceIds(folder),
     address: addressOf(place, 'hosts'),
   };
@@ -146,14 +160,22 @@ export async function openDataPlane(
     ...keyCalls(objects),
     ...nodeCalls(nodeParts),
     ...ringCalls({
-      ...{ folder, membership, replicator, policies, change, deviceIds: nodeParts.deviceIds },
+      folder,
+      membership,
+      replicator,
+      policies,
+      change,
+      deviceIds: nodeParts.deviceIds,
       partitionsMax: settings.cloud.waveMovesMax,
       bytesPerSecond: settings.replicator.copyBytesPerSecond,
       openDevice: parts.openDevice,
     }),
   };
   const hosts = new HostsListener({
-    ...{ log, gateway, control, address: nodeParts.address },
+    log,
+    gateway,
+    control,
+    address: nodeParts.address,
     certificates: () => nbdCertificates(folder, random, context.clusterId),
     nodes: {
       welcome: (socket) => links.welcome(socket),
@@ -170,11 +192,13 @@ export async function openDataPlane(
   const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
   return {
     data: {
-      ...{ endpoints, tls, calls, status, tables: rowCalls(cluster.tables) },
-      ...{
-        objects: objectCalls(objects, { authenticator, settings: settings.swift }),
-        gateway: gatewayCalls(gateway),
-      },
+      endpoints,
+      tls,
+      calls,
+      status,
+      tables: rowCalls(cluster.tables),
+      objects: objectCalls(objects, { authenticator, settings: settings.swift }),
+      gateway: gatewayCalls(gateway),
       swift: (...call) => listening().swift(...call),
       s3: (...call) => listening().s3(...call),
       hosts: { listen: () => hosts.listen(), dismiss: async (name) => hosts.dismiss(name) },
@@ -276,12 +300,15 @@ async function listenForObjects(
   const fronts = hasFronts ? new Fronts({ settings: proxy, ...common }) : undefined;
   const shared = { ...served, ...common, settings: proxy, fronts };
   const s3 = await createS3Server({
-    ...{ ...shared, address: addressOf(place, 's3') },
-    ...{ s3: settings.s3, secret: salt },
+    ...shared,
+    address: addressOf(place, 's3'),
+    s3: settings.s3,
+    secret: salt,
   });
   opened.add(() => s3.close());
   const swift = await createSwiftServer({
-    ...{ ...shared, address: addressOf(place, 'swift') },
+    ...shared,
+    address: addressOf(place, 'swift'),
     swift: settings.swift,
   });
   opened.add(() => swift.close());

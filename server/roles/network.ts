@@ -51,7 +51,9 @@ export async function openNetworks(
   const { state, quotas, events } = parts;
   const settings = context.settings.network;
   const networks = await createNetworks({
-    ...{ state, quotas, settings },
+    state,
+    quotas,
+    settings,
     authenticate: authenticatorFor(parts.identity, 'network'),
     clock: systemClock,
     random: context.random,

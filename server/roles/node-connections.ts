@@ -16,8 +16,15 @@ export async function nodeConnections(
   const tls = await controllerIdentity(folder, context);
   return ({ host, port }, ringEpoch) =>
     connectNode({
-      ...{ address: { host, port }, tls, ringEpoch, cluster: clusterId, client: context.name },
-      ...{ settings: settings.wire, clock: systemClock, random, log },
+      address: { host, port },
+      tls,
+      ringEpoch,
+      cluster: clusterId,
+      client: context.name,
+      settings: settings.wire,
+      clock: systemClock,
+      random,
+      log,
     });
 }
 
@@ -30,7 +37,10 @@ async function controllerIdentity(
   const path = (ending: string) => folder.path('secrets', `controller.${ending}`);
   if (!fs.existsSync(path('pem'))) {
     const made = await issueCertificate({
-      ...{ authority, random, clock: systemClock, name: 'controller' },
+      authority,
+      random,
+      clock: systemClock,
+      name: 'controller',
     });
     writePrivate(path('key'), made.key);
     writePrivate(path('pem'), made.certificate);

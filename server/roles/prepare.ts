@@ -42,8 +42,11 @@ const storageOffset = 10;
 /** One device and one zone each, all at one address. */
 export function machinesAt(host: string, portBase: number, nodes: number): PreparedMachine[] {
   return Array.from({ length: nodes }, (_, at) => ({
-    ...{ name: `storage-${at + 1}`, host, port: portBase + storageOffset + at },
-    ...{ zone: at + 1, devices: 1 },
+    name: `storage-${at + 1}`,
+    host,
+    port: portBase + storageOffset + at,
+    zone: at + 1,
+    devices: 1,
   }));
 }
 
@@ -60,7 +63,10 @@ export async function prepareCluster(
   fs.mkdirSync(join(folder, 'secrets'), { recursive: true, mode: 0o700 });
   let id = 0;
   const nodes = options.machines.map(({ name, host, port, zone, devices }) => ({
-    ...{ name, host, port, zone },
+    name,
+    host,
+    port,
+    zone,
     // Where a node runs on another machine, its socket is not found and TCP is used.
     ...(options.sockets ? { socket: `./${name}/run/${nodeSocketName}` } : {}),
     devices: Array.from({ length: devices }, () => id++),
@@ -85,7 +91,13 @@ interface StorageNode {
 function writeRingOf(options: PrepareOptions, nodes: readonly StorageNode[], folder: string): void {
   const devices = nodes.flatMap(({ host, port, zone, devices: ids }) =>
     ids.map((id) => ({
-      ...{ id, region: 1, zone, ip: host, port, device: deviceName(id), weight: 100 },
+      id,
+      region: 1,
+      zone,
+      ip: host,
+      port,
+      device: deviceName(id),
+      weight: 100,
     })),
   );
   const replicas = Math.min(options.replicas, devices.length);
@@ -113,7 +125,11 @@ async function writeCertificates(parts: CertificatesFor, random: Random): Promis
   }
   for (const { name, host } of named) {
     const issued = await issueCertificate({
-      ...{ authority, name, hosts: [host], clock: systemClock, random },
+      authority,
+      name,
+      hosts: [host],
+      clock: systemClock,
+      random,
     });
     writePrivate(join(folder, 'secrets', `${name}.pem`), issued.certificate);
     writePrivate(join(folder, 'secrets', `${name}.key`), issued.key);
@@ -128,7 +144,9 @@ function writeFiles(
 ): PreparedFile[] {
   const controller = { host: front.host, port: portOf(front.port, 'hosts') };
   const shared = {
-    ...{ clusterId, ring: './storage.ring.gz', secrets: './secrets' },
+    clusterId,
+    ring: './storage.ring.gz',
+    secrets: './secrets',
     ...(settings === undefined ? {} : { settings }),
   };
   const nodes = prepared.map(({ zone: _, ...node }) => node);

@@ -194,21 +194,32 @@ function membershipOf(config: NodeConfig, context: RoleContext): Membership {
   const { clusterId } = config;
   const known = loadMap(folder);
   const map = known ?? {
-    ...{ clusterId, epoch: 1, nodes: config.nodes },
+    clusterId,
+    epoch: 1,
+    nodes: config.nodes,
     ring: decodeRingFile(read(config.ring ?? join(config.data, 'ring', 'storage.ring.gz'))),
   };
   if (known === undefined) saveMap(folder, map);
   const salt = saltOf(config);
   return new Membership({
-    ...{ map, local: new Map(), clock: systemClock, log: context.log },
+    map,
+    local: new Map(),
+    clock: systemClock,
+    log: context.log,
     isFollower: config.controller !== undefined,
     keep: (next) => saveMap(folder, next),
     connect: ({ socket, host, port }, ringEpoch) =>
       connectNode({
         ...(socket !== undefined && fitsSocket(socket) ? { nearby: nearbyAt(socket, salt) } : {}),
-        ...{ address: { host, port }, tls: tlsOf(config), ringEpoch },
-        ...{ cluster: clusterId, client: config.name, settings: context.settings.wire },
-        ...{ clock: systemClock, random: context.random, log: context.log },
+        address: { host, port },
+        tls: tlsOf(config),
+        ringEpoch,
+        cluster: clusterId,
+        client: config.name,
+        settings: context.settings.wire,
+        clock: systemClock,
+        random: context.random,
+        log: context.log,
       }),
   });
 }

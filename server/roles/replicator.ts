@@ -26,7 +26,8 @@ export async function openReplicator(
   const { settings, log, metrics } = context;
   await systemDisk.makeDirectory(folder.path('replicator'));
   const replicator = createReplicator({
-    ...{ log, metrics },
+    log,
+    metrics,
     ring: membership.view,
     devices: membership.devices,
     clock: systemClock,

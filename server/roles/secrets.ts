@@ -14,7 +14,11 @@ export interface SecretsParts
 export async function openSecrets(parts: SecretsParts, context: RoleContext): Promise<Secrets> {
   const { state, operations, quotas, identity, masterKeys, keyCopies } = parts;
   return await createSecrets({
-    ...{ state, operations, quotas, masterKeys, keyCopies },
+    state,
+    operations,
+    quotas,
+    masterKeys,
+    keyCopies,
     settings: context.settings.secret,
     clock: systemClock,
     random: context.random,

@@ -19,7 +19,13 @@ export const open: OpenService<'compute'> = async (parts) => {
   await beginUsage(controller.state, 'server', systemClock.nowUs(), serversNow);
   const compute = await openCompute(
     {
-      ...{ ...controller, folder, gateway, images, networks, status, api: endpoints.api },
+      ...controller,
+      folder,
+      gateway,
+      images,
+      networks,
+      status,
+      api: endpoints.api,
       services: serviceCalls(endpoints, controller.ask),
       volumes: volumes.forServers,
     },

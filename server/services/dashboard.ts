@@ -12,7 +12,9 @@ export const open: OpenService<'dashboard'> = async (parts) => {
     listen: {
       afterApi: async (opened) => {
         const dashboard = await dashboardOf(controller, context, {
-          ...{ address: addressOf(place, 'dashboard'), salt, only: parts.only },
+          address: addressOf(place, 'dashboard'),
+          salt,
+          only: parts.only,
           ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
           signOnsPath: folder.path('single-sign-on.yaml'),
           followStores: (hear) => {

@@ -10,7 +10,8 @@ export const open: OpenService<'hosts'> = async (parts) => {
   const { settings, random, clusterId } = context;
   const networks = () => services.get('network').networks;
   const sessions = new HostSessions({
-    ...{ context, networks },
+    context,
+    networks,
     compute: () => services.get('compute'),
     space: async () => usableSpace(await data.status()),
   });
@@ -19,7 +20,13 @@ export const open: OpenService<'hosts'> = async (parts) => {
   return {
     provides: sessions,
     calls: hostCalls({
-      ...{ folder, random, networks, clusterId, tunnelRange, tunnelCard, gateway: data.gateway },
+      folder,
+      random,
+      networks,
+      clusterId,
+      tunnelRange,
+      tunnelCard,
+      gateway: data.gateway,
       address: addressOf(parts.place, 'hosts'),
       members: () => services.get('host-registry').members,
       played: settings.compute.hosts,

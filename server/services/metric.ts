@@ -6,7 +6,8 @@ export const open: OpenService<'metric'> = async (parts) => {
   const { controller, data, traffic, services, context, opened } = parts;
   const metering = openMetering({ ...controller, tables: data.tables }, context, opened);
   const sources = {
-    ...{ objects: data.objects, traffic },
+    objects: data.objects,
+    traffic,
     compute: services.find('compute'),
     outside: services.find('network')?.outside,
     added: services.find('monitors') ?? [],

@@ -16,7 +16,10 @@ export const open: OpenService<'network'> = async (parts) => {
   await beginUsage(controller.state, 'floating-ip', systemClock.nowUs(), floatingNow);
   const networks = await openNetworks({ ...controller, folder, place, members }, context, opened);
   const outside = new OutsideWatch({
-    ...{ state: controller.state, clock: systemClock, log, networks },
+    state: controller.state,
+    clock: systemClock,
+    log,
+    networks,
     isMeasured: settings.metering.sweepSeconds > 0,
   });
   outside.follow(opened);

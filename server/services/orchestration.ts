@@ -7,7 +7,9 @@ export const open: OpenService<'orchestration'> = async (parts) => {
   const { controller, data, services, context, opened } = parts;
   const stacks = openStacks(
     {
-      ...{ ...controller, objects: data.objects, swiftDoor: data.swift },
+      ...controller,
+      objects: data.objects,
+      swiftDoor: data.swift,
       billing: { hourlyPrice: async (ids) => services.get('rating').hourlyPrice(ids) },
       readings: services.get('metric').readings,
     },

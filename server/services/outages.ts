@@ -24,12 +24,15 @@ export function failedOutage(name: string, error: unknown): Outage {
 
 /** It has the cause and the remedy of the service that failed. */
 export const waitingOutage = (name: string, needed: Outage): Outage => ({
-  ...{ ...needed, name, state: 'waiting' },
+  ...needed,
+  name,
+  state: 'waiting',
   waitsFor: needed.waitsFor ?? needed.name,
 });
 
 export const disabledOutage = (name: string): Outage => ({
-  ...{ name, state: 'disabled' },
+  name,
+  state: 'disabled',
   cause: 'this cloud was started with --only storage',
   remedy: `run ${self} down and ${self} up --only all`,
 });

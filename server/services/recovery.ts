@@ -8,12 +8,18 @@ export const open: OpenService<'recovery'> = async (parts) => {
   const { gateway, objects, tables } = data;
   const recovery = await openRecovery(
     {
-      ...{ ...controller, folder, gateway, objects, tables },
+      ...controller,
+      folder,
+      gateway,
+      objects,
+      tables,
       copying: services.find('key-manager')?.copying,
       services: () => {
         const secrets = services.get('key-manager');
         return {
-          ...{ secrets, keyCopies: secrets.keyCopies, volumes: services.get('volume').recovery },
+          secrets,
+          keyCopies: secrets.keyCopies,
+          volumes: services.get('volume').recovery,
           images: services.isEnabled('image') ? services.get('image') : undefined,
           compute: services.isEnabled('compute') ? services.get('compute') : undefined,
         };

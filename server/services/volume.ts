@@ -15,7 +15,12 @@ export const open: OpenService<'volume'> = async (parts) => {
     await beginUsage(controller.state, kind, systemClock.nowUs(), volumesNow(kind));
   const blockStorage = await openBlockStorage(
     {
-      ...{ ...controller, objects, gateway, endpoints, nbd: endpoints.nbd, status: data.status },
+      ...controller,
+      objects,
+      gateway,
+      endpoints,
+      nbd: endpoints.nbd,
+      status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),
       backupTargets: readBackupTargets(folder.path('backup-targets.yaml')),
@@ -32,7 +37,12 @@ export const open: OpenService<'volume'> = async (parts) => {
     provides: blockStorage,
     apis: { '/volume': blockStorage.service },
     calls: volumeCalls({
-      ...{ gateway, objects, identity, admin, folder, endpoints },
+      gateway,
+      objects,
+      identity,
+      admin,
+      folder,
+      endpoints,
       images: { volumeOf: async (image) => services.get('image').local.volumeOf(image) },
     }),
   };

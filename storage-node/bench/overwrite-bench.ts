@@ -53,7 +53,9 @@ const disk: Disk = { ...systemDisk, open, space };
 rmSync(folder, { recursive: true, force: true });
 const settings = {
   ...defaultsOf(storageNodeSettings),
-  ...{ reserveBytes, logFileBytes: totalBytes / 64, checkpointBytes: totalBytes / 64 },
+  reserveBytes,
+  logFileBytes: totalBytes / 64,
+  checkpointBytes: totalBytes / 64,
 };
 const around = { clock: systemClock, random: systemRandom, log: silentLogger };
 const device = await openDevice({ folder, settings, disk, metrics: createMetrics(), ...around });

@@ -34,9 +34,13 @@ const device = await openDevice({
   // Nothing is compacted before it is asked for.
   settings: {
     ...defaultsOf(storageNodeSettings),
-    ...{ logFileBytes: (rows * (bodyBytes + 300)) / 6, upkeepIdleMs: 3_600_000 },
+    logFileBytes: (rows * (bodyBytes + 300)) / 6,
+    upkeepIdleMs: 3_600_000,
   },
-  ...{ disk: systemDisk, clock: systemClock, random: systemRandom, log: silentLogger },
+  disk: systemDisk,
+  clock: systemClock,
+  random: systemRandom,
+  log: silentLogger,
   metrics: createMetrics(),
 });
 

@@ -85,7 +85,9 @@ function partitionsOf(rows: MemoryRows, request: Asked<'partitions'>): SurveyRep
     .filter(({ order }) => after === undefined || compareUtf8(order, orderOf(after)) > 0)
     .sort((a, b) => compareUtf8(a.order, b.order));
   const partitions = found.slice(0, limit).map(({ name: { table, partition, hash } }) => ({
-    ...{ table, partition, hash },
+    table,
+    partition,
+    hash,
     aggregate: rows.aggregate(table, partition),
   }));
   return found.length > limit

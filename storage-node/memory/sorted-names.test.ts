@@ -30,7 +30,8 @@ test('a walk from anywhere, either way, meets what was added and not deleted, in
       const range = {
         ...(from === undefined ? {} : { from }),
         ...(until === undefined ? {} : { until }),
-        ...{ inclusive, reverse },
+        inclusive,
+        reverse,
       };
       expect([...sorted.walk(range)]).toEqual(expected(present, range));
     }),

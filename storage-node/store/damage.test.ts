@@ -446,8 +446,12 @@ test('a folder of a newer version, or of another device, is refused', async () =
   await (await open(world)).close();
   await expect(
     openDevice({
-      ...{ folder: '/device', settings, random: seededRandom(1), log: silentLogger },
-      ...{ metrics: createMetrics(), deviceId: randomBytes(16).toString('hex') },
+      folder: '/device',
+      settings,
+      random: seededRandom(1),
+      log: silentLogger,
+      metrics: createMetrics(),
+      deviceId: randomBytes(16).toString('hex'),
       ...world,
     }),
   ).rejects.toMatchObject({ kind: 'conflict', code: 'other-device' });

@@ -142,7 +142,8 @@ export class DiskDevice implements DeviceStore {
     this.turns = turnsOf(around.metrics);
     const step = (signal: AbortSignal) =>
       this.turns.take(async () => (signal.aborted ? 'idle' : await this.upkeepStep()), {
-        ...{ clock, signal },
+        clock,
+        signal,
         restRatio: (outcome) => (outcome === 'busy' ? this.upkeepRestRatio() : 0),
       });
     // It rests within its turns.
@@ -404,7 +405,9 @@ export class DiskDevice implements DeviceStore {
       freeBytes: space.freeBytes,
       usedBytes: logBytes + blobBytes,
       deadBytes: Math.max(0, logBytes - ledger.liveBytes) + slots.freeBytes,
-      ...{ rows, blobs, quarantined },
+      rows,
+      blobs,
+      quarantined,
       ...(ledger.healed > 0 ? { healed: ledger.healed } : {}),
       ...(this.parts.refill.active ? { refilling: true } : {}),
     };
@@ -430,7 +433,8 @@ export class DiskDevice implements DeviceStore {
     };
     const { clock, stop } = this;
     return this.turns.take(run, {
-      ...{ clock, signal: stop.signal },
+      clock,
+      signal: stop.signal,
       restRatio: () => this.upkeepRestRatio(),
     });
   }

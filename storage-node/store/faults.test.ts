@@ -22,7 +22,10 @@ async function writesAgain(device: DeviceStore, timeUs: number): Promise<void> {
 }
 
 const guests = Array.from({ length: 40 }, (_, at) => ({
-  ...{ table: 'guests', partition: 'p', sort: `row-${at}`, hash: 2 },
+  table: 'guests',
+  partition: 'p',
+  sort: `row-${at}`,
+  hash: 2,
 }));
 
 async function giveBack(device: DeviceStore, keys: readonly RowKey[]): Promise<void> {
@@ -128,12 +131,12 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     const more = { logAheadBytes: 0 };
     const write = (device: DeviceStore, sort: string) =>
       device.acceptRow({
-        ...{ key: { table: 't', partition: 'p', sort, hash: 1 }, deleted: false, bytes: 0 },
-        ...{
-          version: { timeUs: 1, coordinator: 0 },
-          meta: Buffer.from('m'),
-          body: Buffer.alloc(0),
-        },
+        key: { table: 't', partition: 'p', sort, hash: 1 },
+        deleted: false,
+        bytes: 0,
+        version: { timeUs: 1, coordinator: 0 },
+        meta: Buffer.from('m'),
+        body: Buffer.alloc(0),
       });
     const first = new DeviceWorld();
     const full = await first.open(random, more);

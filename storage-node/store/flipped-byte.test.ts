@@ -20,10 +20,15 @@ import { openDevice } from './open-device.ts';
 
 const settings = {
   ...defaultsOf(storageNodeSettings),
-  ...{ logFileBytes: 512 * 1024, logAheadBytes: 8192, checkpointBytes: 256 * 1024 },
-  ...{ indexWriteBufferBytes: 64 * 1024, ownFileBytesMin: 20_000, reserveBytes: 0 },
+  logFileBytes: 512 * 1024,
+  logAheadBytes: 8192,
+  checkpointBytes: 256 * 1024,
+  indexWriteBufferBytes: 64 * 1024,
+  ownFileBytesMin: 20_000,
+  reserveBytes: 0,
   // What is in memory would hide what is on disk.
-  ...{ rowCacheBytes: 0, blobCacheMax: 1 },
+  rowCacheBytes: 0,
+  blobCacheMax: 1,
 };
 
 /** A device's background work: its upkeep and the check of its index. */

@@ -42,8 +42,13 @@ class Life {
   async open(): Promise<DeviceStore> {
     await this.disk.makeDirectory('/device');
     this.device = await openDevice({
-      ...{ folder: '/device', settings, disk: this.disk, random: this.random },
-      ...{ clock: new VirtualClock(), log: silentLogger, metrics: createMetrics() },
+      folder: '/device',
+      settings,
+      disk: this.disk,
+      random: this.random,
+      clock: new VirtualClock(),
+      log: silentLogger,
+      metrics: createMetrics(),
       index: new MemoryIndex(),
     });
     return this.device;

@@ -95,7 +95,10 @@ function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
   }
   if (typeof parsed !== 'object' || parsed === null) throw unreadable();
   const { format, device, cluster, mark } = {
-    ...{ format: 0, device: '', cluster: '', mark: '' },
+    format: 0,
+    device: '',
+    cluster: '',
+    mark: '',
     ...parsed,
   };
   if (Number.isInteger(format) && format > deviceFormat) {

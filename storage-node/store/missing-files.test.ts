@@ -18,7 +18,10 @@ import { openDevice } from './open-device.ts';
 
 const settings = {
   ...defaultsOf(storageNodeSettings),
-  ...{ logFileBytes: 32 * 1024, logAheadBytes: 8192, ownFileBytesMin: 20_000, reserveBytes: 0 },
+  logFileBytes: 32 * 1024,
+  logAheadBytes: 8192,
+  ownFileBytesMin: 20_000,
+  reserveBytes: 0,
 };
 const key = { id: 'a'.repeat(32), hash: 5 };
 const content = seededRandom(1).bytes(50_000);
@@ -30,9 +33,15 @@ class World {
 
   open(): Promise<DeviceStore> {
     return openDevice({
-      ...{ folder: '/device', settings, disk: this.disk, index: this.index, hasPeers: true },
-      ...{ random: seededRandom(7), clock: this.clock },
-      ...{ log: silentLogger, metrics: createMetrics() },
+      folder: '/device',
+      settings,
+      disk: this.disk,
+      index: this.index,
+      hasPeers: true,
+      random: seededRandom(7),
+      clock: this.clock,
+      log: silentLogger,
+      metrics: createMetrics(),
     });
   }
 

@@ -94,8 +94,13 @@ test.each([1, 2, 3])(
     const random = seededRandom(seed);
     const open = (): Promise<DeviceStore> =>
       openDevice({
-        ...{ folder, settings: defaultsOf(storageNodeSettings), disk: systemDisk, random },
-        ...{ clock: systemClock, log: silentLogger, metrics: createMetrics() },
+        folder,
+        settings: defaultsOf(storageNodeSettings),
+        disk: systemDisk,
+        random,
+        clock: systemClock,
+        log: silentLogger,
+        metrics: createMetrics(),
       });
     const keys = keysOf(random);
     const twin = createMemoryDevice();

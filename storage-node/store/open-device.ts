@@ -111,7 +111,9 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
   const logFolder = joinPath(folder, 'log');
   const hasLog = await disk.exists(logFolder);
   const identity = await ensureIdentity(disk, folder, {
-    ...{ expected, random, newMark: options.newMark },
+    expected,
+    random,
+    newMark: options.newMark,
   });
   const place =
     options.index ??
@@ -122,7 +124,9 @@ async function openOnce(options: OpenOnceOptions): Promise<DiskDevice> {
     });
   if (options.replaced === true && !hasLog && !refill.active) await refill.begin();
   const opened = await openIndex(place, {
-    ...{ logger: options.log, anew: options.anew, batchEntries: settings.indexBatchEntries },
+    logger: options.log,
+    anew: options.anew,
+    batchEntries: settings.indexBatchEntries,
     hasLog,
   });
   try {
@@ -183,7 +187,10 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const holdings = new Holdings({ index, ledger, onIndexDamage, onSlotFreed, cacheMax });
   const fences = new Fences(index, ledger);
   const committer = new Committer({
-    ...{ log, index, ledger, seed },
+    log,
+    index,
+    ledger,
+    seed,
     groupBytesMax: settings.groupBytesMax,
     waitingBytesMax: settings.waitingBytesMax,
     nextGroup: opened.link.group + 1,
@@ -193,7 +200,10 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   await forgetGoneFiles(from);
   const recovered = await recover(
     {
-      ...{ log, seed, logger: options.log, lastGroup: opened.link.group },
+      log,
+      seed,
+      logger: options.log,
+      lastGroup: opened.link.group,
       parts: { registers, holdings, fences },
       apply: (replayed, reached, group) => committer.applyReplayed(replayed, reached, group),
     },
@@ -206,7 +216,9 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
     {
-      ...{ disk: guard.disk, folder: joinPath(folder, 'blobs'), batch: 8 },
+      disk: guard.disk,
+      folder: joinPath(folder, 'blobs'),
+      batch: 8,
       freeMax: settings.freeSlotsMax,
       freeBytesMax: settings.freeSlotBytesMax,
       openMax: settings.openBlobFilesMax,
@@ -224,14 +236,24 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   );
   const heads = new RecordHeads(log, seed);
   const rows = new Rows({
-    ...{ registers, committer, log, heads, fences },
+    registers,
+    committer,
+    log,
+    heads,
+    fences,
     cachedBodyBytesMax: settings.cachedBodyBytesMax,
   });
   const { diskCallsMax, scansMax, waitingMax } = settings;
   const gate = new Gate({ name: 'disk', inFlightMax: diskCallsMax, waitingMax });
   const scans = new Gate({ name: 'scans', inFlightMax: scansMax, waitingMax });
   const blobs = new Blobs({
-    ...{ holdings, fences, committer, log, heads, slots, gate },
+    holdings,
+    fences,
+    committer,
+    log,
+    heads,
+    slots,
+    gate,
     direct: new DirectWrites(settings.directBytesMin),
     readBuffers: new LentBuffers(settings.readBufferBytes),
     ownFileBytesMin: settings.ownFileBytesMin,
@@ -239,19 +261,17 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
   const forgetting = new Forgetting({ registers, committer, fences, rows });
   const compaction = new Compaction({
-    ...{
-      log,
-      index,
-      ledger,
-      committer,
-      rows,
-      blobs,
-      fences,
-      forgetting,
-      seed,
-      clock,
-      logger: options.log,
-    },
+    log,
+    index,
+    ledger,
+    committer,
+    rows,
+    blobs,
+    fences,
+    forgetting,
+    seed,
+    clock,
+    logger: options.log,
     // The less room there is, the smaller a gain is worth the work.
     liveFractionMax: () => {
       const { compactBelowFraction: least } = settings;
@@ -262,14 +282,28 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
       Math.max(settings.logFileBytes / 256, tailDeadBytesMin, space.freeBytes),
   });
   const scrub = new Scrub({
-    ...{ index, log, ledger, seed, rows, blobs, fences, committer, heads, onIndexDamage },
+    index,
+    log,
+    ledger,
+    seed,
+    rows,
+    blobs,
+    fences,
+    committer,
+    heads,
+    onIndexDamage,
     onDeadDamage: (file) => compaction.renew(file),
   });
   const refilled = () => refill.end();
   const contents = new RowContents(log, gate);
   const surveys = new Surveys({
-    ...{ index, scans, contents, scrub, forgetting },
-    ...{ onIndexDamage, refilled },
+    index,
+    scans,
+    contents,
+    scrub,
+    forgetting,
+    onIndexDamage,
+    refilled,
   });
   const stores = { index, log, ledger, committer, slots, space, scans };
   const parts: DeviceParts = {

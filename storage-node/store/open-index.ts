@@ -26,8 +26,14 @@ export interface OpenedIndex {
 }
 
 const noLink: Link = {
-  ...{ file: 0, offset: 0, group: 0 },
-  ...{ rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 },
+  file: 0,
+  offset: 0,
+  group: 0,
+  rows: 0,
+  blobs: 0,
+  blobFileBytes: 0,
+  promises: 0,
+  quarantined: 0,
 };
 
 export interface IndexOptions {

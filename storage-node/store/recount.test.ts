@@ -22,7 +22,10 @@ import { openDevice } from './open-device.ts';
 
 const settings = {
   ...defaultsOf(storageNodeSettings),
-  ...{ logFileBytes: 16 * 1024, logAheadBytes: 0, groupBytesMax: 8192, reserveBytes: 0 },
+  logFileBytes: 16 * 1024,
+  logAheadBytes: 0,
+  groupBytesMax: 8192,
+  reserveBytes: 0,
   // Nothing is remembered, so that all is looked up.
   rowCacheBytes: 0,
 };
@@ -42,14 +45,22 @@ class CuttingIndex extends MemoryIndex {
 
 const partitions = ['plain', 'Übersicht über die Prüfungen der Außenstelle', 'отчёты'.repeat(12)];
 const keys: RowKey[] = Array.from({ length: 90 }, (_, at) => ({
-  ...{ table: 'objects', partition: partitions[at % 3] ?? '', hash: at % 3 },
+  table: 'objects',
+  partition: partitions[at % 3] ?? '',
+  hash: at % 3,
   sort: `${'報告書'.repeat(at % 15)}${at}${'é'.repeat(at % 7)}`,
 }));
 
 function open(disk: MemoryDisk, index: MemoryIndex, random: Random): Promise<DeviceStore> {
   return openDevice({
-    ...{ folder: '/device', settings, disk, index, random },
-    ...{ clock: new VirtualClock(), log: silentLogger, metrics: createMetrics() },
+    folder: '/device',
+    settings,
+    disk,
+    index,
+    random,
+    clock: new VirtualClock(),
+    log: silentLogger,
+    metrics: createMetrics(),
   });
 }
 
@@ -72,7 +83,11 @@ async function live(device: DeviceService, random: Random, timeUs: number): Prom
     const version = { timeUs: timeUs + turn, coordinator: 1 };
     const deleted = random.below(6) === 0;
     const write: RowWrite = {
-      ...{ key, version, deleted, meta: random.bytes(deleted ? 0 : 40), bytes: deleted ? 0 : turn },
+      key,
+      version,
+      deleted,
+      meta: random.bytes(deleted ? 0 : 40),
+      bytes: deleted ? 0 : turn,
       body: random.bytes(deleted ? 0 : 300),
     };
     if (random.below(5) === 0) await device.prepareRow(key, version);

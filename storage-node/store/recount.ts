@@ -40,7 +40,11 @@ export async function recount(index: IndexStore, ledger: Ledger): Promise<Effect
 
 class Recount {
   readonly counters: Counters = {
-    ...{ rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 },
+    rows: 0,
+    blobs: 0,
+    blobFileBytes: 0,
+    promises: 0,
+    quarantined: 0,
   };
   /** Bytes of live records, by log file; tombstones, which no entry tells of, are not among them. */
   readonly live = new Map<number, number>();

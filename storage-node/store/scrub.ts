@@ -101,7 +101,9 @@ export class Scrub {
     const start = Math.max(logHeaderBytes, number === from.file ? from.offset : 0);
     const isDead = (offset: number) => ledger.dead.has(number, offset);
     const range = {
-      ...{ from: start, end: file.end, pieceBytes },
+      from: start,
+      end: file.end,
+      pieceBytes,
       isDead: (offset: number) => offset < start + bytesMax && isDead(offset),
     };
     let records = 0;

@@ -49,9 +49,14 @@ export class DeviceWorld {
 
   open(random: Random, more: Partial<typeof settings> = {}): Promise<DeviceStore> {
     return openDevice({
-      ...{ folder: '/device', disk: this.disk, clock: this.clock, random },
+      folder: '/device',
+      disk: this.disk,
+      clock: this.clock,
+      random,
       settings: { ...settings, ...more },
-      ...{ log: silentLogger, metrics: createMetrics(), index: this.index },
+      log: silentLogger,
+      metrics: createMetrics(),
+      index: this.index,
       // So that one that believes to have forgotten something answers no reader.
       hasPeers: true,
     });

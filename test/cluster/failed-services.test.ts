@@ -105,8 +105,11 @@ test('a bad backup-targets.yaml, a broken monitor and a port in use', async () =
   );
   taken.close();
   expect(await notRunning()).toEqual({
-    ...{ volume: 'failed', monitors: 'failed', dashboard: 'failed' },
-    ...{ compute: 'volume', orchestration: 'volume' },
+    volume: 'failed',
+    monitors: 'failed',
+    dashboard: 'failed',
+    compute: 'volume',
+    orchestration: 'volume',
   });
   const cause = /service volume failed to start: .*backup-targets.yaml: expected names/;
   const [up, doctor, list] = await Promise.all([
@@ -143,8 +146,11 @@ test('a bad backup-targets.yaml, a broken monitor and a port in use', async () =
 test('volumes and storage nodes work without images and networks; what needs an image waits', async () => {
   await restartWith({ 'policy.yaml': 'image: { no_such_rule: "@" }', 'hosts.json': '[]' });
   expect(await notRunning()).toEqual({
-    ...{ image: 'failed', 'host-registry': 'failed', network: 'host-registry' },
-    ...{ compute: 'image', orchestration: 'image' },
+    image: 'failed',
+    'host-registry': 'failed',
+    network: 'host-registry',
+    compute: 'image',
+    orchestration: 'image',
   });
   await available((await volumes.ok('POST', '/volumes', { volume: { size: 1 } })).volume.id);
   const refused = await volumes.call('POST', '/volumes', {

@@ -91,7 +91,12 @@ export class MixedLoad {
     const isSwift = lane % 2 === 0;
     const path = `/${isSwift ? 'swift' : 'strict'}/${name}`;
     const known = this.names.get(path) ?? {
-      ...{ path, isSwift, settled: absent, possible: [], ever: new Set([absent]), history: [] },
+      path,
+      isSwift,
+      settled: absent,
+      possible: [],
+      ever: new Set([absent]),
+      history: [],
     };
     this.names.set(path, known);
     return known;

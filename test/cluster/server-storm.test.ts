@@ -137,7 +137,9 @@ it('leaves nothing behind, whatever is killed', async () => {
     client.attempt<{ server: { id: string } }>('POST', '/compute/v2.1/servers', {
       server: {
         name: `storm-${number}`,
-        ...{ imageRef, flavorRef: flavor.flavor.id, networks: [{ uuid: network }] },
+        imageRef,
+        flavorRef: flavor.flavor.id,
+        networks: [{ uuid: network }],
       },
     });
   await until(

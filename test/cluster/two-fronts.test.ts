@@ -42,8 +42,12 @@ beforeAll(async () => {
     operations: { leaseMs: 2_000, pollMs: 200 },
     // A transfer outlives the lease of its operation: who takes that over must not wait for it.
     image: {
-      ...{ guest: false, volumes: false, transferLeaseMs: 60_000, sweepMs: 500 },
-      ...{ webDownloadHosts: '127.0.0.1', webDownloadPorts: String(port) },
+      guest: false,
+      volumes: false,
+      transferLeaseMs: 60_000,
+      sweepMs: 500,
+      webDownloadHosts: '127.0.0.1',
+      webDownloadPorts: String(port),
     },
   };
   cloud = await SplitCloud.start('two-fronts', 3, (folder) => {
@@ -76,7 +80,8 @@ afterAll(async () => {
 
 async function ask(url: string, token: string, method = 'GET', body?: unknown) {
   const answer = await fetch(url, {
-    ...{ method, headers: { 'x-auth-token': token, 'content-type': 'application/json' } },
+    method,
+    headers: { 'x-auth-token': token, 'content-type': 'application/json' },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const text = await answer.text();

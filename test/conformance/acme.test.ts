@@ -34,12 +34,13 @@ beforeAll(async () => {
   });
   trusted = file('trusted.pem', own.certificate);
   const pebble = {
-    ...{ listenAddress: `127.0.0.1:${port}`, managementListenAddress: `127.0.0.1:${port + 1}` },
-    ...{
-      certificate: file('pebble.pem', issued.certificate),
-      privateKey: file('pebble.key', issued.key),
-    },
-    ...{ httpPort: port + 2, tlsPort: port + 3, ocspResponderURL: '' },
+    listenAddress: `127.0.0.1:${port}`,
+    managementListenAddress: `127.0.0.1:${port + 1}`,
+    certificate: file('pebble.pem', issued.certificate),
+    privateKey: file('pebble.key', issued.key),
+    httpPort: port + 2,
+    tlsPort: port + 3,
+    ocspResponderURL: '',
   };
   const env = { PATH: process.env.PATH, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '15' };
   const config = file('pebble.json', JSON.stringify({ pebble }));
@@ -62,12 +63,17 @@ afterAll(() => {
 
 const certificateFor = (folder: string, acmeNames: string, clock = systemClock) =>
   new AcmeCertificate({
-    ...{ folder: dataFolder(join(scratch, folder)), clock, log: silentLogger },
+    folder: dataFolder(join(scratch, folder)),
+    clock,
+    log: silentLogger,
     place: { host: '127.0.0.1', portBase: port },
     settings: {
       ...defaultsOf(apiSettings),
-      ...{ acmeDirectory: `https://localhost:${port}/dir`, acmeTrustFile: trusted, acmeNames },
-      ...{ acmePort: port + 2, acmeContact: 'operator@example.org' },
+      acmeDirectory: `https://localhost:${port}/dir`,
+      acmeTrustFile: trusted,
+      acmeNames,
+      acmePort: port + 2,
+      acmeContact: 'operator@example.org',
     },
   });
 

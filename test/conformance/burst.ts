@@ -119,7 +119,9 @@ async function roomFor(
   await world.make({ method: 'POST', path: '/network/v2.0/security-groups', token, body });
   const disk = { source_type: 'image', destination_type: 'volume', uuid: world.bootableId };
   const server = {
-    ...{ flavorRef: '1', networks: 'none', security_groups: [{ name: 'web' }] },
+    flavorRef: '1',
+    networks: 'none',
+    security_groups: [{ name: 'web' }],
     block_device_mapping_v2: [
       { ...disk, boot_index: 0, volume_size: 1, delete_on_termination: true },
     ],

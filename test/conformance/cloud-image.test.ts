@@ -98,7 +98,9 @@ test.each(boots)(
     // By hand, since the command line takes no compressed user data.
     await new ProjectClient(cloud).call('POST', '/compute/v2.1/servers', {
       server: {
-        ...{ name, key_name: 'mine', config_drive: drive },
+        name,
+        key_name: 'mine',
+        config_drive: drive,
         imageRef: await idOf('image', 'debian'),
         flavorRef: await idOf('flavor', 'ordinary'),
         networks: [{ uuid: await idOf('network', name) }],

@@ -88,7 +88,9 @@ test('knows the template among files that come together', () => {
   const main = file('web/all.yaml', 'heat_template_version: 2021-04-16\n# lib/one.yaml, run.sh\n');
   const others = [file('web/run.sh', 'parameters'), file('web/env.yaml', 'parameters: {a: b}\n')];
   expect(draftOf([inner, ...others, main], noDraft)).toEqual({
-    ...{ template: main.text, environments: ['env.yaml'], values: {} },
+    template: main.text,
+    environments: ['env.yaml'],
+    values: {},
     files: { 'lib/one.yaml': inner.text, 'run.sh': 'parameters', 'env.yaml': others[1]?.text },
   });
 });
@@ -136,7 +138,9 @@ test('shows what months cost, whoever costs most first, in the currency of the d
     ...['2027-01', '2026-12', '2026-11'],
   ]);
   const cost = (group: string, amount: number, kind = 'server' as const) => ({
-    ...{ group, amount, kind },
+    group,
+    amount,
+    kind,
   });
   const months = [
     { id: '2027-01', costs: [cost('a', 1), cost('b', 1), cost('c', 0.5)] },

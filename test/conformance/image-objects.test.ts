@@ -28,7 +28,9 @@ const containerOf = (account: string, name: string) =>
   service.containers.open(accountOf(projects[account] ?? ''), name);
 const put = async (account: string, name: string, object: string, more = {}) =>
   await service.objects.put({
-    ...{ container: await containerOf(account, name), name: object, body: bytes(object[0] ?? 'x') },
+    container: await containerOf(account, name),
+    name: object,
+    body: bytes(object[0] ?? 'x'),
     ...more,
   });
 const find = (who: string, uri: string) =>
@@ -53,7 +55,8 @@ beforeAll(async () => {
   ] as const) {
     if (role === 'heat_stack_owner')
       await call(cloud, 'POST', '/v3/roles', {
-        ...{ token: await adminToken(cloud), body: { role: { name: role } } },
+        token: await adminToken(cloud),
+        body: { role: { name: role } },
       });
     const password = `secret of ${name}`;
     const made = await cloud.identity.createUser({ project, name, password, role });
@@ -67,9 +70,13 @@ beforeAll(async () => {
   image.account = accountOf((await cloud.identity.projectId('service')) ?? '');
   const cluster = createMemoryCluster(seededRandom(1));
   service = createObjectService({
-    ...{ tables: cluster.tables, blobs: cluster.blobs, log: silentLogger, clock: systemClock },
+    tables: cluster.tables,
+    blobs: cluster.blobs,
+    log: silentLogger,
+    clock: systemClock,
     settings: { ...defaultsOf(proxySettings), inlineBytesMax: 1_000, containerCacheMs: 0 },
-    ...{ random: seededRandom(2), soleCoordinator: true },
+    random: seededRandom(2),
+    soleCoordinator: true,
   });
   const read = { 'read-acl': `${projects.beta}:*` };
   for (const [account, name, system] of [
@@ -77,7 +84,9 @@ beforeAll(async () => {
     ...[['alpha', 'world', { 'read-acl': '.r:*' }] as const, ['beta', 'own', {}] as const],
   ])
     await service.containers.create({
-      ...{ account: accountOf(projects[account] ?? ''), name, system },
+      account: accountOf(projects[account] ?? ''),
+      name,
+      system,
     });
   await service.containers.create({ account: image.account, name: image.container });
   await put('alpha', 'secret', 'crown');
@@ -90,9 +99,11 @@ beforeAll(async () => {
     settings: defaultsOf(swiftSettings),
   };
   objects = userObjects({
-    ...{ objects: objectCalls(service, rules), identity: cloud.identity },
+    objects: objectCalls(service, rules),
+    identity: cloud.identity,
     endpoints: { api: `${base}:3`, swift: `${base}:1`, s3: `${base}:2` } as Endpoints,
-    ...{ imageAccount: image.account, imageContainer: image.container },
+    imageAccount: image.account,
+    imageContainer: image.container,
   });
 });
 afterAll(async () => {
@@ -126,7 +137,8 @@ test('what the caller may not read is as if it were not there', async () => {
   await service.objects.put({ ...own, name: 'ours', ...link, system: ours });
   await service.objects.put({
     container: await service.containers.open(account, image.container),
-    ...{ name: 'content', body: bytes('i') },
+    name: 'content',
+    body: bytes('i'),
   });
   for (const [who, uri] of [
     ['beta.mallory', swift('alpha', 'secret/crown')],
@@ -185,7 +197,9 @@ test('an object that turns into a manifest of its own ETag after it was asked fo
   const { etag } = source;
   const manifest = [{ name: '/secret/crown', bytes: segment.size, hash: segment.etag }];
   await service.objects.put({
-    ...{ ...ref, kind: 'slo', body: Buffer.from(JSON.stringify(manifest)) },
+    ...ref,
+    kind: 'slo',
+    body: Buffer.from(JSON.stringify(manifest)),
     system: { 'slo-etag': etag, 'slo-size': String(segment.size) },
   });
   await expect(whole(source)).rejects.toMatchObject({ code: 'source-changed' });
@@ -200,7 +214,8 @@ test('a token that is held to requests names no objects but those it may GET', a
       token: tokens['alpha.ann'] ?? '',
       body: {
         application_credential: {
-          ...{ name: path, secret: 'rules' },
+          name: path,
+          secret: 'rules',
           access_rules: [{ service: 'object-store', method: 'GET', path }],
         },
       },

@@ -202,7 +202,8 @@ test('an object becomes an image without a copy, and neither needs the other', a
   const send = async (method: string, path: string, body?: unknown) => {
     const headers = { 'x-auth-token': token, 'content-type': 'application/json' };
     const answer = await fetch(endpoints.image + path, {
-      ...{ method, headers },
+      method,
+      headers,
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
     return { status: answer.status, bytes: Buffer.from(await answer.arrayBuffer()) };

@@ -34,7 +34,9 @@ beforeAll(async () => {
   const more = ['--os-placement-api-version', '1.39'];
   const admin = new OpenStackClient(cloud, { version: '3.65', more });
   const older = new OpenStackClient(cloud, {
-    ...{ version: '3.65', more: ['--os-compute-api-version', '2.42'], calls: admin.calls },
+    version: '3.65',
+    more: ['--os-compute-api-version', '2.42'],
+    calls: admin.calls,
   });
   clients = { cloud, admin, older };
   const blank = join(cloud.data, '..', 'blank.raw');

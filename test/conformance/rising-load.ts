@@ -165,7 +165,9 @@ async function begin(client: ProjectClient): Promise<Group> {
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
   const stacks = await stacksOf(client);
   const { stack } = await client.call<{ stack: { id: string } }>('POST', stacks, {
-    ...{ stack_name: 'rising', template, files: { 'member.yaml': member } },
+    stack_name: 'rising',
+    template,
+    files: { 'member.yaml': member },
   });
   const group = new Group(client, `${stacks}/rising/${stack.id}`);
   const status = await until(

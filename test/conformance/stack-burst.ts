@@ -112,7 +112,9 @@ export async function stackBurst(info: CloudInfo, count: number): Promise<StackT
 async function settled(client: Client, path: string, token: string): Promise<void> {
   for (;;) {
     const { json } = await client.call({
-      ...{ method: 'GET', path: `${path}?resolve_outputs=false`, token },
+      method: 'GET',
+      path: `${path}?resolve_outputs=false`,
+      token,
     });
     const { stack_status: status, stack_status_reason: why } = json.stack as Json;
     if (String(status).endsWith('_COMPLETE')) return;

@@ -60,7 +60,9 @@ const network = (third: number) => ({
 });
 const server = (properties: Json) =>
   of('Nova::Server', {
-    ...{ flavor: 'small', image: 'one', networks: [{ allocate_network: 'none' }] },
+    flavor: 'small',
+    image: 'one',
+    networks: [{ allocate_network: 'none' }],
     ...properties,
   });
 
@@ -68,7 +70,8 @@ test.concurrent('a server gets back its addresses and volume, and is restorable 
   const template = (text: string) => ({
     ...network(1),
     port: of('Neutron::Port', {
-      ...{ network: get('net'), fixed_ips: [{ ip_address: '10.9.1.10' }] },
+      network: get('net'),
+      fixed_ips: [{ ip_address: '10.9.1.10' }],
       mac_address: text === 'first' ? '02:00:00:00:09:01' : '02:00:00:00:09:02',
     }),
     disk: of('Cinder::Volume', { size: 1 }),
@@ -81,7 +84,8 @@ test.concurrent('a server gets back its addresses and volume, and is restorable 
       ],
     }),
     attached: of('Cinder::VolumeAttachment', {
-      ...{ instance_uuid: get('server'), volume_id: get('disk') },
+      instance_uuid: get('server'),
+      volume_id: get('disk'),
     }),
   });
   const addresses = ['10.9.1.10', '10.9.1.11', '10.9.1.12'];
@@ -134,7 +138,8 @@ test.concurrent('a rollback of a rebuild returns to a copy of the erased disk', 
   const { image } = await serverOf(id);
   expect(await client.call('GET', `/image/v2/images/${image.id}`)).toMatchObject({
     name: expect.stringMatching(/^rebuilt-server-.*-before-rebuild$/),
-    ...{ instance_uuid: id, base_image_ref: original.id },
+    instance_uuid: id,
+    base_image_ref: original.id,
   });
 });
 
@@ -161,7 +166,8 @@ test.concurrent('only the deletion of the stack takes a boot volume with its ser
       block_device_mapping_v2: [{ ...source, boot_index: 0, delete_on_termination: true }],
     });
   const template = {
-    ...{ disk, borrows: boots({ volume_id: get('disk') }) },
+    disk,
+    borrows: boots({ volume_id: get('disk') }),
     owns: boots({ image: 'one', volume_size: 1 }),
   };
   const stack = stackNamed('boots');
@@ -184,7 +190,8 @@ test.concurrent('a failed creation leaves nothing', async () => {
   };
   expect(await stack.create(template, { disable_rollback: false })).toBe('ROLLBACK_COMPLETE');
   const group = of('Neutron::SecurityGroup', {
-    ...{ name: 'refused', rules: [{ remote_ip_prefix: 'mistyped' }] },
+    name: 'refused',
+    rules: [{ remote_ip_prefix: 'mistyped' }],
   });
   expect(await stack.update({ group }, { disable_rollback: false })).toBe('ROLLBACK_COMPLETE');
   const left = await client.call('GET', '/network/v2.0/security-groups?name=refused');

@@ -19,9 +19,12 @@ let atFirst: Record<string, number>;
 
 /** Where things of a stack are, and how lists call them. */
 const places: Readonly<Record<string, string>> = {
-  ...{ networks: '/network/v2.0/networks', subnets: '/network/v2.0/subnets' },
-  ...{ ports: '/network/v2.0/ports', routers: '/network/v2.0/routers' },
-  ...{ floatingips: '/network/v2.0/floatingips', servers: '/compute/v2.1/servers' },
+  networks: '/network/v2.0/networks',
+  subnets: '/network/v2.0/subnets',
+  ports: '/network/v2.0/ports',
+  routers: '/network/v2.0/routers',
+  floatingips: '/network/v2.0/floatingips',
+  servers: '/compute/v2.1/servers',
   security_groups: '/network/v2.0/security-groups',
 };
 
@@ -62,7 +65,9 @@ async function made(): Promise<Record<string, number>> {
 
 const get = (resource: string) => ({ get_resource: resource });
 const of = (type: string, properties: Json = {}, more: Json = {}) => ({
-  ...{ type: `OS::${type}`, properties, ...more },
+  type: `OS::${type}`,
+  properties,
+  ...more,
 });
 
 const template = (name: string, flavor: string, more: Json = {}): Json => ({
@@ -78,14 +83,19 @@ const template = (name: string, flavor: string, more: Json = {}): Json => ({
     secret: of('Heat::RandomString', { salt: name }),
     disk: of('Cinder::Volume', { size: 1 }),
     server: of('Nova::Server', {
-      ...{ flavor, image: 'blank', networks: [{ port: get('port') }], user_data: get('secret') },
+      flavor,
+      image: 'blank',
+      networks: [{ port: get('port') }],
+      user_data: get('secret'),
     }),
     place: of('Cinder::VolumeAttachment', {
-      ...{ instance_uuid: get('server'), volume_id: get('disk') },
+      instance_uuid: get('server'),
+      volume_id: get('disk'),
     }),
     address: of('Neutron::FloatingIP', { floating_network: 'public', port_id: get('port') }),
     inner: of('Heat::ResourceGroup', {
-      ...{ count: 2, resource_def: of('Neutron::Net', { name: `${name}-%index%` }) },
+      count: 2,
+      resource_def: of('Neutron::Net', { name: `${name}-%index%` }),
     }),
     ...more,
   },
@@ -123,7 +133,8 @@ test('a stack outlives its cloud at every event', { timeout: 3_600_000 }, async 
   const kills: Record<string, number> = {};
   const body = { stack_name: 'life', disable_rollback: false };
   const { stack } = await client.call<{ stack: Json }>('POST', stacks, {
-    ...{ ...body, template: template('one', 'small') },
+    ...body,
+    template: template('one', 'small'),
   });
   const path = `${stacks}/life/${stack.id}`;
   const shown = async () => (await client.call<{ stack: Json }>('GET', path)).stack;

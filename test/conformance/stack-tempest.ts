@@ -55,14 +55,25 @@ export async function runHeatTests(
     {
       service_available: { heat: true, nova: true, neutron: true, cinder: true, glance: true },
       heat_plugin: {
-        ...{ ...account, admin_username: admin.username, admin_password: admin.password },
-        ...{ project_name: admin.project, admin_project_name: admin.project },
-        ...{ auth_url: endpoints.identity, auth_version: '3', region: 'RegionOne' },
-        ...{ user_domain_name: admin.domain, project_domain_name: admin.domain },
-        ...{ user_domain_id: 'default', project_domain_id: 'default' },
-        ...{ instance_type: flavor, minimal_instance_type: flavor },
-        ...{ image_ref: image, minimal_image_ref: image },
-        ...{ build_interval: 2, build_timeout: buildSecondsMax, connectivity_timeout: 600 },
+        ...account,
+        admin_username: admin.username,
+        admin_password: admin.password,
+        project_name: admin.project,
+        admin_project_name: admin.project,
+        auth_url: endpoints.identity,
+        auth_version: '3',
+        region: 'RegionOne',
+        user_domain_name: admin.domain,
+        project_domain_name: admin.domain,
+        user_domain_id: 'default',
+        project_domain_id: 'default',
+        instance_type: flavor,
+        minimal_instance_type: flavor,
+        image_ref: image,
+        minimal_image_ref: image,
+        build_interval: 2,
+        build_timeout: buildSecondsMax,
+        connectivity_timeout: 600,
       },
       heat_features_enabled: { stack_cancel: true, multi_cloud: true },
       'network-feature-enabled': { api_extensions: extensions },
@@ -75,11 +86,13 @@ export async function runHeatTests(
 const changes = [
   {
     file: 'tests/scenario/templates/test_server_signal.yaml',
-    ...{ from: 'default: ["8.8.8.8", "8.8.4.4"]', to: 'default: []' },
+    from: 'default: ["8.8.8.8", "8.8.4.4"]',
+    to: 'default: []',
   },
   {
     file: 'tests/functional/test_os_wait_condition.py',
-    ...{ from: "'timeout': 180", to: "'timeout': self.conf.build_timeout" },
+    from: "'timeout': 180",
+    to: "'timeout': self.conf.build_timeout",
   },
 ] as const;
 
@@ -147,7 +160,8 @@ function report(tests: readonly Ended[]): boolean {
 
 async function main(): Promise<boolean> {
   const { values, positionals } = parseArgs({
-    ...{ options: { results: { type: 'string' } }, allowPositionals: true },
+    options: { results: { type: 'string' } },
+    allowPositionals: true,
   });
   const ended = new Map(readResults(values.results).map((test) => [test.name, test]));
   const image = await cloudImage('agents');

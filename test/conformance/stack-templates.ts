@@ -57,7 +57,10 @@ export function readGiven(path: string, ground: Ground): Given {
 }
 
 const samples = {
-  ...{ string: 'abcdefgh', number: 1, boolean: false, json: {} },
+  string: 'abcdefgh',
+  number: 1,
+  boolean: false,
+  json: {},
   comma_delimited_list: 'abcdefgh',
 } as const;
 
@@ -103,10 +106,17 @@ function withFiles(value: Value, path: string, files: Record<string, string>): V
 
 /** What every cloud has, or takes. */
 export const everywhere = {
-  ...{ 'nova.flavor': 'm1.tiny', 'nova.keypair': 'mine', 'neutron.network': 'public' },
-  ...{ 'keystone.domain': 'default', 'keystone.project': 'admin', 'keystone.role': 'member' },
-  ...{ net_cidr: '10.77.0.0/24', gateway_ip: '10.77.0.1' },
-  ...{ pool_start: '10.77.0.10', pool_end: '10.77.0.99', url: 'http://127.0.0.1:9/' },
+  'nova.flavor': 'm1.tiny',
+  'nova.keypair': 'mine',
+  'neutron.network': 'public',
+  'keystone.domain': 'default',
+  'keystone.project': 'admin',
+  'keystone.role': 'member',
+  net_cidr: '10.77.0.0/24',
+  gateway_ip: '10.77.0.1',
+  pool_start: '10.77.0.10',
+  pool_end: '10.77.0.99',
+  url: 'http://127.0.0.1:9/',
 } as const;
 
 const ground = { ...everywhere, 'glance.image': 'blank' };

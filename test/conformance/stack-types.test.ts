@@ -39,7 +39,9 @@ const stackNamed = (name: string) =>
     name,
   );
 const aws = (type: string, properties: Json = {}, more: Json = {}) => ({
-  ...{ type: `AWS::${type}`, properties, ...more },
+  type: `AWS::${type}`,
+  properties,
+  ...more,
 });
 const read = (path: string) => client.call<Parsed>('GET', path);
 const attributeOf = async (stack: StackDriver, resource: string, name: string) =>
@@ -47,7 +49,9 @@ const attributeOf = async (stack: StackDriver, resource: string, name: string) =
 
 async function swift(method: string, path: string, headers = {}, body?: string) {
   const answer = await request(`${session.url}/${path}`, {
-    ...{ method, body: body ?? null, headers: { 'x-auth-token': session.token, ...headers } },
+    method,
+    body: body ?? null,
+    headers: { 'x-auth-token': session.token, ...headers },
   });
   return { status: answer.statusCode, headers: answer.headers, text: await answer.body.text() };
 }
@@ -61,21 +65,29 @@ test.concurrent('groups of instances scale, roll, and return to their members', 
   const template = (text: string) => ({
     ...vpc,
     config: aws('AutoScaling::LaunchConfiguration', {
-      ...{ ImageId: 'one', InstanceType: 'small', UserData: text },
+      ImageId: 'one',
+      InstanceType: 'small',
+      UserData: text,
     }),
     group: aws(
       'AutoScaling::AutoScalingGroup',
       {
-        ...{ AvailabilityZones: ['nova'], LaunchConfigurationName: get('config') },
-        ...{ MinSize: '1', MaxSize: '2', VPCZoneIdentifier: [get('subnet')] },
+        AvailabilityZones: ['nova'],
+        LaunchConfigurationName: get('config'),
+        MinSize: '1',
+        MaxSize: '2',
+        VPCZoneIdentifier: [get('subnet')],
       },
       { update_policy: { AutoScalingRollingUpdate: { MaxBatchSize: 1 } } },
     ),
     spare: of('Heat::InstanceGroup', {
-      ...{ AvailabilityZones: [''], LaunchConfigurationName: get('config'), Size: 0 },
+      AvailabilityZones: [''],
+      LaunchConfigurationName: get('config'),
+      Size: 0,
     }),
     up: aws('AutoScaling::ScalingPolicy', {
-      ...{ AutoScalingGroupName: get('group'), AdjustmentType: 'ChangeInCapacity' },
+      AutoScalingGroupName: get('group'),
+      AdjustmentType: 'ChangeInCapacity',
       ScalingAdjustment: 5,
     }),
   });
@@ -90,7 +102,8 @@ test.concurrent('groups of instances scale, roll, and return to their members', 
   const { group } = await stack.ids();
   const { server } = await read(`/compute/v2.1/servers/${first[0]}`);
   expect(server.metadata).toEqual({
-    ...{ 'metering.groupname': group, 'metering.AutoScalingGroupName': group },
+    'metering.groupname': group,
+    'metering.AutoScalingGroupName': group,
   });
   expect(await stack.rollBack(template('second'))).toBe('ROLLBACK_COMPLETE');
   expect(await members()).toEqual(first);
@@ -112,11 +125,13 @@ test.concurrent('a VPC routes its subnets, and a floating IP forwards a port int
     ...vpc,
     table: aws('EC2::RouteTable', { VpcId: get('vpc') }),
     routed: aws('EC2::SubnetRouteTableAssociation', {
-      ...{ RouteTableId: get('table'), SubnetId: get('subnet') },
+      RouteTableId: get('table'),
+      SubnetId: get('subnet'),
     }),
     internet: aws('EC2::InternetGateway'),
     attached: aws('EC2::VPCGatewayAttachment', {
-      ...{ VpcId: get('vpc'), InternetGatewayId: get('internet') },
+      VpcId: get('vpc'),
+      InternetGatewayId: get('internet'),
     }),
     nic: aws('EC2::NetworkInterface', { SubnetId: get('subnet'), PrivateIpAddress: '10.8.1.9' }),
     ip: of('Quantum::FloatingIP', { floating_network: external }),
@@ -124,7 +139,9 @@ test.concurrent('a VPC routes its subnets, and a floating IP forwards a port int
       'Neutron::FloatingIPPortForward',
       {
         floating_ip: { get_attr: ['ip', 'floating_ip_address'] },
-        ...{ protocol: 'tcp', external_port: port, internal_port: get('nic') },
+        protocol: 'tcp',
+        external_port: port,
+        internal_port: get('nic'),
         internal_ip_address: { get_attr: ['nic', 'PrivateIpAddress'] },
       },
       { depends_on: ['routed', 'attached'] },
@@ -336,7 +353,8 @@ test.concurrent('QoS specs, keys, containers of secrets and a stack from a URL',
     box: of('Barbican::GenericContainer', { secrets: [{ name: 'a', ref: get('secret') }] }),
     tls: of('Barbican::CertificateContainer', { certificate_ref: get('secret') }),
     nested: aws('CloudFormation::Stack', {
-      ...{ TemplateURL: 'swift://templates/nested.json', Parameters: { word: name } },
+      TemplateURL: 'swift://templates/nested.json',
+      Parameters: { word: name },
     }),
     said: of('Heat::Value', { value: { get_attr: ['nested', 'Outputs.said'] } }),
   });

@@ -129,7 +129,9 @@ it('has the southbound database alone, and there what a controller may change', 
   const refused = { error: 'permission error' };
   expect(
     await transact({
-      ...{ op: 'update', table: 'Chassis', row: { other_config: ['map', []] } },
+      op: 'update',
+      table: 'Chassis',
+      row: { other_config: ['map', []] },
       where: [['name', '==', other?.name]],
     }),
   ).toMatchObject(refused);

@@ -41,7 +41,10 @@ export class BootedRoot {
     const path = join(bundle, 'config.json');
     const spec = JSON.parse(fs.readFileSync(path, 'utf8'));
     Object.assign(spec.process, {
-      ...{ terminal: false, args: ['/sbin/init'], noNewPrivileges: false, rlimits: [] },
+      terminal: false,
+      args: ['/sbin/init'],
+      noNewPrivileges: false,
+      rlimits: [],
       env: ['PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'container=runc'],
       capabilities: { bounding: rights, effective: rights, permitted: rights },
     });
@@ -56,7 +59,10 @@ export class BootedRoot {
       ),
       { destination: '/run', ...temporary },
       ...Object.entries(shares).map(([destination, source]) => ({
-        ...{ destination, source, type: 'none', options: ['bind', 'rw'] },
+        destination,
+        source,
+        type: 'none',
+        options: ['bind', 'rw'],
       })),
     ];
     spec.linux.namespaces.push({ type: 'cgroup' });

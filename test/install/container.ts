@@ -96,8 +96,11 @@ export class Container {
           devices: [
             { allow: false, access: 'rwm' },
             ...found.map(({ type, major, minor }) => ({
-              ...{ type, major, minor },
-              ...{ allow: true, access: 'rwm' },
+              type,
+              major,
+              minor,
+              allow: true,
+              access: 'rwm',
             })),
           ],
         },

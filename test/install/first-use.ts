@@ -59,7 +59,10 @@ export async function serverAnswers(info: CloudInfo, scratch: string): Promise<s
   const { id: flavorRef } = flavors.find(({ name }: { name: string }) => name === 'm1.tiny');
   const { server } = await ask('compute', 'POST', '/servers', {
     server: {
-      ...{ name: 'web', imageRef: images[0].id, flavorRef, key_name: 'mine' },
+      name: 'web',
+      imageRef: images[0].id,
+      flavorRef,
+      key_name: 'mine',
       networks: [{ port: port.id }],
     },
   });
@@ -100,8 +103,11 @@ async function makePort(admin: AdminClient): Promise<{ id: string; address: stri
   await admin.ask('network', 'PUT', `/v2.0/routers/${router.id}/add_router_interface`, joined);
   const group = await make('security_group', { name: 'ssh' });
   await make('security_group_rule', {
-    ...{ security_group_id: group.id, direction: 'ingress', protocol: 'tcp' },
-    ...{ port_range_min: 22, port_range_max: 22 },
+    security_group_id: group.id,
+    direction: 'ingress',
+    protocol: 'tcp',
+    port_range_min: 22,
+    port_range_max: 22,
   });
   const { id } = await make('port', { network_id, security_groups: [group.id] });
   const floating = { floating_network_id: outside, port_id: id };

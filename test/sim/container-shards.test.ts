@@ -14,7 +14,9 @@ import { NameBook } from './name-book.ts';
 const mapLifeMs = 80;
 const settings = {
   ...defaultsOf(proxySettings),
-  ...{ containerCacheMs: 20, inlineBytesMax: 64, partBytesMin: 1 },
+  containerCacheMs: 20,
+  inlineBytesMax: 64,
+  partBytesMin: 1,
 };
 const place = { account: 'AUTH_s', name: 'box' };
 
@@ -50,8 +52,13 @@ class Play {
     const { clock, random } = this.world;
     const { tables, blobs } = this.world.cluster(skewUs);
     return createObjectService({
-      ...{ tables: mortal(tables, callsMax), blobs, clock, random, log: silentLogger },
-      ...{ settings, mapLifeMs },
+      tables: mortal(tables, callsMax),
+      blobs,
+      clock,
+      random,
+      log: silentLogger,
+      settings,
+      mapLifeMs,
     });
   }
 

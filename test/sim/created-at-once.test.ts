@@ -13,7 +13,9 @@ async function race(exclusive: boolean) {
   const services = [1, 2, 3].map((seed) =>
     createObjectService({
       ...world.cluster(),
-      ...{ clock: world.clock, log: silentLogger, random: seededRandom(seed) },
+      clock: world.clock,
+      log: silentLogger,
+      random: seededRandom(seed),
       settings: defaultsOf(objectSettings),
     }),
   );

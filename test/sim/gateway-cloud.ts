@@ -14,9 +14,17 @@ export async function gatewayOver(
   keys?: KeyStore,
 ): Promise<{ readonly volumes: VolumesOfGateway; readonly gateway: VolumeEngine }> {
   const volumes = await createVolumes({
-    ...{ tables: store.tables, blobs: store.blobs, disk: new MemoryDisk(), folder: '/log' },
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger, metrics: createMetrics() },
-    ...{ settings: smallSettings, gateway: 'gateway-1', secret: Buffer.alloc(32, 5) },
+    tables: store.tables,
+    blobs: store.blobs,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    metrics: createMetrics(),
+    settings: smallSettings,
+    gateway: 'gateway-1',
+    secret: Buffer.alloc(32, 5),
     ...(keys === undefined ? {} : { keys }),
   });
   const gateway = Object.assign(Object.create(volumes) as VolumesOfGateway, {

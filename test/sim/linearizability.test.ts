@@ -2,11 +2,17 @@ import { expect, test } from 'vitest';
 import { findViolation, type Operation, type Value } from '../support/linearizability.ts';
 
 const write = (startMs: number, endMs: number, value: string): Operation => ({
-  ...{ startMs, endMs, mayVanish: false, told: `write ${value}` },
+  startMs,
+  endMs,
+  mayVanish: false,
+  told: `write ${value}`,
   apply: () => ({ next: value }),
 });
 const read = (startMs: number, endMs: number, value: Value): Operation => ({
-  ...{ startMs, endMs, mayVanish: false, told: `read ${value}` },
+  startMs,
+  endMs,
+  mayVanish: false,
+  told: `read ${value}`,
   apply: (state) => (state === value ? { next: state } : 'impossible'),
 });
 

@@ -19,14 +19,23 @@ const code = { k: 4, m: 2 };
 async function changed(world: World, wish: RingWish): Promise<void> {
   let file: ChangeFile | undefined;
   const devices = Array.from({ length: 9 }, (_, id) => ({
-    ...{ id, region: 1, zone: id, ip: `10.0.0.${id}`, port: 1, device: `d${id + 1}`, weight: 1 },
+    id,
+    region: 1,
+    zone: id,
+    ip: `10.0.0.${id}`,
+    port: 1,
+    device: `d${id + 1}`,
+    weight: 1,
   }));
   const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices }));
   world.ring = ring;
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const membership = new Membership({
-    ...{ map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] }, keep: () => undefined },
-    ...{ local: new Map(world.devices), clock: quickClock, log: silentLogger },
+    map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
+    keep: () => undefined,
+    local: new Map(world.devices),
+    clock: quickClock,
+    log: silentLogger,
     connect: () => {
       throw new Error('there are no nodes');
     },
@@ -46,7 +55,11 @@ async function changed(world: World, wish: RingWish): Promise<void> {
   const slow = await cluster.blobs.open({ code });
   await slow.append([data.subarray(0, 20_000)]);
   const change = new RingChange({
-    ...{ kept, membership, replicator, partitionsMax: 16, log: silentLogger },
+    kept,
+    membership,
+    replicator,
+    partitionsMax: 16,
+    log: silentLogger,
   });
   change.begin(targetOf(ring, wish), 0);
   const opened = new Undo();

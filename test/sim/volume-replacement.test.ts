@@ -148,40 +148,48 @@ interface Fault {
 
 const faults: readonly Fault[] = [
   {
-    ...{ kind: 'restore', when: 'the manifest is gone', says: 'was deleted from its container' },
+    kind: 'restore',
+    when: 'the manifest is gone',
+    says: 'was deleted from its container',
     cause: (scene) => deleteObjects(scene, '/manifest'),
   },
   {
-    ...{ kind: 'restore', when: 'an object is gone', says: '/00000001' },
+    kind: 'restore',
+    when: 'an object is gone',
+    says: '/00000001',
     cause: (scene) => deleteObjects(scene, '/00000001'),
   },
   {
-    ...{ kind: 'restore', when: 'an object is damaged', says: 'not valid' },
+    kind: 'restore',
+    when: 'an object is damaged',
+    says: 'not valid',
     cause: ({ remains }) => {
       for (const [name, body] of remains.objects) if (name.endsWith('/00000001')) body.fill(9, 100);
     },
   },
   {
-    ...{ kind: 'restore', when: 'the target is down', says: 'out of reach' },
+    kind: 'restore',
+    when: 'the target is down',
+    says: 'out of reach',
     cause: ({ gateway }) => {
       const away = new Failure('unreachable', 'backup-target-away', 'The target is out of reach');
       gateway.checkBackup = () => Promise.reject(away);
     },
   },
   {
-    ...{
-      kind: 'restore',
-      when: "the backup's key is gone",
-      type: 'safe',
-      says: 'key of the backup',
-    },
+    kind: 'restore',
+    when: "the backup's key is gone",
+    type: 'safe',
+    says: 'key of the backup',
     cause: async (scene) => {
       await act(scene, { 'pileus:rotate-key': {} });
       await scene.cloud.settled();
     },
   },
   {
-    ...{ kind: 'restore', when: 'the store is full', says: 'full' },
+    kind: 'restore',
+    when: 'the store is full',
+    says: 'full',
     cause: ({ store }) => {
       const { update } = store.tables;
       const full = new Failure('busy', 'device-full', 'The device is full');
@@ -192,15 +200,21 @@ const faults: readonly Fault[] = [
     },
   },
   {
-    ...{ kind: 'reimage', when: 'the image is deleted', says: 'no such' },
+    kind: 'reimage',
+    when: 'the image is deleted',
+    says: 'no such',
     cause: ({ remains }) => remains.imageVolumes.clear(),
   },
   {
-    ...{ kind: 'reimage', when: "the image's disk is deleted", says: 'no such volume' },
+    kind: 'reimage',
+    when: "the image's disk is deleted",
+    says: 'no such volume',
     cause: ({ remains, imageId }) => remains.imageVolumes.set(imageId, randomUuid(systemRandom)),
   },
   {
-    ...{ kind: 'retype', when: 'the volume is written to meanwhile', says: 'was written to' },
+    kind: 'retype',
+    when: 'the volume is written to meanwhile',
+    says: 'was written to',
     cause: (scene) => {
       const { contents } = scene.gateway;
       scene.gateway.contents = async (volume, snapshot) => {
@@ -307,7 +321,9 @@ describe('an operation of a release that deleted the old content first', () => {
       scene.remains.keys.add(toKeyId);
       await volumes.snapshot(volumeId, { id: 'copied' });
       await volumes.create({
-        ...{ id: copyId, name: copyId, project: projects.one },
+        id: copyId,
+        name: copyId,
+        project: projects.one,
         encryption: { keyId: toKeyId, cipher: 'aes-256-xts' },
         from: { bytes: await scene.gateway.contents(volumeId, 'copied') },
       });

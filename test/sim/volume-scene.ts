@@ -74,8 +74,15 @@ export class VolumeScene {
     this.imageBlobs = new Set(this.store.contents.keys());
     this.remains.imageVolumes.set(id, id);
     this.remains.images.set(id, {
-      ...{ id, name: 'image', virtualBytes: blockBytes, sizeBytes: blockBytes, checksum: null },
-      ...{ minDiskGib: 0, minRamMib: 0, containerFormat: 'bare', diskFormat: 'raw' },
+      id,
+      name: 'image',
+      virtualBytes: blockBytes,
+      sizeBytes: blockBytes,
+      checksum: null,
+      minDiskGib: 0,
+      minRamMib: 0,
+      containerFormat: 'bare',
+      diskFormat: 'raw',
       properties: {},
     });
   }

@@ -41,7 +41,9 @@ it(`a storm of ${calls} calls leaves nothing in between and no blob behind (seed
   const limits = { volumesPerProject: 1000, snapshotsPerProject: 1000 };
   const cloud = await startVolumeCloud(limits, 'sqlite', { gateway });
   const statuses = await storm(cloud, {
-    ...{ seed, calls, atOnce: 50 },
+    seed,
+    calls,
+    atOnce: 50,
     also: (id) => write(volumes, id),
   });
   const rows = await settledRows(cloud);

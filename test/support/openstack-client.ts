@@ -24,10 +24,15 @@ export interface Somebody {
 /** Who calls where, as OpenStack's Python programs read it. */
 export function environmentOf(cloud: TestCloud, as: Somebody = cloud.info.admin) {
   return {
-    ...{ PATH: '/usr/bin:/bin', OS_AUTH_URL: cloud.info.endpoints.identity },
-    ...{ OS_USERNAME: as.username, OS_PASSWORD: as.password, OS_PROJECT_NAME: as.project },
-    ...{ OS_USER_DOMAIN_NAME: 'Default', OS_PROJECT_DOMAIN_NAME: 'Default' },
-    ...{ OS_IDENTITY_API_VERSION: '3', OS_REGION_NAME: 'RegionOne' },
+    PATH: '/usr/bin:/bin',
+    OS_AUTH_URL: cloud.info.endpoints.identity,
+    OS_USERNAME: as.username,
+    OS_PASSWORD: as.password,
+    OS_PROJECT_NAME: as.project,
+    OS_USER_DOMAIN_NAME: 'Default',
+    OS_PROJECT_DOMAIN_NAME: 'Default',
+    OS_IDENTITY_API_VERSION: '3',
+    OS_REGION_NAME: 'RegionOne',
   };
 }
 
@@ -55,7 +60,8 @@ class Session {
   constructor(env: Record<string, string>, args: readonly string[], cwd?: string) {
     const session = join(import.meta.dirname, 'openstack-session.py');
     this.child = spawn('/usr/bin/python3', [session, ...args], {
-      ...{ env, stdio: ['pipe', 'pipe', 'ignore'] },
+      env,
+      stdio: ['pipe', 'pipe', 'ignore'],
       ...(cwd === undefined ? {} : { cwd }),
     });
     this.answers = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]();

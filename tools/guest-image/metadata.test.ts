@@ -44,7 +44,9 @@ const openstack = new Map<string, string | Buffer>([
     JSON.stringify({
       deployments: [
         {
-          ...{ id: '0f-1', name: 'greet', group: 'script' },
+          id: '0f-1',
+          name: 'greet',
+          group: 'script',
           config:
             '#!/bin/sh\nprintf "a\\tb\\n%s" "$who"\necho \'"yes"\' >$heat_outputs_path.said\nexit 3\n',
           inputs: [
@@ -144,7 +146,9 @@ describe('guest image and the metadata service', () => {
     await guest.saw(/pileus-guest deployment greet finished status=3/, BOOT_MS);
     await expect.poll(() => answers.get('1')).toBeDefined();
     expect(JSON.parse(answers.get('1') ?? '')).toEqual({
-      ...{ deploy_stdout: 'a\tb\né \\me', deploy_stderr: '', deploy_status_code: 3 },
+      deploy_stdout: 'a\tb\né \\me',
+      deploy_stderr: '',
+      deploy_status_code: 3,
       said: '"yes"',
     });
     await guest.login();

@@ -61,7 +61,11 @@ it('carries `frees` with rows and blobs', () => {
   const write = {
     key: { table: 'objects', partition: 'p', sort: 's', hash: 1 },
     version: { timeUs: 1, coordinator: 1 },
-    ...{ deleted: false, meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0), frees: true },
+    deleted: false,
+    meta: Buffer.from('m'),
+    bytes: 0,
+    body: Buffer.alloc(0),
+    frees: true,
   };
   const row = encoded((to) => writeRowWrite(to, frameKind.acceptRow, write));
   expect(decodedByProto(row)).toMatchObject({ acceptRow: { frees: true } });

@@ -115,8 +115,17 @@ interface Fields {
 export function readSurvey(from: Decoder): SurveyRequest {
   let what = 0;
   const fields: Fields = {
-    ...{ power: 0, first: 0, count: 0, partition: undefined, from: 0, until: 0 },
-    ...{ after: undefined, limit: 0, buckets: [], bytesMax: 0, forgotten: [] },
+    power: 0,
+    first: 0,
+    count: 0,
+    partition: undefined,
+    from: 0,
+    until: 0,
+    after: undefined,
+    limit: 0,
+    buckets: [],
+    bytesMax: 0,
+    forgotten: [],
   };
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) what = from.uint32();
@@ -169,7 +178,10 @@ function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): Sur
     case 'versions':
       if (partition === undefined) throw badMessage('versions of nothing');
       return {
-        ...{ what, of: partition, limit, ...after },
+        what,
+        of: partition,
+        limit,
+        ...after,
         ...(buckets.length === 0 ? {} : { power, buckets }),
         ...(bytesMax === 0 ? {} : { contentBytesMax: bytesMax }),
       };

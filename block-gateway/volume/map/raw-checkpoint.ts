@@ -32,8 +32,14 @@ export function rawContent(blobs: readonly RawBlob[]): RawContent | undefined {
       const dataBytes = roundUp(Math.min(length - from, segmentBytesMax), sectorBytes);
       const slot = segments.length;
       segments.push({
-        ...{ slot, number: 0, epoch: 0, blobId: id, headerBytes: from, dataBytes },
-        ...{ raw: true, death: 0 },
+        slot,
+        number: 0,
+        epoch: 0,
+        blobId: id,
+        headerBytes: from,
+        dataBytes,
+        raw: true,
+        death: 0,
       });
       map.put(sector, dataBytes / sectorBytes, slot, 0);
       sector += dataBytes / sectorBytes;

@@ -210,7 +210,8 @@ export class SpaceFreer implements SegmentListener {
     const { costBytes, freedBytes } = balanceOf(this.view());
     const deadBytesMin = Math.max(1, checkpointer.bytes, costBytes - freedBytes);
     const batch = chooseBatch(this.view(), {
-      ...{ liveShareMax, deadBytesMin },
+      liveShareMax,
+      deadBytesMin,
       liveBytesMin: Math.max(segmentBytes, checkpointFactor * checkpointer.bytes),
       liveBytesMax: (spareSegmentsMax - 1) * segmentBytes,
     });

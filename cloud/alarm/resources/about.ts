@@ -25,11 +25,14 @@ export function aboutRoutes(): Route<AlarmCaller>[] {
           versions: {
             values: [
               {
-                ...{ id: 'v2', status: 'stable', updated: '2013-02-13T00:00:00Z' },
+                id: 'v2',
+                status: 'stable',
+                updated: '2013-02-13T00:00:00Z',
                 links: [
                   { rel: 'self', href: `${baseUrl}/v2` },
                   {
-                    ...{ rel: 'describedby', type: 'text/html' },
+                    rel: 'describedby',
+                    type: 'text/html',
                     href: 'https://docs.openstack.org/',
                   },
                 ],

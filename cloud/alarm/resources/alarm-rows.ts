@@ -11,7 +11,8 @@ const states = ['ok', 'alarm', 'insufficient data'] as const;
 export const alarmState = Type.Enum([...states]);
 
 const actions = Type.Array(Type.String({ minLength: 1, maxLength: 2_048 }), {
-  ...{ maxItems: 50, default: [] },
+  maxItems: 50,
+  default: [],
 });
 
 const known = Type.Object({
@@ -75,14 +76,20 @@ export function writtenIn(core: AlarmCore, body: AlarmBody, mayLog: boolean): Wr
   const listed = (all: readonly string[]) =>
     JSON.stringify([...new Set(all)].map((action) => checkedAction(action, mayLog)));
   return {
-    ...{ name: alarm.name, type, rule: JSON.stringify(rule), severity: alarm.severity },
+    name: alarm.name,
+    type,
+    rule: JSON.stringify(rule),
+    severity: alarm.severity,
     description: alarm.description ?? usualDescription(type, rule),
-    ...{ enabled: Number(alarm.enabled), repeat_actions: Number(alarm.repeat_actions) },
+    enabled: Number(alarm.enabled),
+    repeat_actions: Number(alarm.repeat_actions),
     ok_actions: listed(alarm.ok_actions),
     alarm_actions: listed(alarm.alarm_actions),
     insufficient_data_actions: listed(alarm.insufficient_data_actions),
     time_constraints: JSON.stringify(constraints),
-    ...{ state: alarm.state, project_id: alarm.project_id, user_id: alarm.user_id },
+    state: alarm.state,
+    project_id: alarm.project_id,
+    user_id: alarm.user_id,
   };
 }
 
@@ -109,16 +116,23 @@ const timeOf = (us: number): string => {
 
 export function alarmView(row: AlarmRow) {
   return {
-    ...{ alarm_id: row.id, name: row.name, description: row.description, type: row.type },
-    ...{ enabled: row.enabled === 1, severity: row.severity },
+    alarm_id: row.id,
+    name: row.name,
+    description: row.description,
+    type: row.type,
+    enabled: row.enabled === 1,
+    severity: row.severity,
     ok_actions: JSON.parse(row.ok_actions) as unknown,
     alarm_actions: JSON.parse(row.alarm_actions) as unknown,
     insufficient_data_actions: JSON.parse(row.insufficient_data_actions) as unknown,
     repeat_actions: row.repeat_actions === 1,
     time_constraints: JSON.parse(row.time_constraints) as unknown,
-    ...{ project_id: row.project_id, user_id: row.user_id },
-    ...{ timestamp: timeOf(row.changed_at_us), evaluate_timestamp: timeOf(row.evaluated_at_us) },
-    ...{ state: row.state, state_reason: row.state_reason },
+    project_id: row.project_id,
+    user_id: row.user_id,
+    timestamp: timeOf(row.changed_at_us),
+    evaluate_timestamp: timeOf(row.evaluated_at_us),
+    state: row.state,
+    state_reason: row.state_reason,
     state_timestamp: timeOf(row.state_at_us),
     [`${row.type}_rule`]: JSON.parse(row.rule) as unknown,
   };

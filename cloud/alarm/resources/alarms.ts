@@ -246,9 +246,13 @@ async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
   await checkRule(core, written);
   const nowUs = core.nowUs();
   const row: AlarmRow = {
-    ...{ ...written, ...ownersOf(request, written), id: core.newId() },
-    ...{ state_reason: 'Not evaluated yet', state_at_us: nowUs },
-    ...{ changed_at_us: nowUs, evaluated_at_us: nowUs },
+    ...written,
+    ...ownersOf(request, written),
+    id: core.newId(),
+    state_reason: 'Not evaluated yet',
+    state_at_us: nowUs,
+    changed_at_us: nowUs,
+    evaluated_at_us: nowUs,
     next_at_us: nextTimeOf(core, written, nowUs),
     delegation: await delegationFor(core, request, written),
   };
@@ -281,7 +285,9 @@ async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
   const row: AlarmRow = {
     ...before,
     ...written,
-    ...{ project_id: before.project_id, user_id: before.user_id, changed_at_us: nowUs },
+    project_id: before.project_id,
+    user_id: before.user_id,
+    changed_at_us: nowUs,
     ...(isSet ? { state_reason: byHand, state_at_us: nowUs } : {}),
     next_at_us: nextTimeOf(core, written, nowUs),
     delegation: await delegationFor(core, request, written, before),

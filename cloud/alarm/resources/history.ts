@@ -39,9 +39,15 @@ const detailFor = (request: Request, { detail, on_behalf_of: projectId }: AlarmC
   seesActions(request, projectId) ? detail : JSON.stringify(withMaskedActions(JSON.parse(detail)));
 
 const view = (request: Request, row: AlarmChangeRow) => ({
-  ...{ event_id: row.id, alarm_id: row.alarm_id, type: row.type, detail: detailFor(request, row) },
-  ...{ user_id: row.user_id, project_id: row.project_id, on_behalf_of: row.on_behalf_of },
-  ...{ severity: row.severity, timestamp: timeOf(row.at_us) },
+  event_id: row.id,
+  alarm_id: row.alarm_id,
+  type: row.type,
+  detail: detailFor(request, row),
+  user_id: row.user_id,
+  project_id: row.project_id,
+  on_behalf_of: row.on_behalf_of,
+  severity: row.severity,
+  timestamp: timeOf(row.at_us),
 });
 
 export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {

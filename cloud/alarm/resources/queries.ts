@@ -43,8 +43,20 @@ export function askedIn({ query }: Pick<Request, 'query'>): readonly Asked[] {
 }
 
 const signs: Readonly<Record<string, string>> = {
-  ...{ eq: '=', ne: '<>', lt: '<', le: '<=', gt: '>', ge: '>=' },
-  ...{ '=': '=', '!=': '<>', '<': '<', '<=': '<=', '=<': '<=', '>': '>', '>=': '>=', '=>': '>=' },
+  eq: '=',
+  ne: '<>',
+  lt: '<',
+  le: '<=',
+  gt: '>',
+  ge: '>=',
+  '=': '=',
+  '!=': '<>',
+  '<': '<',
+  '<=': '<=',
+  '=<': '<=',
+  '>': '>',
+  '>=': '>=',
+  '=>': '>=',
 };
 
 export function compared(
@@ -159,7 +171,11 @@ interface Paged {
 export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Paged): Listing {
   const sorts = query.getAll('sort').filter((one) => one !== '');
   const rules: ListingRules = {
-    ...{ table, limitMax, filters: {}, defaultSort: 'timestamp', defaultDescending: true },
+    table,
+    limitMax,
+    filters: {},
+    defaultSort: 'timestamp',
+    defaultDescending: true,
     sortKeys: Object.keys(fields),
     columns: Object.fromEntries(Object.entries(fields).map(([name, [column]]) => [name, column])),
     numericKeys: Object.keys(fields).filter((name) => fields[name]?.[1] !== 'text'),

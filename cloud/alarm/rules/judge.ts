@@ -25,7 +25,11 @@ export interface Sight {
 }
 
 export const lacking = (lack: string, values: readonly number[] = []): Sight => ({
-  ...{ state: unknown, isClear: true, values, outside: 0, lack },
+  state: unknown,
+  isClear: true,
+  values,
+  outside: 0,
+  lack,
 });
 
 export function see(rule: ThresholdRule, all: readonly number[]): Sight {
@@ -37,7 +41,8 @@ export function see(rule: ThresholdRule, all: readonly number[]): Sight {
   return {
     state: isOutside.at(-1) === true ? 'alarm' : 'ok',
     isClear: outside === 0 || outside === values.length,
-    ...{ values, outside },
+    values,
+    outside,
   };
 }
 

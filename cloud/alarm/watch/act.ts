@@ -30,7 +30,8 @@ export function actWorkflow(core: AlarmCore): Workflow {
     steps: [
       {
         name: 'call',
-        ...{ timeoutMs: 60_000, retriesMax: 40 },
+        timeoutMs: 60_000,
+        retriesMax: 40,
         run: async ({ input: { alarmId, kind, action, body }, signal }) => {
           const alarm = await core.db
             .selectFrom('alarm')
@@ -49,7 +50,10 @@ export function actWorkflow(core: AlarmCore): Workflow {
               ? await tokenFor(core, alarm.delegation, alarm.user_id)
               : undefined;
           await core.callAction({
-            ...{ url: url.replace(trust, ''), projectId: alarm.project_id, token, signal },
+            url: url.replace(trust, ''),
+            projectId: alarm.project_id,
+            token,
+            signal,
             body: JSON.stringify(body),
           });
           return undefined;

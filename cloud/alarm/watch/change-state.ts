@@ -28,24 +28,36 @@ export async function changeState(
       .executeTakeFirstOrThrow();
     if (numUpdatedRows === 0n) return;
     await noteChange(core, tx, {
-      ...{ alarm, type: 'state transition', userId: '', projectId: '' },
+      alarm,
+      type: 'state transition',
+      userId: '',
+      projectId: '',
       detail: { state, transition_reason: reason },
     });
     await core.events.emit(tx, {
-      ...{ type: 'alarm.state_transition', resource: { type: 'alarm', id }, projectId },
+      type: 'alarm.state_transition',
+      resource: { type: 'alarm', id },
+      projectId,
       payload: { name: alarm.name, state, previous: alarm.state, reason },
     });
   }
   const kind = actionsOf[state];
   const actions = JSON.parse(alarm[kind]) as readonly string[];
   const body = {
-    ...{ alarm_id: id, alarm_name: alarm.name, severity },
-    ...{ previous: alarm.state, current: state, reason, reason_data: data },
+    alarm_id: id,
+    alarm_name: alarm.name,
+    severity,
+    previous: alarm.state,
+    current: state,
+    reason,
+    reason_data: data,
   };
   for (const action of actions.keys())
     await core.operations.start(
       {
-        ...{ workflow: actionWorkflow, projectId, resource: { type: 'alarm', id } },
+        workflow: actionWorkflow,
+        projectId,
+        resource: { type: 'alarm', id },
         input: { alarmId: id, kind, action, body },
       },
       tx,
@@ -66,9 +78,15 @@ export async function noteChange(core: AlarmCore, tx: Tx, change: Change): Promi
   await tx
     .insertInto('alarm_change')
     .values({
-      ...{ id: core.newId(), alarm_id: alarm.id, type, detail: JSON.stringify(detail) },
-      ...{ user_id: userId, project_id: projectId, on_behalf_of: alarm.project_id },
-      ...{ severity: alarm.severity, at_us: core.nowUs() },
+      id: core.newId(),
+      alarm_id: alarm.id,
+      type,
+      detail: JSON.stringify(detail),
+      user_id: userId,
+      project_id: projectId,
+      on_behalf_of: alarm.project_id,
+      severity: alarm.severity,
+      at_us: core.nowUs(),
     })
     .execute();
 }

@@ -127,8 +127,10 @@ async function sightOf(core: AlarmCore, projectId: string, rule: ThresholdRule):
   try {
     const nowUs = core.nowUs() - core.settings.delayMs * 1_000;
     const values = await core.readings.read(projectId, {
-      ...{ of: measuredBy(rule), method: rule.aggregation_method },
-      ...{ granularitySeconds: rule.granularity, ...windowsOf(rule, nowUs) },
+      of: measuredBy(rule),
+      method: rule.aggregation_method,
+      granularitySeconds: rule.granularity,
+      ...windowsOf(rule, nowUs),
     });
     if (values.length === 0) return lacking(`No datapoint for granularity ${rule.granularity}`);
     return see(

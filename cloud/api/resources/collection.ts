@@ -82,7 +82,8 @@ export const collectionsFor =
     const { list, create, update, delete: remove } = of;
     if (list !== undefined)
       add('list', {
-        ...{ method: 'GET', path: of.path },
+        method: 'GET',
+        path: of.path,
         handle: async (request) => {
           const { rows, links } = await list(request);
           const views = await of.views(request, rows, 'list');
@@ -92,14 +93,17 @@ export const collectionsFor =
       });
     if (create !== undefined)
       add('create', {
-        ...{ method: 'POST', path: of.path, body: create.body },
+        method: 'POST',
+        path: of.path,
+        body: create.body,
         handle: async (request) => {
           const row = await create.run(request as Q & { readonly body: Static<C> });
           return { status: create.status ?? 201, body: await shown(request, row, 'create') };
         },
       });
     add('show', {
-      ...{ method: 'GET', path },
+      method: 'GET',
+      path,
       handle: async (request) => {
         const row = await find(request);
         const more = await of.detail?.(request, row);
@@ -109,7 +113,9 @@ export const collectionsFor =
     });
     if (update !== undefined)
       add('update', {
-        ...{ method: update.method ?? 'PUT', path, body: update.body },
+        method: update.method ?? 'PUT',
+        path,
+        body: update.body,
         handle: async (request) => {
           const before = await find(request);
           const row = await update.run(request as Q & { readonly body: Static<U> }, before);
@@ -118,7 +124,8 @@ export const collectionsFor =
       });
     if (remove !== undefined)
       add('delete', {
-        ...{ method: 'DELETE', path },
+        method: 'DELETE',
+        path,
         handle: async (request) => {
           await remove.run(request, await find(request));
           return { status: remove.status ?? 204 };

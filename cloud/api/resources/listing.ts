@@ -131,7 +131,9 @@ function after(
     sql`(select ${keyOf(sort, table)} from ${sql.table(table)} where ${sql.ref(`${table}.id`)} = ${marker})`;
   return rowsBehind(
     sorts.map((sort) => ({
-      ...{ key: keyOf(sort, alias), descending: sort.descending, at: atMarker(sort) },
+      key: keyOf(sort, alias),
+      descending: sort.descending,
+      at: atMarker(sort),
     })),
   );
 }

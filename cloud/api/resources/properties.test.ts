@@ -36,12 +36,18 @@ beforeAll(async () => {
   server = await startTestServer({
     routes: [
       ...propertyRoutes({
-        ...{ ...common, path: '/whole/:id/metadata', member: 'metadata', single: 'meta' },
+        ...common,
+        path: '/whole/:id/metadata',
+        member: 'metadata',
+        single: 'meta',
         statuses: { delete: 204 },
         headers: () => ({ Etag: 'e' }),
       }),
       ...propertyRoutes({
-        ...{ ...common, path: '/bare/specs', member: 'specs', echoes: true },
+        ...common,
+        path: '/bare/specs',
+        member: 'specs',
+        echoes: true,
         policies: { list: any, merge: any, set: any },
         statuses: { merge: 202 },
       }),

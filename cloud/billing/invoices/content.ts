@@ -62,7 +62,9 @@ export async function contentOf(
   customer: Customer | undefined,
 ): Promise<Content> {
   const { charges, usageDigest } = await core.costs({
-    ...{ projectId: head.project_id, version: head.price_book, ...monthOf(head.month) },
+    projectId: head.project_id,
+    version: head.price_book,
+    ...monthOf(head.month),
   });
   const currencies = new Set(charges.map(({ book }) => book.currency));
   if (currencies.size > 1) throw invalid('Prices changed their currency within the month');
@@ -70,15 +72,23 @@ export async function contentOf(
   const digits = Math.max(0, ...charges.map(({ book }) => book.digits));
   const sign = head.corrects === null ? 1n : -1n;
   const lines = charges.map(({ line, amount, quantity }) => ({
-    ...{ name: line.name, kind: line.kind, quantity: quantity.text(6) },
-    ...{ unit: unitOf(line), price: line.priceText },
+    name: line.name,
+    kind: line.kind,
+    quantity: quantity.text(6),
+    unit: unitOf(line),
+    price: line.priceText,
     amount: amount.units(digits) * sign,
   }));
   const amounts = lines.map(({ amount }) => amount);
   const taxes = customer?.tax_free === 1 ? [] : taxesOn(charges, amounts);
   return {
-    ...{ head, lines, taxes, digits, usageDigest },
-    ...{ issuer: last?.issuer ?? '', currency: last?.currency ?? '' },
+    head,
+    lines,
+    taxes,
+    digits,
+    usageDigest,
+    issuer: last?.issuer ?? '',
+    currency: last?.currency ?? '',
     total: [...amounts, ...taxes.map(({ amount }) => amount)].reduce((sum, one) => sum + one, 0n),
   };
 }

@@ -32,7 +32,9 @@ function faceOf(name: string, file: string, within?: string): Face {
   const opened: Font | FontCollection = openSync(file, within);
   const font = 'fonts' in opened ? opened.fonts[0] : opened;
   const face = {
-    ...{ name, file, within },
+    name,
+    file,
+    within,
     has: (character: number) => font?.hasGlyphForCodePoint(character) === true,
   };
   known.set(name, face);

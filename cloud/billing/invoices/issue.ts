@@ -111,10 +111,14 @@ async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Prom
     .executeTakeFirstOrThrow();
   const number = Number(newest.number ?? 0) + 1;
   const row: InvoiceRow = {
-    ...{ ...head, number, corrected_by: null },
-    ...{ currency: content.currency, total: decimalText(content.total, digits) },
+    ...head,
+    number,
+    corrected_by: null,
+    currency: content.currency,
+    total: decimalText(content.total, digits),
     content_digest: digestOf(csvOf(content, terms, number)),
-    ...{ usage_digest: content.usageDigest, issued_at_us: core.nowUs() },
+    usage_digest: content.usageDigest,
+    issued_at_us: core.nowUs(),
     terms: JSON.stringify(terms),
   };
   await tx.insertInto('billing_invoice').values(row).execute();

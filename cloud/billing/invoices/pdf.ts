@@ -20,8 +20,10 @@ const places = [
 
 export async function pdfOf(sheet: Sheet): Promise<Uint8Array> {
   const document = new PdfDocument({
-    ...{ size: 'A4', margins: { top: margin, left: margin, right: margin, bottom: 0 } },
-    ...{ lang: 'en', displayTitle: true },
+    size: 'A4',
+    margins: { top: margin, left: margin, right: margin, bottom: 0 },
+    lang: 'en',
+    displayTitle: true,
     info: { Title: sheet.title, CreationDate: new Date(sheet.issuedAtMs ?? 0) },
   });
   const chunks: Uint8Array[] = [];

@@ -88,7 +88,12 @@ export class Bill {
     const group = `${isShown} ${label === undefined ? projectId : `${projectId} ${label}`}`;
     this.budget?.charge(chargeCost, groups.has(group) ? 0 : sumBytes * 2);
     const charge = groups.get(group) ?? {
-      ...{ book, line, projectId, label, amount: new Sum(), quantity: new Sum() },
+      book,
+      line,
+      projectId,
+      label,
+      amount: new Sum(),
+      quantity: new Sum(),
     };
     groups.set(group, charge);
     if (!isShown) this.hidden.add(charge);

@@ -171,7 +171,9 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
     );
   const when = Object.entries(line.when ?? {}).map(([name, value]) => [name, [value].flat()]);
   return {
-    ...{ name: line.name, kind: line.kind, per: line.per },
+    name: line.name,
+    kind: line.kind,
+    per: line.per,
     when: Object.fromEntries(when),
     unit: line.unit ?? line.kind,
     quantity: line.quantity === undefined ? undefined : quantityOf(line.quantity),
@@ -181,7 +183,8 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
       .join(' / '),
     monthlyCap:
       line.monthly_cap === undefined ? undefined : decimal('monthly_cap', line.monthly_cap),
-    ...{ tiers, tax: decimal('tax', line.tax ?? usualTax) },
+    tiers,
+    tax: decimal('tax', line.tax ?? usualTax),
   };
 }
 

@@ -8,12 +8,17 @@ import { chargedKinds } from '../money/price-book.ts';
 import { listOf, wholeNumberOf } from './report-query.ts';
 
 const metric = (name: (typeof chargedKinds)[number]) => ({
-  ...{ metric_id: name, metadata: factNames(name), unit: name },
+  metric_id: name,
+  metadata: factNames(name),
+  unit: name,
 });
 
 const priceModule = {
-  ...{ module_id: 'price-book', description: 'Spans of usage times prices', enabled: true },
-  ...{ 'hot-config': true, priority: 1 },
+  module_id: 'price-book',
+  description: 'Spans of usage times prices',
+  enabled: true,
+  'hot-config': true,
+  priority: 1,
 };
 
 export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
@@ -25,7 +30,9 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: ({ baseUrl }) => ({
         body: {
           versions: ['v1', 'v2'].map((id) => ({
-            ...{ id, status: 'CURRENT', links: [{ rel: 'self', href: `${baseUrl}/${id}` }] },
+            id,
+            status: 'CURRENT',
+            links: [{ rel: 'self', href: `${baseUrl}/${id}` }],
           })),
         },
       }),
@@ -96,8 +103,13 @@ async function scopes(core: BillingCore, request: Request) {
   refuseUnknownArguments(request.query, [...scopeFilters, 'offset', 'limit']);
   const until = new Date(core.nowUs() / 1_000).toISOString().slice(0, 19);
   let found = (await core.projects()).map((scope_id) => ({
-    ...{ scope_id, scope_key: 'project_id', fetcher: 'keystone', collector: 'usage' },
-    ...{ state: until, last_processed_timestamp: until, active: true },
+    scope_id,
+    scope_key: 'project_id',
+    fetcher: 'keystone',
+    collector: 'usage',
+    state: until,
+    last_processed_timestamp: until,
+    active: true,
   }));
   for (const name of scopeFilters) {
     const wanted = new Set(listOf(request, name));

@@ -12,7 +12,9 @@ const path = '/v1/price_books';
 const textMax = 100_000;
 
 const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
-  ...{ version, text, currency: parsePriceBook(text).currency },
+  version,
+  text,
+  currency: parsePriceBook(text).currency,
   valid_from: new Date(valid_from_us / 1_000).toISOString().slice(0, 10),
 });
 
@@ -62,7 +64,9 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
           if (last !== undefined && validFromUs <= last.valid_from_us)
             throw conflict(`Price book ${last.version} begins on that day or later`);
           const added: PriceBookRow = {
-            ...{ version: (last?.version ?? 0) + 1, valid_from_us: validFromUs, text },
+            version: (last?.version ?? 0) + 1,
+            valid_from_us: validFromUs,
+            text,
             created_at_us: core.nowUs(),
           };
           await tx.insertInto('billing_price_book').values(added).execute();

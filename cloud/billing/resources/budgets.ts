@@ -25,8 +25,12 @@ const Budget = Type.Object(
 );
 
 const view = (row: BudgetRow, spending: Spending) => ({
-  ...{ id: row.id, project_id: row.project_id, name: row.name, amount: row.amount },
-  ...{ warn_at: JSON.parse(row.warn_at) as unknown, ...spendingView(spending) },
+  id: row.id,
+  project_id: row.project_id,
+  name: row.name,
+  amount: row.amount,
+  warn_at: JSON.parse(row.warn_at) as unknown,
+  ...spendingView(spending),
 });
 
 export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
@@ -79,8 +83,13 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
         const { name, amount, warn_at = usualWarnings } = request.body;
         const projectId = String(ofProject(request).project_id ?? '');
         const row: BudgetRow = {
-          ...{ id: core.newId(), project_id: projectId, name, amount: amountIn(amount) },
-          ...{ warn_at: sorted(warn_at), told: '{}', created_at_us: core.nowUs() },
+          id: core.newId(),
+          project_id: projectId,
+          name,
+          amount: amountIn(amount),
+          warn_at: sorted(warn_at),
+          told: '{}',
+          created_at_us: core.nowUs(),
         };
         await core.change(async (tx) => {
           const there = await tx

@@ -16,7 +16,9 @@ const text = (maxLength: number) => Type.Optional(Type.String({ maxLength }));
 const Customer = Type.Object(
   {
     name: Type.String({ minLength: 1, maxLength: 255 }),
-    ...{ address: text(1_000), tax_id: text(64), note: text(1_000) },
+    address: text(1_000),
+    tax_id: text(64),
+    note: text(1_000),
     tax_free: Type.Optional(Type.Boolean()),
   },
   { additionalProperties: false },
@@ -41,7 +43,9 @@ const customerView = ({ tax_free, ...rest }: CustomerRow) => ({
 const dayOf = (us: number) => new Date(us / 1_000).toISOString().slice(0, 10);
 
 const creditView = ({ valid_until_us: until, created_at_us: at, ...rest }: CreditRow) => ({
-  ...{ ...rest, valid_until: until === null ? null : dayOf(until), created_at: dayOf(at) },
+  ...rest,
+  valid_until: until === null ? null : dayOf(until),
+  created_at: dayOf(at),
   remaining: shortened(rest.remaining),
 });
 
@@ -75,8 +79,12 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async (request) => {
         const { name, address = '', tax_id = '', note = '', tax_free = false } = request.body;
         const row: CustomerRow = {
-          ...{ project_id: parameter(request, 'project_id').slice(0, 64), name },
-          ...{ address, tax_id, note, tax_free: Number(tax_free) },
+          project_id: parameter(request, 'project_id').slice(0, 64),
+          name,
+          address,
+          tax_id,
+          note,
+          tax_free: Number(tax_free),
         };
         await core.change((tx) =>
           tx
@@ -115,7 +123,10 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         if (untilUs === undefined) throw invalid(`valid_until is no day: ${until}`);
         const amount = amountIn(given);
         const row: CreditRow = {
-          ...{ ...rest, id: core.newId(), amount, remaining: amount },
+          ...rest,
+          id: core.newId(),
+          amount,
+          remaining: amount,
           valid_until_us: untilUs,
           created_at_us: core.nowUs(),
         };

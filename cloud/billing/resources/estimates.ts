@@ -60,7 +60,9 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async ({ body: { resources } }) => {
         const book = await core.presentBook();
         const wanted = resources.map(({ service, desc = {}, volume = 1 }) => ({
-          ...{ kind: service, facts: desc as UsageFacts, count: volume },
+          kind: service,
+          facts: desc as UsageFacts,
+          count: volume,
         }));
         const hour = book && estimateOf(book, wanted, core.nowUs()).hour;
         return { body: Number(hour?.text(digits) ?? 0) };
@@ -79,7 +81,9 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
         const wanted = resources.map((one) => ({ count: 1, ...one }));
         const { hour, month } = estimateOf(book, wanted, core.nowUs());
         const estimate = {
-          ...{ currency: book.currency, hour: hour.text(digits), month: month.text(book.digits) },
+          currency: book.currency,
+          hour: hour.text(digits),
+          month: month.text(book.digits),
         };
         return { body: { estimate } };
       },

@@ -36,11 +36,18 @@ function toPay({ terms, total, corrects }: InvoiceRow): string {
 }
 
 const view = (row: InvoiceRow) => ({
-  ...{ number: row.number, project_id: row.project_id, month: row.month },
-  ...{ total: row.total, currency: row.currency, price_book: row.price_book },
-  ...{ to_pay: toPay(row), corrects: row.corrects, corrected_by: row.corrected_by },
+  number: row.number,
+  project_id: row.project_id,
+  month: row.month,
+  total: row.total,
+  currency: row.currency,
+  price_book: row.price_book,
+  to_pay: toPay(row),
+  corrects: row.corrects,
+  corrected_by: row.corrected_by,
   issued_at: new Date(row.issued_at_us / 1_000).toISOString(),
-  ...{ content_sha256: row.content_digest, usage_sha256: row.usage_digest },
+  content_sha256: row.content_digest,
+  usage_sha256: row.usage_digest,
 });
 
 const numberOf = (request: Pick<Request, 'params'>): number =>

@@ -123,8 +123,11 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
       summary: [...groups].map(([key, some]) => {
         const [tenant_id, res_type] = JSON.parse(key) as [string, string];
         return {
-          ...{ tenant_id, res_type, rate: totalOf(some).text(digits) },
-          ...{ begin: timeText(period.fromUs), end: timeText(period.toUs) },
+          tenant_id,
+          res_type,
+          rate: totalOf(some).text(digits),
+          begin: timeText(period.fromUs),
+          end: timeText(period.toUs),
         };
       }),
     },
@@ -141,10 +144,14 @@ async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   return {
     body: {
       dataframes: [...projects].map(([tenant_id, some]) => ({
-        ...{ begin: timeText(fromUs), end: timeText(toUs), tenant_id },
+        begin: timeText(fromUs),
+        end: timeText(toUs),
+        tenant_id,
         resources: some.map(({ line, quantity, amount }) => ({
-          ...{ service: line.kind, desc: { name: line.name, unit: unitOf(line) } },
-          ...{ volume: quantity.text(digits), rating: amount.text(digits) },
+          service: line.kind,
+          desc: { name: line.name, unit: unitOf(line) },
+          volume: quantity.text(digits),
+          rating: amount.text(digits),
         })),
       })),
     },
@@ -200,7 +207,8 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
     body:
       format === 'object'
         ? {
-            ...{ total: rows.length, format },
+            total: rows.length,
+            format,
             results: page.map((row) =>
               Object.fromEntries(columns.map((name, at) => [name, row[at]])),
             ),

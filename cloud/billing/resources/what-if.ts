@@ -40,14 +40,17 @@ export function whatIfRoutes(core: BillingCore): Route<BillingCaller>[] {
         });
         const view = ({ is, other }: { readonly is: bigint; readonly other: bigint }) => ({
           was: decimalText(is, digits),
-          ...{ would_be: decimalText(other, digits), difference: decimalText(other - is, digits) },
+          would_be: decimalText(other, digits),
+          difference: decimalText(other - is, digits),
         });
         const sum = (of: 'is' | 'other') => rows.reduce((total, row) => total + row[of], 0n);
         const sorted = rows.toSorted((a, b) => Number(b.other - b.is - (a.other - a.is)));
         return {
           body: {
             what_if: {
-              ...{ month, currency, ...view({ is: sum('is'), other: sum('other') }) },
+              month,
+              currency,
+              ...view({ is: sum('is'), other: sum('other') }),
               projects: sorted.map((row) => ({ project_id: row.project_id, ...view(row) })),
             },
           },

@@ -113,7 +113,9 @@ function changesOf(
     while (atUs < month.toUs + dayUs) {
       const vcpus = 1 + random.below(8);
       const facts = {
-        ...{ vcpus, memory_mib: vcpus * 1_536, disk_gib: 10 * (1 + random.below(5)) },
+        vcpus,
+        memory_mib: vcpus * 1_536,
+        disk_gib: 10 * (1 + random.below(5)),
         state: states[random.below(states.length)] ?? '',
       };
       changes.push({ id, projectId, atUs, facts });

@@ -118,8 +118,13 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
 }
 
 const leavingView = ({ id, name, projectId, status, way, to, reason }: LeavingServer) => ({
-  ...{ id, name, project_id: projectId, status },
-  ...{ way: way ?? null, to: to ?? null, reason: reason ?? null },
+  id,
+  name,
+  project_id: projectId,
+  status,
+  way: way ?? null,
+  to: to ?? null,
+  reason: reason ?? null,
 });
 
 /** Disabled when there is a reason: it gets no new servers, and keeps those that it has. */
@@ -132,7 +137,9 @@ export async function setHost(
   const service = services.find(({ host }) => host === request.params.name);
   if (service === undefined) throw noSuchHost(request);
   await askAs(ask, request, {
-    ...{ method: 'PUT', path: `${compute}/os-services/${service.id}`, version },
+    method: 'PUT',
+    path: `${compute}/os-services/${service.id}`,
+    version,
     body:
       reason === undefined
         ? { status: 'enabled' }

@@ -45,9 +45,15 @@ await cloud.close();
 
 const newFollower = () =>
   new IdentityFollower({
-    ...{ disk: systemDisk, path, sealingKeyPath: join(folder, 'sealing.key') },
-    ...{ clock: systemClock, random: systemRandom, log: silentLogger },
-    ...{ verifiedMax: 10_000, isShared: false, source: () => cloud.identity.source },
+    disk: systemDisk,
+    path,
+    sealingKeyPath: join(folder, 'sealing.key'),
+    clock: systemClock,
+    random: systemRandom,
+    log: silentLogger,
+    verifiedMax: 10_000,
+    isShared: false,
+    source: () => cloud.identity.source,
   });
 const follower = newFollower();
 const copy = { disk: systemDisk, path, changed: () => follower.changed() };

@@ -34,7 +34,10 @@ export class CopiedIdentity implements Facts {
     this.sealer = sealer;
     this.contexts = { resolve: (question) => resolveContext(this, question, clock.nowUs()) };
     this.tokens = new SignedTokens({
-      ...{ clock, verifiedMax, contexts: this.contexts, revocations: this.revocations },
+      clock,
+      verifiedMax,
+      contexts: this.contexts,
+      revocations: this.revocations,
       verify: (token) => this.verify(token),
     });
   }

@@ -52,7 +52,9 @@ export class Connection {
       // For a connection that becomes a secure one, too, this is whose certificate is wanted.
       const tlsOptions = { ...tls, host, ...(isIP(host) === 0 ? { servername: host } : {}) };
       const client = new Client({
-        ...{ url, timeout: timeoutMs, connectTimeout: timeoutMs },
+        url,
+        timeout: timeoutMs,
+        connectTimeout: timeoutMs,
         ...(url.startsWith('ldaps:') ? { tlsOptions } : {}),
       });
       try {

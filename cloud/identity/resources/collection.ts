@@ -117,7 +117,9 @@ export function collectionRoutes<
     list: (request) => of.listTarget?.(request),
     create: (request) =>
       of.createTarget?.(given<Static<C>>(request.body as Record<string, Static<C>>), request),
-    ...{ show: target, update: target, delete: target },
+    show: target,
+    update: target,
+    delete: target,
   };
   const verbs = of.verbs ?? ['list', 'create', 'show', 'update', 'delete'];
   const ruleOf = (verb: CollectionVerb) =>
@@ -128,7 +130,9 @@ export function collectionRoutes<
         ...declaration,
         target: async (request) => ((await targets[verb](request)) ?? {}) as PolicyTarget,
       }),
-    ...{ path, id: idName, names: [member, plural] },
+    path,
+    id: idName,
+    names: [member, plural],
     policies: Object.fromEntries(verbs.map((verb) => [verb, ruleOf(verb)])),
     find: (_request, id) => rows.get(db, id),
     views: show,
@@ -157,7 +161,8 @@ export function collectionRoutes<
       },
     },
     update: {
-      ...{ method: 'PATCH', body: updateBody },
+      method: 'PATCH',
+      body: updateBody,
       run: async (request, row) => {
         const changes = given<Static<U>>(request.body);
         await of.guard?.(row, db);

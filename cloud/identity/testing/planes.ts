@@ -52,7 +52,9 @@ export class Planes {
 
   async startControl(): Promise<void> {
     this.running = await startTestCloud({
-      ...{ folder: this.database.folder, state: this.database.settings, clock: this.clock },
+      folder: this.database.folder,
+      state: this.database.settings,
+      clock: this.clock,
       // Never within a test: nothing may depend on the periodic look.
       settings: { followMs: 3_600_000 },
       copy: {
@@ -94,8 +96,13 @@ export class Planes {
       });
     };
     return new IdentityFollower({
-      ...{ disk: this.disk, path: copyPath, sealingKeyPath, verifiedMax: 100 },
-      ...{ clock: this.clock, random: systemRandom, log: silentLogger },
+      disk: this.disk,
+      path: copyPath,
+      sealingKeyPath,
+      verifiedMax: 100,
+      clock: this.clock,
+      random: systemRandom,
+      log: silentLogger,
       isShared: this.database.engine === 'postgres',
       source: () => ({
         publishIdentity: (how) => ask(how, (source) => source.publishIdentity(how)),

@@ -23,8 +23,13 @@ export class RandomChanges {
   readonly accessKeys: string[] = [];
   /** Ids, or paths for `grants` and `owned`. What was deleted stays, so that refusals occur too. */
   readonly pools: Record<Pool, string[]> = {
-    ...{ domains: [], projects: [], users: [], groups: [] },
-    ...{ roles: [], grants: [], owned: [] },
+    domains: [],
+    projects: [],
+    users: [],
+    groups: [],
+    roles: [],
+    grants: [],
+    owned: [],
   };
   private readonly planes: Planes;
   private readonly random: Random;
@@ -196,7 +201,9 @@ export class RandomChanges {
     const path = `/users/${member.userId}/application_credentials`;
     const rule = { service: 'object-store', method: this.pick(['GET', 'PUT']), path: '/v1/**' };
     const application_credential = {
-      ...{ name: this.name(), secret: password, unrestricted: true },
+      name: this.name(),
+      secret: password,
+      unrestricted: true,
       ...(this.credentials++ % 2 === 0 ? { access_rules: [rule] } : {}),
       ...this.maybe(2, { expires_at: isoTime(this.soon()) }),
     };
@@ -212,8 +219,11 @@ export class RandomChanges {
   private async createTrust({ userId, projectId, token }: Member): Promise<void> {
     const trustee = this.any('users');
     const trust = {
-      ...{ trustor_user_id: userId, trustee_user_id: trustee, project_id: projectId },
-      ...{ roles: [{ name: 'member' }], impersonation: this.random.below(2) === 0 },
+      trustor_user_id: userId,
+      trustee_user_id: trustee,
+      project_id: projectId,
+      roles: [{ name: 'member' }],
+      impersonation: this.random.below(2) === 0,
       ...this.maybe(2, { expires_at: isoTime(this.soon()) }),
     };
     const made = await this.ask('POST', '/OS-TRUST/trusts', { trust }, token);
@@ -250,15 +260,23 @@ export class RandomChanges {
     await this.grant(`/projects/${projectId}/groups/${groupId}/roles/${this.pools.roles.at(-1)}`);
     await this.logIn(userId, { project: { id: projectId } });
     const keyring = new Keyring({
-      ...{ db, clock: this.clock, random: systemRandom, keyLifetimeS: 0, tokenLifetimeS: 0 },
+      db,
+      clock: this.clock,
+      random: systemRandom,
+      keyLifetimeS: 0,
+      tokenLifetimeS: 0,
       sealer: new Sealer(sealingKey, systemRandom),
     });
     await keyring.reload();
     const auditId = this.name();
     this.tokens.push(
       keyring.sign({
-        ...{ userId, scope: { kind: 'project', projectId }, methods: ['mapped'] },
-        ...{ auditIds: [auditId, auditId], issuedAtUs: nowUs, expiresAtUs: nowUs + 14_400e6 },
+        userId,
+        scope: { kind: 'project', projectId },
+        methods: ['mapped'],
+        auditIds: [auditId, auditId],
+        issuedAtUs: nowUs,
+        expiresAtUs: nowUs + 14_400e6,
         federated: { idpId: 'idp', protocolId: 'openid', groupIds: [this.any('groups')] },
       }),
     );

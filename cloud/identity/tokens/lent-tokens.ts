@@ -78,7 +78,10 @@ export class LentTokens {
     );
     if (roles.length === 0 && standing.roleIds.length > 0) return undefined;
     return {
-      ...{ ...context, roles, auditIds, issuedAtUs },
+      ...context,
+      roles,
+      auditIds,
+      issuedAtUs,
       methods: [method],
       expiresAtUs: Math.min(lent.expiresAtUs, context.expiresAtUs ?? Number.POSITIVE_INFINITY),
       federated: standing.federated,

@@ -31,7 +31,9 @@ export class Tokens {
     this.contexts = contexts;
     this.lent = new LentTokens(core, contexts);
     this.signed = new SignedTokens({
-      ...{ contexts, clock: core.clock, revocations: core.revocations },
+      contexts,
+      clock: core.clock,
+      revocations: core.revocations,
       verify: (token) => core.keyring.verify(token),
       verifiedMax: core.settings.verifiedTokensMax,
     });

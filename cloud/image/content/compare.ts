@@ -57,7 +57,10 @@ async function* compareImage(core: ImageCore, image: ImageRow): Differences {
   if (contentId === null || (await unlessMissing(openContent(core, contentId))) !== undefined)
     return;
   yield {
-    ...{ resource: 'image', id: image.id, projectId: image.owner ?? undefined, kind: 'missing' },
+    resource: 'image',
+    id: image.id,
+    projectId: image.owner ?? undefined,
+    kind: 'missing',
     detail: `${JSON.stringify(image.name ?? '')} has no data in the store`,
     repair: () => markKilled(core, image, contentId),
   };
@@ -115,7 +118,10 @@ async function* unknownContent(
     ? 'were being uploaded at the time of the backup'
     : 'are in the store but belong to no image';
   yield {
-    ...{ resource: 'image', id, kind: isUnfinished ? 'pending' : 'unknown', atRisk: isUnfinished },
+    resource: 'image',
+    id,
+    kind: isUnfinished ? 'pending' : 'unknown',
+    atRisk: isUnfinished,
     detail: `${content.sizeBytes} bytes of image data ${what}`,
     adopt,
     delete: () => remove().then(() => 'deleted'),

@@ -214,7 +214,11 @@ export async function settle(tx: Tx, contentId: string, taken: TakenContent): Pr
   const { format, virtualBytes } = taken.inspection;
   const { size, md5, sha512 } = taken;
   return await settleContent(tx, {
-    ...{ id: contentId, size, md5, sha512, format },
+    id: contentId,
+    size,
+    md5,
+    sha512,
+    format,
     virtualSize: virtualBytes,
   });
 }

@@ -62,7 +62,10 @@ export async function roomFor(
   const { used } = usage;
   if (used >= usage.limit)
     throw imageFailure('over-quota', {
-      ...{ scope: owner, resource: nameOf(counted), limit: usage.limit, used },
+      scope: owner,
+      resource: nameOf(counted),
+      limit: usage.limit,
+      used,
       requested: 1,
     });
   return Math.min(imageBytesMax, usage.limit - used);

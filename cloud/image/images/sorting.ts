@@ -75,7 +75,9 @@ export function afterMarker(
 ): RawBuilder<boolean> {
   return rowsBehind(
     sorting.map(({ key, descending }, at) => ({
-      ...{ key: sql`(${sortColumn(key, nowUs)})`, descending, at: values[at] },
+      key: sql`(${sortColumn(key, nowUs)})`,
+      descending,
+      at: values[at],
     })),
   );
 }

@@ -90,7 +90,9 @@ const collection = (called: string, of: object, asObject = false) => ({
     [called]: asObject
       ? { type: 'object', additionalProperties: of }
       : { type: 'array', items: of },
-    ...{ first: text, next: text, schema: text },
+    first: text,
+    next: text,
+    schema: text,
   },
   links: [
     { rel: 'first', href: '{first}' },

@@ -69,7 +69,9 @@ export function memoryObjects(bytes: Buffer, files: Map<string, Buffer>): UserOb
     find: async (uri) =>
       uri === 'swift://box/disk'
         ? {
-            ...{ account: 'a', container: 'box', object: 'disk' },
+            account: 'a',
+            container: 'box',
+            object: 'disk',
             etag: 'e',
             sizeBytes: bytes.length,
           }

@@ -10,7 +10,9 @@ export async function createMeteringTables(db: Transaction<unknown>): Promise<vo
     await tables
       .insertInto('metering_archive_policy')
       .values({
-        ...{ name, back_window: backWindow, methods: JSON.stringify(methods) },
+        name,
+        back_window: backWindow,
+        methods: JSON.stringify(methods),
         definition: JSON.stringify(
           definition.map(([granularityS, points]) => ({
             granularityUs: granularityS * 1_000_000,
@@ -160,16 +162,25 @@ const time = { type: 'datetime', required: false } as const;
 const types: Readonly<Record<string, Readonly<Record<string, object>>>> = {
   generic: {},
   instance: {
-    ...{ flavor_id: text(true), flavor_name: text(true), display_name: text(true) },
-    ...{ host: text(false), image_ref: text(false), server_group: text(false) },
-    ...{ availability_zone: text(false) },
-    ...{ created_at: time, launched_at: time, deleted_at: time },
+    flavor_id: text(true),
+    flavor_name: text(true),
+    display_name: text(true),
+    host: text(false),
+    image_ref: text(false),
+    server_group: text(false),
+    availability_zone: text(false),
+    created_at: time,
+    launched_at: time,
+    deleted_at: time,
   },
   instance_disk: { name: text(true), instance_id: uuid(true) },
   instance_network_interface: { name: text(true), instance_id: uuid(true) },
   volume: {
-    ...{ display_name: text(false), volume_type: text(false), volume_type_id: text(false) },
-    ...{ image_id: uuid(false), instance_id: uuid(false) },
+    display_name: text(false),
+    volume_type: text(false),
+    volume_type_id: text(false),
+    image_id: uuid(false),
+    instance_id: uuid(false),
   },
   image: { name: text(true), container_format: text(false), disk_format: text(false) },
   network: {},

@@ -21,7 +21,10 @@ const dayUs = 86_400_000_000;
 const going = new AbortController().signal;
 
 const sample = (value: number, more: Partial<Sample> = {}): Sample => ({
-  ...{ type: 'volume', id, projectId: projects.one, attributes: { volume_type: 'fast' } },
+  type: 'volume',
+  id,
+  projectId: projects.one,
+  attributes: { volume_type: 'fast' },
   meters: [
     { name: 'volume.size', unit: 'GB', value },
     { name: 'twice', unit: 'GB', value: value * 2 },
@@ -31,7 +34,9 @@ const sample = (value: number, more: Partial<Sample> = {}): Sample => ({
 
 function monitorOf(...samples: Sample[]): Monitor {
   return {
-    ...{ name: 'test', everySeconds: 60, tellsAll: ['volume'] },
+    name: 'test',
+    everySeconds: 60,
+    tellsAll: ['volume'],
     look: async function* () {
       yield* samples;
     },

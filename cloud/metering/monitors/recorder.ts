@@ -154,7 +154,9 @@ export class Recorder {
     if (known?.facts === facts && meters.every(({ name }) => known.series.has(name))) return known;
     const metrics = await this.core.change(async (tx) => {
       const wanted = {
-        ...{ user_id: userId, project_id: projectId, ended_at_us: null },
+        user_id: userId,
+        project_id: projectId,
+        ended_at_us: null,
         attributes: JSON.stringify(attributes),
       };
       const before = await this.rightfulRow(tx, id, { creator, projectId });
@@ -193,7 +195,10 @@ export class Recorder {
     await tx
       .insertInto('metering_resource')
       .values({
-        ...{ id, revision: 0, ...own, ...facts },
+        id,
+        revision: 0,
+        ...own,
+        ...facts,
         creator_user_id: creator.userId,
         creator_project_id: creator.projectId,
         revision_start_us: facts.started_at_us,
@@ -233,7 +238,10 @@ export class Recorder {
         .where('name', '=', name)
         .execute();
       await insertMetric(this.core, tx, creator, {
-        ...{ name, unit, policy: policyName, resourceId },
+        name,
+        unit,
+        policy: policyName,
+        resourceId,
         shared: { group, series: next },
       });
       series.set(name, next++);

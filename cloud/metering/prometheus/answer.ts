@@ -32,8 +32,11 @@ export async function answerQuestion(
 ): Promise<Uint8Array> {
   const { kind, parameters, scope, ...rest } = question;
   const given: Given = {
-    ...{ ...rest, budget: context.budget, finder: new Finder(scope, context) },
-    ...{ query: new URLSearchParams(parameters), warnings: [] },
+    ...rest,
+    budget: context.budget,
+    finder: new Finder(scope, context),
+    query: new URLSearchParams(parameters),
+    warnings: [],
   };
   const data = await answers[kind](given);
   const warnings =
@@ -53,7 +56,9 @@ const answers = {
 };
 
 const optionsOf = ({ query, finder, budget }: Given, steps: Steps): EvaluateOptions => ({
-  ...{ ...steps, budget, find: finder.series },
+  ...steps,
+  budget,
+  find: finder.series,
   lookbackMs: spanMs(query, 'lookback_delta') ?? lookbackMs,
 });
 

@@ -17,7 +17,10 @@ beforeAll(async () => {
   const attributes = { flavor_id: '1', flavor_name: 'small', display_name: 'wéb "1"' };
   const metrics = { 'disk.read.bytes': { archive_policy_name: 'medium', unit: 'B' } };
   const made = await cloud.call('member', 'POST', '/resource/instance', {
-    ...{ id: server, project_id: projects.one, ...attributes, metrics },
+    id: server,
+    project_id: projects.one,
+    ...attributes,
+    metrics,
   });
   expect(made.status, JSON.stringify(made.body)).toBe(201);
   const measures = [0, 1, 2, 3].map((at) => ({ timestamp: now - 180 + at * 60, value: at * 600 }));
@@ -114,7 +117,8 @@ it('keeps what a Prometheus server writes, under its labels', async () => {
   const body = packed(type.encode({ timeseries }).finish());
   const write = (token: string, sent: Buffer) =>
     fetch(`${cloud.url}/prometheus/api/v1/write`, {
-      ...{ method: 'POST', body: new Uint8Array(sent) },
+      method: 'POST',
+      body: new Uint8Array(sent),
       headers: { 'X-Auth-Token': token, 'Content-Type': 'application/x-protobuf' },
     });
   for (const _ of [1, 2]) expect((await write('member', body)).status).toBe(204);
@@ -155,16 +159,21 @@ it('sends what is measured on, again when nobody took it, and the newest when to
     const clock = Object.assign(Object.create(systemClock), { monotonicMs: () => ms });
     const writer = new RemoteWriter({
       settings: {
-        ...{ remoteWriteUrl: `http://me:s%20s@127.0.0.1:${port}/write`, remoteWriteToken: '' },
+        remoteWriteUrl: `http://me:s%20s@127.0.0.1:${port}/write`,
+        remoteWriteToken: '',
         remoteWriteWaitingMax: 3,
       },
-      ...{ clock, log: silentLogger },
+      clock,
+      log: silentLogger,
     });
     const measure = (value: number) =>
       writer.take(
         server,
         {
-          ...{ type: 'instance', id: server, projectId: 'p', attributes: { host: 'h', at: 7 } },
+          type: 'instance',
+          id: server,
+          projectId: 'p',
+          attributes: { host: 'h', at: 7 },
           meters: [{ name: 'cpu.util', unit: '%', value }],
         },
         1_700_000_000_123_456,

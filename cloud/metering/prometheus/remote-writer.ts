@@ -104,8 +104,10 @@ export class RemoteWriter {
         bodyTimeout: answerTimeoutMs,
         headers: {
           ...authorizationOf(url, remoteWriteToken),
-          ...{ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' },
-          ...{ 'x-prometheus-remote-write-version': '0.1.0', 'user-agent': 'pileus' },
+          'content-type': 'application/x-protobuf',
+          'content-encoding': 'snappy',
+          'x-prometheus-remote-write-version': '0.1.0',
+          'user-agent': 'pileus',
         },
         body: writeRequest(series),
       });

@@ -24,7 +24,9 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const asked = (kind: Question['kind']) =>
     (['GET', 'POST'] as const).map((method) =>
       route({
-        ...{ method, path: `${root}/${kind}`, ...reading },
+        method,
+        path: `${root}/${kind}`,
+        ...reading,
         ...(method === 'POST'
           ? { body: 'stream', bodyBytesMax: formBytesMax, isQuestion: true }
           : {}),
@@ -34,22 +36,30 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   return [
     ...(['query', 'query_range', 'series', 'labels'] as const).flatMap(asked),
     route({
-      ...{ method: 'GET', path: `${root}/label/:name/values`, ...reading },
+      method: 'GET',
+      path: `${root}/label/:name/values`,
+      ...reading,
       handle: (request) => told(core, request, 'values'),
     }),
     route({
-      ...{ method: 'GET', path: `${root}/metadata`, ...reading },
+      method: 'GET',
+      path: `${root}/metadata`,
+      ...reading,
       handle: (request) => told(core, request, 'metadata'),
     }),
     route({
-      ...{ method: 'GET', path: `${root}/status/buildinfo`, ...reading },
+      method: 'GET',
+      path: `${root}/status/buildinfo`,
+      ...reading,
       // Clients go by the version whose API this is.
       handle: async () => ({
         body: { status: 'success', data: { version: '3.0.0', revision: 'pileus', branch: '' } },
       }),
     }),
     route({
-      ...{ method: 'GET', path: '/prometheus/metrics', ...reading },
+      method: 'GET',
+      path: '/prometheus/metrics',
+      ...reading,
       handle: (request) => scraped(core, request),
     }),
   ];

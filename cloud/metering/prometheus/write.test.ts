@@ -42,7 +42,8 @@ const series = (name: string, pod: string, ...samples: [number, number | 'stale'
 async function write(message: object, headers: Record<string, string> = {}) {
   const body = packSnappy(Buffer.from(request.encode(request.fromObject(message)).finish()));
   const response = await fetch(`${cloud.url}/prometheus/api/v1/write`, {
-    ...{ method: 'POST', body: new Uint8Array(body) },
+    method: 'POST',
+    body: new Uint8Array(body),
     headers: { 'X-Auth-Token': 'member', ...headers },
   });
   return { status: response.status, text: await response.text() };

@@ -24,8 +24,11 @@ export function writeRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   return [['/v1/prometheus/write', 202] as const, ['/prometheus/api/v1/write', 204] as const].map(
     ([path, status]) =>
       route({
-        ...{ method: 'POST', path, policy: 'create metric' },
-        ...{ body: 'stream', bodyBytesMax: bytesMax },
+        method: 'POST',
+        path,
+        policy: 'create metric',
+        body: 'stream',
+        bodyBytesMax: bytesMax,
         handle: async (request) => {
           await keep(core, recorder, request);
           return { status };
@@ -70,7 +73,10 @@ async function store(
     await Promise.all(
       groups.slice(at, at + writesAtOnce).map(async ({ id, labels, series }) => {
         const sample = {
-          ...{ id, type: labelledType, projectId: creator.projectId, userId: creator.userId },
+          id,
+          type: labelledType,
+          projectId: creator.projectId,
+          userId: creator.userId,
           attributes: { labels },
           meters: series.map(({ name }) => ({ name, unit: '', value: 0 })),
         };

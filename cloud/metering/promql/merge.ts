@@ -13,7 +13,8 @@ export function merged(equals: readonly Series[], budget: Budget): Series {
     values: equals.flatMap((one) => one.values),
   });
   return {
-    ...{ labels: first?.labels ?? {}, times },
+    labels: first?.labels ?? {},
+    times,
     values: values.map((value) => value ?? Number.NaN),
     staleTimes: equals.flatMap((one) => one.staleTimes ?? []).sort((a, b) => a - b),
   };

@@ -37,8 +37,13 @@ const wrong = (text: string, at: number) =>
   invalid(`1:${at + 1}: parse error: unexpected ${JSON.stringify(text.slice(at, at + 20))}`);
 
 const unitMs: Readonly<Record<string, number>> = {
-  ...{ ms: 1, s: 1_000, m: 60_000, h: 3_600_000 },
-  ...{ d: 86_400_000, w: 604_800_000, y: 31_536_000_000 },
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+  y: 31_536_000_000,
 };
 
 /** `5m`, `1h30m`, or plain seconds. */
@@ -251,12 +256,18 @@ class Reader {
           ? 'right'
           : undefined;
     const matching: VectorMatching = {
-      ...{ on: clause?.getChild('On') != null, labels: namesIn(lists[0]), many },
+      on: clause?.getChild('On') != null,
+      labels: namesIn(lists[0]),
+      many,
       included: namesIn(lists[1]),
     };
     const op = this.text.slice(left.to, right.from).trim().split(/[\s(]/, 1)[0]?.toLowerCase();
     const binary: Binary = {
-      ...{ kind: 'binary', op: op ?? '', left: inner(left), right: inner(right), matching },
+      kind: 'binary',
+      op: op ?? '',
+      left: inner(left),
+      right: inner(right),
+      matching,
       bool: node.getChild('BoolModifier') !== null,
     };
     checkModifiers(binary);
@@ -265,7 +276,13 @@ class Reader {
 }
 
 const escapes: Readonly<Record<string, string>> = {
-  ...{ n: '\n', t: '\t', r: '\r', a: '\x07', b: '\b', f: '\f', v: '\v' },
+  n: '\n',
+  t: '\t',
+  r: '\r',
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  v: '\v',
 };
 
 function children(node: SyntaxNode | null): readonly SyntaxNode[] {

@@ -9,7 +9,8 @@ const minuteMs = 60_000;
 
 /** A value each minute from zero on. */
 const series = (labels: Labels, values: readonly number[]): Series => ({
-  ...{ labels, values },
+  labels,
+  values,
   times: values.map((_, at) => at * minuteMs),
 });
 
@@ -26,15 +27,22 @@ const stored: readonly Series[] = [
 
 const newBudget = () =>
   new Budget({
-    ...{ subject: 'The query', remedy: '' },
-    ...{ valuesMax: 100_000, bytesMax: 1_000_000, processorMsMax: 600_000 },
+    subject: 'The query',
+    remedy: '',
+    valuesMax: 100_000,
+    bytesMax: 1_000_000,
+    processorMsMax: 600_000,
   });
 
 async function ask(query: string, atMinute = 5): Promise<unknown> {
   const atMs = atMinute * minuteMs;
   const budget = newBudget();
   const result = await evaluateInstant(parseQuery(query, budget), {
-    ...{ startMs: atMs, endMs: atMs, stepMs: 0, lookbackMs: 5 * minuteMs, budget },
+    startMs: atMs,
+    endMs: atMs,
+    stepMs: 0,
+    lookbackMs: 5 * minuteMs,
+    budget,
     find: async (matchers) => stored.filter(({ labels }) => fits(matchers, budget)(labels)),
   });
   if (typeof result !== 'object') return result;

@@ -21,7 +21,9 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
           build: release,
           versions: [
             {
-              ...{ id: 'v1.0', status: 'CURRENT', updated: '2015-03-19' },
+              id: 'v1.0',
+              status: 'CURRENT',
+              updated: '2015-03-19',
               links: [{ rel: 'self', href: `${baseUrl}/v1/` }],
             },
           ],

@@ -152,12 +152,15 @@ const groupedText = (groups: readonly Pick<Group, 'group'>[], measures: readonly
 
 const noMetrics = (ids: readonly string[]) =>
   explained('missing', {
-    ...{ cause: 'Unknown metrics', reason: "Provided metrics don't exist", detail: ids },
+    cause: 'Unknown metrics',
+    reason: "Provided metrics don't exist",
+    detail: ids,
   });
 
 const noneNamed = (refs: readonly MetricRef[]) =>
   explained('invalid', {
-    ...{ cause: 'Metrics not found', detail: [...new Set(refs.map(([name]) => name))].sort() },
+    cause: 'Metrics not found',
+    detail: [...new Set(refs.map(([name]) => name))].sort(),
   });
 
 /** Each once, as lists show them. */

@@ -126,7 +126,8 @@ async function createPolicy(
   const added = await core.db
     .insertInto('metering_archive_policy')
     .values({
-      ...{ name: policy.name, back_window: policy.backWindow },
+      name: policy.name,
+      back_window: policy.backWindow,
       definition: JSON.stringify(policy.definition),
       methods: JSON.stringify(policy.methods),
     })
@@ -218,7 +219,8 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         await core.change(async (tx) => {
           if ((await findArchivePolicy(tx, rule.archive_policy_name)) === undefined)
             throw explained('invalid', {
-              ...{ cause: 'Archive policy does not exist', detail: rule.archive_policy_name },
+              cause: 'Archive policy does not exist',
+              detail: rule.archive_policy_name,
             });
           const added = await tx
             .insertInto('metering_archive_rule')

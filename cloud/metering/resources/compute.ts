@@ -55,15 +55,20 @@ export async function computed(
     work.budget.charge(references.length * (asked?.length ?? 0) * 50);
     const wanted = periodsOf(policies, asked, references, flat);
     const sources = references.map(({ ref, metric, resource }, at) => ({
-      ...{ ref, wanted: wanted[at] ?? [] },
+      ref,
+      wanted: wanted[at] ?? [],
       place: { group: metric.series_group, series: metric.series },
       path: resource === undefined ? [metric.id] : [resource.id, metric.name ?? ''],
     }));
     return { sources, operations };
   });
   const question = {
-    ...{ computations, range: rangeOf(core, request), pointsMax, nowUs: core.nowUs() },
-    ...{ ...fillingOf(request, usualFill), flat },
+    computations,
+    range: rangeOf(core, request),
+    pointsMax,
+    nowUs: core.nowUs(),
+    ...fillingOf(request, usualFill),
+    flat,
   };
   return await work.run(tasks.computeAggregates, question, core.measures.source);
 }
@@ -80,7 +85,8 @@ function periodsOf(
     if (policy?.known.has(method) === true) return policy;
     if (flat) throw noMethod(metric.id, method);
     throw explained('missing', {
-      ...{ cause: 'Metrics with unknown aggregation', detail: [[metric.id, method]] },
+      cause: 'Metrics with unknown aggregation',
+      detail: [[metric.id, method]],
     });
   });
   const lacking = references.flatMap(({ metric, method }, at) =>

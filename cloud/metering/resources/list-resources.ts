@@ -49,7 +49,9 @@ export function searched(core: MeteringCore, request: Asking, search: Search): C
   if (filter !== undefined)
     conditions.push(
       filterOf(typeof filter === 'string' ? parseQuery(filter) : filter, {
-        ...{ alias, nowUs: core.nowUs(), fields: fieldsOf(core, type) },
+        alias,
+        nowUs: core.nowUs(),
+        fields: fieldsOf(core, type),
         resourceId: (text) => resourceIdOf(text, creator),
       }),
     );

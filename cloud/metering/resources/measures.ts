@@ -232,7 +232,8 @@ async function addToResources(
     throw explained('invalid', {
       cause: 'Unknown resources',
       detail: [...nowhere].map(([resource_id, original_resource_id]) => ({
-        ...{ resource_id, original_resource_id },
+        resource_id,
+        original_resource_id,
       })),
     });
   if (unknown.length > 0) throw invalid(`Unknown metrics: ${unknown.sort().join(', ')}`);

@@ -169,7 +169,11 @@ export async function insertMetric(
     throw invalid(`Archive policy ${policy} does not exist`);
   const id = core.newId();
   const row: MetricRow = {
-    ...{ id, name, unit, resource_id: resourceId, archive_policy_name: policy },
+    id,
+    name,
+    unit,
+    resource_id: resourceId,
+    archive_policy_name: policy,
     creator_user_id: creator.userId,
     creator_project_id: creator.projectId,
     series_group: shared?.group ?? id,

@@ -151,7 +151,8 @@ async function createMetric(
     given.resource_id === undefined ? null : resourceIdOf(given.resource_id, creator);
   if (resourceId !== null && name === null)
     throw explained('invalid', {
-      ...{ cause: 'Attribute value error', detail: 'name' },
+      cause: 'Attribute value error',
+      detail: 'name',
       reason: 'Name cannot be null if resource_id is not null',
     });
   const row = await core.changeOf(creator.projectId, async (tx) => {
@@ -211,7 +212,9 @@ function visible(request: Request): Condition {
 
 async function listMetrics(core: MeteringCore, request: Request): Promise<ApiReply> {
   const paging = pagingOf(request, {
-    ...{ limitMax: core.settings.limitMax, usual: ['id:asc'], unique },
+    limitMax: core.settings.limitMax,
+    usual: ['id:asc'],
+    unique,
     find: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined),
   });
   const { marker, limit, keys } = paging;
@@ -254,8 +257,13 @@ async function checkMarker(core: MeteringCore, marker: string): Promise<void> {
 }
 
 const filters: Readonly<Record<string, string>> = {
-  ...{ id: 'id', name: 'name', unit: 'unit', archive_policy_name: 'archive_policy_name' },
-  ...{ user_id: 'creator_user_id', project_id: 'creator_project_id', resource_id: 'resource_id' },
+  id: 'id',
+  name: 'name',
+  unit: 'unit',
+  archive_policy_name: 'archive_policy_name',
+  user_id: 'creator_user_id',
+  project_id: 'creator_project_id',
+  resource_id: 'resource_id',
 };
 
 function filtered({ query }: Request): Condition {

@@ -87,7 +87,10 @@ export async function createResource(
   const id = resourceIdOf(given.id, creator);
   const nothing = { ended_at_us: null, user_id: null, project_id: null, attributes: '{}' };
   const row: ResourceRow = {
-    ...{ id, revision: 0, type: type.name, original_id: given.id },
+    id,
+    revision: 0,
+    type: type.name,
+    original_id: given.id,
     creator_user_id: creator.userId,
     creator_project_id: creator.projectId,
     ...changed(type, given, { ...nothing, started_at_us: nowUs }, nowUs),
@@ -175,7 +178,9 @@ export async function addMetrics(
     if (clash !== undefined) throw conflict(`Named metric ${name} already exists`);
     if (typeof wanted !== 'string') {
       await insertMetric(core, tx, creator, {
-        ...{ name, unit: wanted.unit ?? null, resourceId: resource.id },
+        name,
+        unit: wanted.unit ?? null,
+        resourceId: resource.id,
         policy: wanted.archive_policy_name,
       });
       continue;

@@ -17,10 +17,29 @@ export interface FilterContext {
 }
 
 const names: Readonly<Record<string, string>> = {
-  ...{ '=': '=', '==': '=', eq: '=', '!=': '<>', '≠': '<>', ne: '<>' },
-  ...{ '<': '<', lt: '<', '>': '>', gt: '>' },
-  ...{ '<=': '<=', '≤': '<=', le: '<=', '>=': '>=', '≥': '>=', ge: '>=' },
-  ...{ in: 'in', like: 'like', and: 'and', '∧': 'and', or: 'or', '∨': 'or', not: 'not' },
+  '=': '=',
+  '==': '=',
+  eq: '=',
+  '!=': '<>',
+  '≠': '<>',
+  ne: '<>',
+  '<': '<',
+  lt: '<',
+  '>': '>',
+  gt: '>',
+  '<=': '<=',
+  '≤': '<=',
+  le: '<=',
+  '>=': '>=',
+  '≥': '>=',
+  ge: '>=',
+  in: 'in',
+  like: 'like',
+  and: 'and',
+  '∧': 'and',
+  or: 'or',
+  '∨': 'or',
+  not: 'not',
 };
 
 const conditionsMax = 500;

@@ -66,12 +66,15 @@ async function periodsOf(
   reader: MeasureReader,
 ) {
   const periods = (sources[0]?.wanted ?? []).map(({ granularityUs }) => ({
-    ...{ granularityUs, times: new Set<number>(), sources: [] as GridSource[] },
+    granularityUs,
+    times: new Set<number>(),
+    sources: [] as GridSource[],
   }));
   let count = 0;
   for (let at = 0; at < sources.length; at += readsAtOnce) {
     const read = sources.slice(at, at + readsAtOnce).map(async ({ ref, place, wanted }) => ({
-      ...{ ref, series: await readSeries(reader, { place, wanted, range, pointsMax, nowUs }) },
+      ref,
+      series: await readSeries(reader, { place, wanted, range, pointsMax, nowUs }),
     }));
     for (const { ref, series } of await Promise.all(read))
       for (const [place, period] of periods.entries()) {

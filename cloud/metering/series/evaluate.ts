@@ -72,13 +72,36 @@ const binary: Readonly<Record<string, Binary>> = {
   clip: (a, b) => Math.max(a, b),
 };
 const sameAs: Readonly<Record<string, string>> = {
-  ...{ '==': '=', eq: '=', lt: '<', gt: '>', '≤': '<=', le: '<=', '≥': '>=', ge: '>=' },
-  ...{ '≠': '!=', ne: '!=', mod: '%', add: '+', sub: '-', '×': '*', mul: '*', '÷': '/', div: '/' },
-  ...{ '^': '**', pow: '**', absolute: 'abs', neg: 'negative' },
+  '==': '=',
+  eq: '=',
+  lt: '<',
+  gt: '>',
+  '≤': '<=',
+  le: '<=',
+  '≥': '>=',
+  ge: '>=',
+  '≠': '!=',
+  ne: '!=',
+  mod: '%',
+  add: '+',
+  sub: '-',
+  '×': '*',
+  mul: '*',
+  '÷': '/',
+  div: '/',
+  '^': '**',
+  pow: '**',
+  absolute: 'abs',
+  neg: 'negative',
 };
 const unary: Readonly<Record<string, (value: number) => number>> = {
-  ...{ abs: Math.abs, cos: Math.cos, sin: Math.sin, tan: Math.tan },
-  ...{ floor: Math.floor, ceil: Math.ceil, negative: (value: number) => -value },
+  abs: Math.abs,
+  cos: Math.cos,
+  sin: Math.sin,
+  tan: Math.tan,
+  floor: Math.floor,
+  ceil: Math.ceil,
+  negative: (value: number) => -value,
 };
 
 function call(given: string, operands: readonly Result[]): Result {
@@ -215,7 +238,8 @@ function longer(grid: Grid, method: string, spanUs: number): Grid {
   const times = [...new Set(series.flatMap((one) => [...one.times]))].sort((a, b) => a - b);
   return {
     ...grid,
-    ...{ granularityUs: spanUs, times },
+    granularityUs: spanUs,
+    times,
     columns: grid.columns.map((column, at) => {
       const known = new Map(
         series[at]?.times.map((time, place) => [time, series[at]?.values[place]]),

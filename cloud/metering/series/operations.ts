@@ -60,7 +60,9 @@ const refused = (why: string) => invalidInput(why, 'operations');
 
 const unreadable = (why: string) =>
   explained('invalid', {
-    ...{ cause: 'Invalid operations', reason: 'Fail to parse the operations string', detail: why },
+    cause: 'Invalid operations',
+    reason: 'Fail to parse the operations string',
+    detail: why,
   });
 
 function number(value: unknown): Node {

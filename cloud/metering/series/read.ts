@@ -106,7 +106,9 @@ function partOf(
   // Differences need the measure before the first one.
   const marginUs = method.startsWith('rate:') ? Math.max(granularityUs, hourUs) : 0;
   return {
-    ...{ wanted, oldestUs: firstUs, aggregator: new Aggregator(method, periods) },
+    wanted,
+    oldestUs: firstUs,
+    aggregator: new Aggregator(method, periods),
     readFromUs: Math.max(0, firstUs - marginUs),
     readToUs:
       toUs === undefined

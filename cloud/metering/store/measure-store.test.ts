@@ -139,7 +139,9 @@ describe('stored measures', () => {
     const at = (value: number) => ({ series: 0, timeUs: originUs + 5, value });
     await store.append('g', [at(1)]);
     const many = Array.from({ length: 5_000 }, (_, one) => ({
-      ...{ series: 1, timeUs: originUs + one * 1_000, value: one * Math.SQRT2 },
+      series: 1,
+      timeUs: originUs + one * 1_000,
+      value: one * Math.SQRT2,
     }));
     await store.append('g', many);
     await store.append('g', [at(2)]);

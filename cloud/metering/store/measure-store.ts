@@ -101,7 +101,10 @@ export class MeasureStore {
   /** The day's last part. Where there is none, old days expire, and the day before is packed. */
   private async beginDay(group: string, day: number, expires: boolean): Promise<number> {
     const { entries } = await this.tables.list({
-      ...{ table, partition: group, reverse: true, limit: 1 },
+      table,
+      partition: group,
+      reverse: true,
+      limit: 1,
       marker: nameOf(day, lastPart),
     });
     const sort = entries[0]?.row?.sort;

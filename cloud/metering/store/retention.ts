@@ -21,7 +21,11 @@ export async function expire(tables: Rows, group: string, retention: Retention):
   if (daysLeft > today) return;
   for (let marker = nameOf(today, lastPart); daysLeft > 0; ) {
     const { entries, more } = await tables.list({
-      ...{ table, partition: group, reverse: true, delimiter: '/', marker },
+      table,
+      partition: group,
+      reverse: true,
+      delimiter: '/',
+      marker,
       limit: Math.min(daysLeft, pageRows),
     });
     const oldest = entries.at(-1)?.prefix;

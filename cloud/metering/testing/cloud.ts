@@ -43,7 +43,9 @@ export async function startMeteringCloud(
 ): Promise<MeteringCloud> {
   const cluster = createMemoryCluster();
   const cloud = await startServiceCloud({
-    ...{ engine, clock, migrations: [meteringMigrations] },
+    engine,
+    clock,
+    migrations: [meteringMigrations],
     start: async (parts) => {
       // Only counts refuse a request here: processor time depends on the machine.
       const settings = { ...defaultsOf(meteringSettings), requestProcessorMs: 600_000, ...changed };
@@ -68,13 +70,18 @@ export async function startMeteringCloud(
     );
   const send: MeteringCloud['send'] = async (token, { method, path, type, body }) => {
     const response = await fetch(`${cloud.server.url}${path}`, {
-      ...{ method, body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null) },
+      method,
+      body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null),
       headers: { 'X-Auth-Token': token, ...(type === undefined ? {} : { 'Content-Type': type }) },
     });
     return { status: response.status, text: await response.text() };
   };
   return {
-    ...{ url: cloud.server.url, core: cloud.made.core, cluster, call, close: cloud.close },
+    url: cloud.server.url,
+    core: cloud.made.core,
+    cluster,
+    call,
+    close: cloud.close,
     operations: cloud.operations,
     send,
     prometheus: async (token, end, form) => {

@@ -25,15 +25,20 @@ const times = <T>(count: number, make: (index: number) => T): T[] =>
 export const origin = 1_700_006_400;
 
 export const posted = (path: string, body: unknown): MeteringRequest => ({
-  ...{ method: 'POST', path, type: 'application/json', body: JSON.stringify(body) },
+  method: 'POST',
+  path,
+  type: 'application/json',
+  body: JSON.stringify(body),
 });
 
 export const asked = (
   end: string,
   form: Record<string, string> | [string, string][],
 ): MeteringRequest => ({
-  ...{ method: 'POST', path: `/prometheus/api/v1/${end}` },
-  ...{ type: 'application/x-www-form-urlencoded', body: String(new URLSearchParams(form)) },
+  method: 'POST',
+  path: `/prometheus/api/v1/${end}`,
+  type: 'application/x-www-form-urlencoded',
+  body: String(new URLSearchParams(form)),
 });
 
 export const rangeQuery = (query: string, steps = 1_000, step = 10): MeteringRequest =>
@@ -45,7 +50,10 @@ export const rangeQuery = (query: string, steps = 1_000, step = 10): MeteringReq
   });
 
 const written = (body: Buffer): MeteringRequest => ({
-  ...{ method: 'POST', path: '/prometheus/api/v1/write', type: 'application/x-protobuf', body },
+  method: 'POST',
+  path: '/prometheus/api/v1/write',
+  type: 'application/x-protobuf',
+  body,
 });
 
 /** Counters `NAME{job, pod, le}` with a sample every 10 s from `origin` on. */
@@ -90,7 +98,9 @@ export function gauges(
 
 export const aggregatesOf = (id: string, operations: string, more = ''): MeteringRequest =>
   posted(`/v1/aggregates?granularity=1${more}`, {
-    ...{ operations, resource_type: 'generic', search: { '=': { original_resource_id: id } } },
+    operations,
+    resource_type: 'generic',
+    search: { '=': { original_resource_id: id } },
   });
 
 const values = /exceeds the limit of 25,000,000 values/;
@@ -201,7 +211,9 @@ const writes: Readonly<Record<string, OversizedMeasures>> = {
 
 const aligned = () => gauges('aligned', { count: 20, points: 3_600, apart: 0 });
 const aggregate = (operations: () => string, refusal: RegExp): OversizedMeasures => ({
-  ...{ before: aligned, request: () => aggregatesOf('aligned', operations()), refusal },
+  before: aligned,
+  request: () => aggregatesOf('aligned', operations()),
+  refusal,
 });
 
 const aggregates: Readonly<Record<string, OversizedMeasures>> = {

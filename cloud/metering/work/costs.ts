@@ -30,6 +30,9 @@ export const inlineMax = { values: 250_000, bytes: 4 * 2 ** 20 };
 /** For work that the cloud does for itself. */
 export const unlimited = (): Budget =>
   new Budget({
-    ...{ subject: 'The work', remedy: '', valuesMax: Number.POSITIVE_INFINITY },
-    ...{ bytesMax: Number.POSITIVE_INFINITY, processorMsMax: Number.POSITIVE_INFINITY },
+    subject: 'The work',
+    remedy: '',
+    valuesMax: Number.POSITIVE_INFINITY,
+    bytesMax: Number.POSITIVE_INFINITY,
+    processorMsMax: Number.POSITIVE_INFINITY,
   });

@@ -93,7 +93,9 @@ export class Backend {
       (plan) =>
         new LocalHost({
           ...plan,
-          ...{ clock, log, central: this.central.southSocket },
+          clock,
+          log,
+          central: this.central.southSocket,
           handler: () => this.handler,
           whoIs: (networkId, address) => whoIs(core, networkId, address),
         }),
@@ -104,7 +106,9 @@ export class Backend {
       prepared: (error) => this.settle(error),
     });
     this.supervision = new Supervision({
-      ...{ clock, log, everyMs: superviseMs },
+      clock,
+      log,
+      everyMs: superviseMs,
       looked: (started) => this.looked(started),
       failed: (error) =>
         log.error({ err: error }, `a daemon cannot be started: ${messageOf(error)}`),
@@ -278,7 +282,8 @@ export class Backend {
       const others = [...this.ends.values()].filter((one) => one !== end);
       const running = end
         .arrange({
-          ...{ overlays, outside },
+          overlays,
+          outside,
           peers: others.flatMap(({ address }) => address ?? []),
           places: metadataPlacesOf(model, end.hostname),
           guarded: guardedMacs(model, end.hostname),

@@ -15,8 +15,12 @@ const lab = new Lab(`d${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
 const folder = join(lab.folder, 'host');
 const host = new HostSwitch({
-  ...{ folder, namespace, hostname: namespace, tag: lab.tag },
-  ...{ central: join(folder, 'none'), clock: systemClock },
+  folder,
+  namespace,
+  hostname: namespace,
+  tag: lab.tag,
+  central: join(folder, 'none'),
+  clock: systemClock,
 });
 /** Without OVN's controller: the bridge learns addresses by itself. */
 const [database, vswitchd] = host.daemons;

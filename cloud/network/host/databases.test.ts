@@ -14,7 +14,9 @@ const file = join(folder, 'sb.db');
 const socket = join(folder, 'sb.sock');
 const server = new Daemon(
   {
-    ...{ name: 'sb', program: 'ovsdb-server', folder },
+    name: 'sb',
+    program: 'ovsdb-server',
+    folder,
     args: [`--remote=punix:${socket}`, `--unixctl=${folder}/sb.ctl`, file],
   },
   systemClock,

@@ -53,11 +53,15 @@ const Count = Type.Number({ minimum: 0 });
 
 export const PluggedPorts = Type.Array(
   Type.Object({
-    ...{ portId: Id, tap: Text, deviceId: Text },
+    portId: Id,
+    tap: Text,
+    deviceId: Text,
     traffic: Type.Optional(
       Type.Object({
-        ...{ incomingBytes: Count, incomingPackets: Count },
-        ...{ outgoingBytes: Count, outgoingPackets: Count },
+        incomingBytes: Count,
+        incomingPackets: Count,
+        outgoingBytes: Count,
+        outgoingPackets: Count,
       }),
     ),
   }),

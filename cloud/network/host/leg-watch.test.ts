@@ -43,7 +43,10 @@ afterAll(async () => {
 
 const subnetOf = async (network: string, cidr: string) =>
   await world.make(admin, 'subnets', 'subnet', {
-    ...{ network_id: network, ip_version: 4, cidr, enable_dhcp: false },
+    network_id: network,
+    ip_version: 4,
+    cidr,
+    enable_dhcp: false,
   });
 
 test('a range that is taken is refused, and another subnet is taken up without a new start', async () => {

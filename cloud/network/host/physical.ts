@@ -34,8 +34,10 @@ const nameOf = (host: HostSwitch, prefix: string, name: string) =>
   `${prefix}${markOf(name, 4)}${tagOf(host)}`;
 
 const wireOf = (host: HostSwitch, name: string, bridge: string): Wire => ({
-  ...{ bridge, namespace: host.options.namespace },
-  ...{ outer: nameOf(host, 'po', name), device: nameOf(host, 'pi', name) },
+  bridge,
+  namespace: host.options.namespace,
+  outer: nameOf(host, 'po', name),
+  device: nameOf(host, 'pi', name),
 });
 
 /** Physical network → bridge of Open vSwitch. */

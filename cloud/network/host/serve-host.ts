@@ -37,7 +37,11 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
       ),
     // Known where the ports are; here nobody but the place is told.
     whoIs: async (networkId, address) => ({
-      ...{ networkId, address, portId: '', deviceId: '', projectId: '' },
+      networkId,
+      address,
+      portId: '',
+      deviceId: '',
+      projectId: '',
     }),
   });
   let working: Promise<unknown> = Promise.resolve();
@@ -50,7 +54,9 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   };
   const ensure = () => alone(() => host.ensure());
   const supervision = new Supervision({
-    ...{ clock, log, everyMs: superviseMs },
+    clock,
+    log,
+    everyMs: superviseMs,
     looked: (started) => {
       if (started.length > 0) log.warn({ started }, 'daemons had ended and were started again');
     },

@@ -105,7 +105,11 @@ export class SouthAccess {
     const { certificate, key } = await pending;
     const port = await this.listening();
     const socket = connect({
-      ...{ host: '127.0.0.1', port, cert: certificate, key, ca: authority.certificate },
+      host: '127.0.0.1',
+      port,
+      cert: certificate,
+      key,
+      ca: authority.certificate,
       // It is named by its authority, which names nothing else.
       checkServerIdentity: () => undefined,
     });

@@ -8,7 +8,8 @@ test('a part that is slow to answer, and one that fails, keep no other from bein
   const failures: unknown[] = [];
   const supervision = new Supervision({
     log: silentLogger,
-    ...{ clock, everyMs: 1000 },
+    clock,
+    everyMs: 1000,
     looked: (names) => started.push(...names),
     failed: (error) => failures.push(error),
   });

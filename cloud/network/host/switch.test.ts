@@ -8,8 +8,13 @@ const lab = new Lab(`s${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
 let external = (): string | undefined => undefined;
 const host = new HostSwitch({
-  ...{ folder: `${lab.folder}/h`, hostname: 'h', namespace, tag: lab.tag },
-  ...{ central: `${lab.folder}/none.sock`, clock: systemClock, external: () => external() },
+  folder: `${lab.folder}/h`,
+  hostname: 'h',
+  namespace,
+  tag: lab.tag,
+  central: `${lab.folder}/none.sock`,
+  clock: systemClock,
+  external: () => external(),
 });
 
 afterAll(async () => {

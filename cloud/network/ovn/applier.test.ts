@@ -14,7 +14,9 @@ const folder = fs.mkdtempSync(join(tmpdir(), 'pna-'));
 const socket = join(folder, 'nb.sock');
 const server = new Daemon(
   {
-    ...{ name: 'nb', program: 'ovsdb-server', folder },
+    name: 'nb',
+    program: 'ovsdb-server',
+    folder,
     args: [`--remote=punix:${socket}`, `--unixctl=${folder}/nb.ctl`, join(folder, 'nb.db')],
   },
   systemClock,
@@ -28,8 +30,13 @@ beforeAll(async () => {
   await run('ovsdb-tool', ['create', join(folder, 'nb.db'), schema]);
   await server.ensure();
   client = new OvsdbClient({
-    ...{ net: systemNet, clock: systemClock, log: silentLogger, path: socket },
-    ...{ database: 'OVN_Northbound', tables: followed, changed: () => undefined },
+    net: systemNet,
+    clock: systemClock,
+    log: silentLogger,
+    path: socket,
+    database: 'OVN_Northbound',
+    tables: followed,
+    changed: () => undefined,
   });
   while (!client.synced) await systemClock.sleep(10);
 });

@@ -147,7 +147,9 @@ export class Applier {
         facts: { key, reason },
       });
     this.aside.set(key, {
-      ...{ subject, table, reason },
+      subject,
+      table,
+      reason,
       sinceUs: this.clock.nowUs(),
       stamp: stampOf(row),
       tryAgainMs: this.clock.monotonicMs() + tryAgainMs,

@@ -20,7 +20,9 @@ const folder = fs.mkdtempSync(join(tmpdir(), 'pnr-'));
 const socket = join(folder, 'nb.sock');
 const server = new Daemon(
   {
-    ...{ name: 'nb', program: 'ovsdb-server', folder },
+    name: 'nb',
+    program: 'ovsdb-server',
+    folder,
     args: [`--remote=punix:${socket}`, `--unixctl=${folder}/nb.ctl`, join(folder, 'nb.db')],
   },
   systemClock,
@@ -40,13 +42,20 @@ beforeAll(async () => {
   const state = await database.open([networkMigrations, quotaMigrations, usageMigrations]);
   const common = { clock: systemClock, log: silentLogger };
   core = new NetworkCore({
-    ...{ state, quotas: createQuotas(state), random: systemRandom, ...common },
+    state,
+    quotas: createQuotas(state),
+    random: systemRandom,
+    ...common,
     settings: { ...defaultsOf(networkSettings), reconcileMs: 100 },
     emit: async () => undefined,
   });
   const follow = (tables: Readonly<Record<string, readonly string[]>>) =>
     new OvsdbClient({
-      ...{ net: systemNet, path: socket, database: 'OVN_Northbound', tables, ...common },
+      net: systemNet,
+      path: socket,
+      database: 'OVN_Northbound',
+      tables,
+      ...common,
       changed: () => reconciler?.wake(),
     });
   northbound = follow(followed);

@@ -3,7 +3,11 @@ import { namesOf } from './render-names.ts';
 
 const network = { project_id: 'owner', dns_domain: '' };
 const port = (id: string, project_id: string, createdAtUs: number, dns_name = 'db') => ({
-  ...{ id, project_id, createdAtUs, dns_name, dns_domain: '' },
+  id,
+  project_id,
+  createdAtUs,
+  dns_name,
+  dns_domain: '',
   fixed_ips: [{ subnet_id: 's', ip_address: `10.0.0.${id}` }],
 });
 const db = (ports: Parameters<typeof namesOf>[1]) => namesOf(network, ports, 'cloud.').db;

@@ -6,7 +6,9 @@ import type { Model } from './model.ts';
 import { type RenderOptions, render } from './render.ts';
 
 const options: RenderOptions = {
-  ...{ chassis: [], dhcpLeaseS: 600, dnsDomain: '' },
+  chassis: [],
+  dhcpLeaseS: 600,
+  dnsDomain: '',
   dnsServers: ['1.1.1.1', '2606:4700:4700::1111'],
 };
 
@@ -43,17 +45,37 @@ function rendered(objects: Objects) {
 }
 
 const network = {
-  ...{ name: '', mtu: 1_442, 'router:external': false, dns_domain: '', qos_policy_id: null },
-  ...{ 'provider:network_type': 'geneve', 'provider:segmentation_id': 1, vlan_transparent: null },
+  name: '',
+  mtu: 1_442,
+  'router:external': false,
+  dns_domain: '',
+  qos_policy_id: null,
+  'provider:network_type': 'geneve',
+  'provider:segmentation_id': 1,
+  vlan_transparent: null,
 };
 const subnet = {
-  ...{ network_id: 'n', ip_version: 4, cidr: '10.0.0.0/24', gateway_ip: '10.0.0.1' },
-  ...{ enable_dhcp: true, dns_nameservers: [], host_routes: [], allocation_pools: [] },
+  network_id: 'n',
+  ip_version: 4,
+  cidr: '10.0.0.0/24',
+  gateway_ip: '10.0.0.1',
+  enable_dhcp: true,
+  dns_nameservers: [],
+  host_routes: [],
+  allocation_pools: [],
 };
 const port = {
-  ...{ network_id: 'n', device_owner: 'compute:nova', device_id: 'server', admin_state_up: true },
-  ...{ port_security_enabled: true, security_groups: [], allowed_address_pairs: [] },
-  ...{ extra_dhcp_opts: [], 'binding:host_id': 'host', qos_policy_id: null, dns_name: '' },
+  network_id: 'n',
+  device_owner: 'compute:nova',
+  device_id: 'server',
+  admin_state_up: true,
+  port_security_enabled: true,
+  security_groups: [],
+  allowed_address_pairs: [],
+  extra_dhcp_opts: [],
+  'binding:host_id': 'host',
+  qos_policy_id: null,
+  dns_name: '',
 };
 const router = { name: '', admin_state_up: true, routes: [], external_gateway_info: null };
 
@@ -93,7 +115,11 @@ test('the same model gives the same rows, in whatever order it was read', () => 
   const rule = { security_group_id: 'g', ethertype: 'IPv4', protocol: 'tcp', direction: 'ingress' };
   const open = { remote_group_id: null, remote_address_group_id: null, normalized_cidr: null };
   const ranged = (id: string, port_range_min: number) => ({
-    ...{ id, ...rule, ...open, port_range_min, port_range_max: port_range_min },
+    id,
+    ...rule,
+    ...open,
+    port_range_min,
+    port_range_max: port_range_min,
   });
   const fixed = (subnet_id: string, ip_address: string) => ({ subnet_id, ip_address });
   const objects: Objects = {
@@ -107,25 +133,40 @@ test('the same model gives the same rows, in whatever order it was read', () => 
     router: [{ id: 'r', gatewayPortId: 'up', external_gateway_info: { enable_snat: true } }],
     port: [
       {
-        ...{ id: 'up', ...leg, device_owner: 'network:router_gateway', network_id: 'out' },
-        ...{ mac_address: '02::1', fixed_ips: [fixed('o', '172.24.4.2')] },
+        id: 'up',
+        ...leg,
+        device_owner: 'network:router_gateway',
+        network_id: 'out',
+        mac_address: '02::1',
+        fixed_ips: [fixed('o', '172.24.4.2')],
       },
       { id: 'one', ...leg, mac_address: '02::2', fixed_ips: [fixed('s', '10.0.0.1')] },
       {
-        ...{ id: 'two', ...leg, network_id: 'm', mac_address: '02::3' },
+        id: 'two',
+        ...leg,
+        network_id: 'm',
+        mac_address: '02::3',
         fixed_ips: [fixed('t', '10.0.1.1'), fixed('six', 'fd00::1')],
       },
       ...['a', 'b', 'c'].map((id, place) => ({
-        ...{ id, mac_address: `02::a${place}`, fixed_ips: [fixed('s', `10.0.0.${5 + place}`)] },
-        ...{ security_groups: ['g'], dns_name: 'same', createdAtUs: 0 },
+        id,
+        mac_address: `02::a${place}`,
+        fixed_ips: [fixed('s', `10.0.0.${5 + place}`)],
+        security_groups: ['g'],
+        dns_name: 'same',
+        createdAtUs: 0,
         allowed_address_pairs: [{ ip_address: '10.0.0.9' }],
       })),
       { id: 'vip', mac_address: '02::9', fixed_ips: [fixed('s', '10.0.0.9')], ...idle },
     ],
     floatingip: [
       {
-        ...{ id: 'f', router_id: 'r', floating_ip_address: '172.24.4.9', port_id: 'a' },
-        ...{ fixed_ip_address: '10.0.0.5', qos_policy_id: null },
+        id: 'f',
+        router_id: 'r',
+        floating_ip_address: '172.24.4.9',
+        port_id: 'a',
+        fixed_ip_address: '10.0.0.5',
+        qos_policy_id: null,
       },
     ],
     security_group: [{ id: 'g', ...group }],
@@ -181,8 +222,12 @@ test('mark and rate of a policy stand in one row, and a floating IP keeps what i
     router: [{ id: 'r', gatewayPortId: 'g', external_gateway_info: { qos_policy_id: 'both' } }],
     floatingip: [
       {
-        ...{ id: 'f', router_id: 'r', floating_ip_address: '172.24.4.9', port_id: 'p' },
-        ...{ fixed_ip_address: '10.0.0.5', qos_policy_id: 'slow' },
+        id: 'f',
+        router_id: 'r',
+        floating_ip_address: '172.24.4.9',
+        port_id: 'p',
+        fixed_ip_address: '10.0.0.5',
+        qos_policy_id: 'slow',
       },
     ],
     port: [
@@ -246,7 +291,8 @@ test('DHCP options of a port go out by the names that OVN has for them', () => {
     subnet: [{ id: 's' }],
     port: [
       {
-        ...{ id: 'p', ...own },
+        id: 'p',
+        ...own,
         extra_dhcp_opts: [
           option('67', 'http://boot.example/a?b=c&d'),
           option('tag:!ipxe,bootfile-name', 'undionly.kpxe'),

@@ -8,7 +8,10 @@ export interface Extension {
 }
 
 const has = (alias: string, name: string, description: string, updated: string): Extension => ({
-  ...{ alias, name, description, updated },
+  alias,
+  name,
+  description,
+  updated,
   links: [],
 });
 

@@ -50,7 +50,9 @@ export function flavors(core: NetworkCore): Resource<'flavor'> {
     create: (tx, values) =>
       core.insert(tx, 'flavor', {
         ...(values as unknown as Flavor),
-        ...{ id: core.newId(), project_id: '', service_profiles: [] },
+        id: core.newId(),
+        project_id: '',
+        service_profiles: [],
       }),
     update: async (tx, before, values) => {
       await refuseUsed(core, tx, before);
@@ -77,7 +79,8 @@ export function serviceProfiles(core: NetworkCore): Resource<'service_profile'> 
       const given = values as unknown as ServiceProfile;
       checkProfile(given);
       return await core.insert(tx, 'service_profile', {
-        ...{ ...given, id: core.newId() },
+        ...given,
+        id: core.newId(),
         project_id: '',
       });
     },

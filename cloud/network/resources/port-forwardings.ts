@@ -45,7 +45,12 @@ export function forwardingSummary(one: PortForwarding): View {
   const { external_port_range, internal_port_range } = one;
   const [external_port, internal_port] = [external_port_range, internal_port_range].map(numberOf);
   return {
-    ...{ id, protocol, internal_ip_address, internal_port_id, external_port, internal_port },
+    id,
+    protocol,
+    internal_ip_address,
+    internal_port_id,
+    external_port,
+    internal_port,
     ...(external_port === null || internal_port === null
       ? { external_port_range, internal_port_range }
       : {}),

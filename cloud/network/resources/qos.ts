@@ -248,10 +248,13 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
 /** What rules of a type can say, in the words of the reference. */
 function parametersOf(type: string): View[] {
   const choices = (parameter_name: string, parameter_values: readonly unknown[]) => ({
-    ...{ parameter_name, parameter_type: 'choices', parameter_values },
+    parameter_name,
+    parameter_type: 'choices',
+    parameter_values,
   });
   const range = (parameter_name: string) => ({
-    ...{ parameter_name, parameter_type: 'range' },
+    parameter_name,
+    parameter_type: 'range',
     parameter_values: { start: 0, end: rateMax },
   });
   if (type === 'dscp_marking') return [choices('dscp_mark', dscpMarks)];

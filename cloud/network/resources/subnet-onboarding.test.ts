@@ -10,10 +10,13 @@ afterAll(() => world.close());
 test('subnets made without a pool become allocations of one, once', async () => {
   const network = await world.make(alice, 'networks', 'network', { name: 'old' });
   const made = await world.make(alice, 'subnets', 'subnet', {
-    ...{ network_id: network.id, ip_version: 4, cidr: '10.30.0.0/24' },
+    network_id: network.id,
+    ip_version: 4,
+    cidr: '10.30.0.0/24',
   });
   const pool = await world.make(alice, 'subnetpools', 'subnetpool', {
-    ...{ name: 'pool', prefixes: ['10.40.0.0/16'] },
+    name: 'pool',
+    prefixes: ['10.40.0.0/16'],
   });
   const path = `/v2.0/subnetpools/${pool.id}/onboard_network_subnets`;
   const onboard = (token: string) => world.call(token, 'PUT', path, { network_id: network.id });

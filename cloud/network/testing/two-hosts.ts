@@ -90,7 +90,9 @@ export class TwoHosts {
       'subnets',
       'subnet',
       {
-        ...{ network_id: this.id(network), ip_version: six ? 6 : 4, cidr },
+        network_id: this.id(network),
+        ip_version: six ? 6 : 4,
+        cidr,
         ...(six ? { ipv6_address_mode: 'slaac', ipv6_ra_mode: 'slaac' } : {}),
       },
     );

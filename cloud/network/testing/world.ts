@@ -49,7 +49,8 @@ export async function openWorld(
   settings: Partial<NetworkSettings> = {},
 ): Promise<World> {
   const cloud = await startServiceCloud({
-    ...{ engine, migrations: [networkMigrations, usageMigrations] },
+    engine,
+    migrations: [networkMigrations, usageMigrations],
     start: async (parts) => {
       const networks = await createNetworks({
         ...parts,

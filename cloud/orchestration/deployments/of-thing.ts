@@ -34,14 +34,16 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
       const place = { id, serverId, transport, action, stack: owner.stack, resource: owner.name };
       const waits = transport !== noSignal;
       const row: DeploymentRow = {
-        ...{ id, project_id: projectId, server_id: serverId, config_id: configId, action },
+        id,
+        project_id: projectId,
+        server_id: serverId,
+        config_id: configId,
+        action,
         status: waits ? 'IN_PROGRESS' : 'COMPLETE',
         reason: waits ? 'Deploy data available' : 'Not waiting for outputs signal',
         content: sealDeployment(core, id, { inputs, outputs: null }),
-        ...{
-          created_at_us: core.nowUs(),
-          updated_at_us: known === undefined ? null : core.nowUs(),
-        },
+        created_at_us: core.nowUs(),
+        updated_at_us: known === undefined ? null : core.nowUs(),
       };
       const { id: _, created_at_us: _created, ...changing } = row;
       await core.change(async (tx) => {

@@ -37,7 +37,8 @@ class Account {
 
   constructor({ settings }: Pick<StackCore, 'settings'>, factor = 1) {
     this.budget = new Budget({
-      ...{ subject: 'The template', remedy: 'Make it smaller.' },
+      subject: 'The template',
+      remedy: 'Make it smaller.',
       valuesMax: factor * settings.requestValuesMax,
       bytesMax: factor * settings.requestBytesMax,
       processorMsMax: factor * settings.requestProcessorMs,

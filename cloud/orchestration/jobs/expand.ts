@@ -103,7 +103,9 @@ function levelWithin(
   const within = contentWithin(content, withSamples(type.within(properties)), resource.name);
   const nested = { ...stack, id: 'None', name: `${stack.name}-${resource.name}` };
   return {
-    ...{ stack: nested, content: within, parent: resource.name },
+    stack: nested,
+    content: within,
+    parent: resource.name,
     definition: definitionOf(bounds, nested, within),
   };
 }
@@ -128,10 +130,18 @@ function previewOf(
 ): ValueMap {
   const identity = { stack_name: stack.name, stack_id: 'None', tenant: stack.project_id };
   return {
-    ...{ resource_name: name, resource_type: type, stack_name: stack.name, properties },
-    ...{ resource_action: 'INIT', resource_status: 'COMPLETE', resource_status_reason: '' },
-    ...{ physical_resource_id: '', description, metadata },
-    ...{ creation_time: null, updated_time: null },
+    resource_name: name,
+    resource_type: type,
+    stack_name: stack.name,
+    properties,
+    resource_action: 'INIT',
+    resource_status: 'COMPLETE',
+    resource_status_reason: '',
+    physical_resource_id: '',
+    description,
+    metadata,
+    creation_time: null,
+    updated_time: null,
     attributes: Object.fromEntries(Object.keys(attributes).map((key) => [key, null])),
     required_by: users,
     resource_identity: { ...identity, path: `/resources/${name}` },

@@ -33,7 +33,9 @@ export async function prepareStack(
 }
 
 const inputOf = ({ core, stack }: Subject, content: Content) => ({
-  ...{ region: core.region, stack: identityOf(stack), content },
+  region: core.region,
+  stack: identityOf(stack),
+  content,
 });
 
 /** Within the budget of the request. */

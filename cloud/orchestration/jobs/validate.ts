@@ -51,8 +51,11 @@ interface NestedView {
 const nestedMax = 5;
 
 const apiTypes = {
-  ...{ string: 'String', number: 'Number', boolean: 'Boolean' },
-  ...{ comma_delimited_list: 'CommaDelimitedList', json: 'Json' },
+  string: 'String',
+  number: 'Number',
+  boolean: 'Boolean',
+  comma_delimited_list: 'CommaDelimitedList',
+  json: 'Json',
 } as const;
 
 function parameterView(parameter_: Parameter, given: unknown) {
@@ -78,8 +81,10 @@ function parameterView(parameter_: Parameter, given: unknown) {
     description === undefined ? [] : [description],
   );
   return {
-    ...{ Type: apiTypes[parameter_.type], Description: parameter_.description },
-    ...{ NoEcho: String(parameter_.hidden), Label: parameter_.label },
+    Type: apiTypes[parameter_.type],
+    Description: parameter_.description,
+    NoEcho: String(parameter_.hidden),
+    Label: parameter_.label,
     ...(parameter_.default === undefined ? {} : { Default: parameter_.default }),
     ...(given === undefined ? {} : { Value: given }),
     ...(parameter_.tags.length === 0 ? {} : { Tags: parameter_.tags }),

@@ -60,8 +60,11 @@ test.each(engines)('only a proven author keeps all roles, on %s', async (engine)
     const stacks = await db.selectFrom('stack').selectAll().execute();
     const rows = await db.selectFrom('stack_resource').selectAll().execute();
     const authors = {
-      ...{ created: 'ann', 'checked-by-creator': 'ann', within: 'unproven:ann' },
-      ...{ 'checked-by-another': 'unproven:root', 'updated-by-another': 'unproven:root' },
+      created: 'ann',
+      'checked-by-creator': 'ann',
+      within: 'unproven:ann',
+      'checked-by-another': 'unproven:root',
+      'updated-by-another': 'unproven:root',
       'updated-then-checked': 'unproven:ann',
     };
     expect(Object.fromEntries(stacks.map((one) => [one.id, one.inherited_author]))).toEqual(

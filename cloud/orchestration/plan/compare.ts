@@ -41,7 +41,8 @@ export function compare(
       const inPlace =
         type.anyProperty === true || (declared?.updates === true && type.update !== undefined);
       return {
-        ...{ property, before: at(before, property) ?? null },
+        property,
+        before: at(before, property) ?? null,
         after: unknown.has(property) ? undefined : (at(after, property) ?? null),
         replaces: !inPlace || type.replaces?.(property, before, assumed) === true,
       };

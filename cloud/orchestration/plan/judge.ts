@@ -57,7 +57,11 @@ export async function judge(current: ThingRecord, wanted: Wanted): Promise<Judge
   const unsure = unsureOf(current, type);
   const changes = [...compared.changes, ...setAgain(current, unsure, compared, properties)];
   const as = (effect: Comparison['effect'], reason?: string, refusal?: string): Judgement => ({
-    ...{ effect, changes, reason, refusal, unsure },
+    effect,
+    changes,
+    reason,
+    refusal,
+    unsure,
   });
   if (!isSameType(row.stands_for, wanted.standsFor))
     return { ...as('replace', `It was a ${row.type}`), changes: [] };
@@ -136,7 +140,9 @@ function setAgain(
   return unsure
     .filter((name) => !changes.some(({ property }) => property === name))
     .map((property) => ({
-      ...{ property, before: at(state.wanted, property) ?? null },
-      ...{ after: at(properties, property) ?? null, replaces: false },
+      property,
+      before: at(state.wanted, property) ?? null,
+      after: at(properties, property) ?? null,
+      replaces: false,
     }));
 }

@@ -113,7 +113,9 @@ function momentsOf({ policy, rule, load }: Watched): Moment[] {
   const most = at(rule, 'metric') === 'cpu_util' ? 100 : Number.POSITIVE_INFINITY;
   let inRow = 0;
   return load.map(({ atUs, sum }) => ({
-    ...{ atUs: atUs + periodUs, policy, isScheduled: false },
+    atUs: atUs + periodUs,
+    policy,
+    isScheduled: false,
     acts: (count) => {
       const value = isWhole ? sum : Math.min(most, count === 0 ? Number.NaN : sum / count);
       inRow = holds?.(value, threshold) === true ? inRow + 1 : 0;

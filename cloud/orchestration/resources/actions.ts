@@ -17,11 +17,9 @@ const cancels = ['cancel_update', 'cancel_without_rollback'];
 export function actionRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{
-        method: 'POST',
-        path: '/stacks/:stack_name/:stack_id/actions',
-        policy: 'actions:action',
-      },
+      method: 'POST',
+      path: '/stacks/:stack_name/:stack_id/actions',
+      policy: 'actions:action',
       body: Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]),
       handle: async (request) => {
         const [action, ...more] = Object.keys(request.body ?? {});

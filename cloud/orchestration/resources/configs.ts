@@ -35,29 +35,25 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
   };
   return [
     route({
-      ...{ method: 'GET', path: '/software_configs', policy: 'software_configs:index' },
+      method: 'GET',
+      path: '/software_configs',
+      policy: 'software_configs:index',
       handle: async (request) => ({ body: { software_configs: await listed(core, request) } }),
     }),
     route({
-      ...{
-        method: 'POST',
-        path: '/software_configs',
-        policy: 'software_configs:create',
-        body: Body,
-      },
+      method: 'POST',
+      path: '/software_configs',
+      policy: 'software_configs:create',
+      body: Body,
       handle: async (request) => {
         const { name, group, config, inputs, outputs, options } = request.body;
         const row = configRow(core, projectOf(request), core.newId(), {
-          ...{
-            name: name ?? '',
-            group: group ?? 'Heat::Ungrouped',
-            config: (config ?? '') as Value,
-          },
-          ...{
-            inputs: (inputs ?? []) as Value,
-            outputs: (outputs ?? []) as Value,
-            options: (options ?? {}) as Value,
-          },
+          name: name ?? '',
+          group: group ?? 'Heat::Ungrouped',
+          config: (config ?? '') as Value,
+          inputs: (inputs ?? []) as Value,
+          outputs: (outputs ?? []) as Value,
+          options: (options ?? {}) as Value,
         });
         await core.change(async (tx) => {
           await checkQuota(core, tx, 'stack_config', row.project_id);
@@ -67,18 +63,18 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: '/software_configs/:config_id', policy: 'software_configs:show' },
+      method: 'GET',
+      path: '/software_configs/:config_id',
+      policy: 'software_configs:show',
       handle: async (request) => {
         const view = configView(core, await find(request));
         return { body: { software_config: seesSecrets(request) ? view : configForReader(view) } };
       },
     }),
     route({
-      ...{
-        method: 'DELETE',
-        path: '/software_configs/:config_id',
-        policy: 'software_configs:delete',
-      },
+      method: 'DELETE',
+      path: '/software_configs/:config_id',
+      policy: 'software_configs:delete',
       handle: async (request) => {
         const { id } = await find(request);
         await core.db.deleteFrom('stack_config').where('id', '=', id).execute();

@@ -25,7 +25,10 @@ const policy = 'software_deployments';
 const text = Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()]));
 const values = Type.Optional(Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]));
 const Change = Type.Object({
-  ...{ config_id: text, action: text, input_values: values, output_values: values },
+  config_id: text,
+  action: text,
+  input_values: values,
+  output_values: values,
   status: Type.Optional(
     Type.Union([
       ...['IN_PROGRESS', 'COMPLETE', 'FAILED', ''].map((status) => Type.Literal(status)),
@@ -47,9 +50,14 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
   const view = (row: DeploymentRow) => {
     const { inputs, outputs } = openDeployment(core, row);
     return {
-      ...{ id: row.id, server_id: row.server_id, config_id: row.config_id, action: row.action },
-      ...{ status: row.status, status_reason: row.reason },
-      ...{ input_values: inputs, output_values: outputs },
+      id: row.id,
+      server_id: row.server_id,
+      config_id: row.config_id,
+      action: row.action,
+      status: row.status,
+      status_reason: row.reason,
+      input_values: inputs,
+      output_values: outputs,
       creation_time: timeOf(row.created_at_us),
       updated_time: row.updated_at_us === null ? null : timeOf(row.updated_at_us),
     };
@@ -68,8 +76,10 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
     const known = openDeployment(core, row);
     return {
       ...row,
-      ...{ config_id: config || row.config_id, action: action ?? row.action },
-      ...{ status: status ?? row.status, reason: (reason ?? row.reason).slice(0, 2_000) },
+      config_id: config || row.config_id,
+      action: action ?? row.action,
+      status: status ?? row.status,
+      reason: (reason ?? row.reason).slice(0, 2_000),
       content: sealDeployment(core, row.id, {
         inputs: (wanted.input_values as ValueMap | null | undefined) ?? known.inputs,
         outputs: (wanted.output_values as ValueMap | null | undefined) ?? known.outputs,
@@ -78,7 +88,9 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
   };
   return [
     route({
-      ...{ method: 'GET', path: all, policy },
+      method: 'GET',
+      path: all,
+      policy,
       handle: async (request) => {
         const server = request.query.get('server_id') ?? undefined;
         const rows = await deploymentsOf(core, projectOf(request), server);
@@ -86,14 +98,23 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'POST', path: all, policy, body: Create },
+      method: 'POST',
+      path: all,
+      policy,
+      body: Create,
       handle: async (request) => {
         const id = core.newId();
         const fresh: DeploymentRow = {
-          ...{ id, project_id: projectOf(request), server_id: request.body.server_id },
-          ...{ config_id: '', action: '', status: '', reason: '' },
+          id,
+          project_id: projectOf(request),
+          server_id: request.body.server_id,
+          config_id: '',
+          action: '',
+          status: '',
+          reason: '',
           content: sealDeployment(core, id, { inputs: {}, outputs: null }),
-          ...{ created_at_us: core.nowUs(), updated_at_us: null },
+          created_at_us: core.nowUs(),
+          updated_at_us: null,
         };
         const row = await changed(fresh, request.body);
         await core.change(async (tx) => {
@@ -104,7 +125,9 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: `${all}/metadata/:server_id`, policy },
+      method: 'GET',
+      path: `${all}/metadata/:server_id`,
+      policy,
       handle: async (request) => {
         const guest = { serverId: parameter(request, 'server_id'), projectId: projectOf(request) };
         const configs = await configsFor(core, guest);
@@ -112,11 +135,16 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: one, policy },
+      method: 'GET',
+      path: one,
+      policy,
       handle: async (request) => ({ body: { software_deployment: view(await find(request)) } }),
     }),
     route({
-      ...{ method: 'PUT', path: one, policy, body: Change },
+      method: 'PUT',
+      path: one,
+      policy,
+      body: Change,
       handle: async (request) => {
         const row = await changed(await find(request), request.body);
         const { id, ...rest } = { ...row, updated_at_us: core.nowUs() };
@@ -125,7 +153,9 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'DELETE', path: one, policy },
+      method: 'DELETE',
+      path: one,
+      policy,
       handle: async (request) => {
         const { id } = await find(request);
         await core.db.deleteFrom('stack_deployment').where('id', '=', id).execute();

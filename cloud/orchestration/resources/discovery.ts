@@ -5,18 +5,23 @@ import { type Request, route, type StackCaller } from '../caller.ts';
 const declare = routesFor<StackCaller>();
 
 const version = (request: Request) => ({
-  ...{ id: 'v1.0', status: 'CURRENT' },
+  id: 'v1.0',
+  status: 'CURRENT',
   links: [{ rel: 'self', href: `${request.baseUrl}/v1/` }],
 });
 
 export function discoveryRoutes(): Route<StackCaller>[] {
   return [
     declare({
-      ...{ method: 'GET', path: '/', policy: 'public' },
+      method: 'GET',
+      path: '/',
+      policy: 'public',
       handle: (request) => ({ status: 300, body: { versions: [version(request)] } }),
     }),
     route({
-      ...{ method: 'GET', path: '/build_info', policy: 'build_info:build_info' },
+      method: 'GET',
+      path: '/build_info',
+      policy: 'build_info:build_info',
       handle: () => ({ body: { api: { revision: 'pileus' }, engine: { revision: 'pileus' } } }),
     }),
     // Whichever controller has time goes on with a stack: there is no engine to be listed.

@@ -23,11 +23,15 @@ const parameters = [
 export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{ method: 'GET', path: `${own}/events`, policy: 'events:index' },
+      method: 'GET',
+      path: `${own}/events`,
+      policy: 'events:index',
       handle: async (request) => ({ body: { events: await list(core, request, undefined) } }),
     }),
     route({
-      ...{ method: 'GET', path: `${own}/resources/:resource_name/events`, policy: 'events:index' },
+      method: 'GET',
+      path: `${own}/resources/:resource_name/events`,
+      policy: 'events:index',
       handle: async (request) => {
         const name = parameter(request, 'resource_name');
         const events = await list(core, request, name);
@@ -37,11 +41,9 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{
-        method: 'GET',
-        path: `${own}/resources/:resource_name/events/:event_id`,
-        policy: 'events:show',
-      },
+      method: 'GET',
+      path: `${own}/resources/:resource_name/events/:event_id`,
+      policy: 'events:show',
       handle: async (request) => {
         const stack = await stackOf(core, request);
         const id = parameter(request, 'event_id');

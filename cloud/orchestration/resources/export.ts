@@ -17,17 +17,23 @@ const own = '/stacks/:stack_name/:stack_id';
 export function exportRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{ method: 'GET', path: '/template', policy: 'stacks:export' },
+      method: 'GET',
+      path: '/template',
+      policy: 'stacks:export',
       handle: async (request) => ({
         body: await writeTemplate(core, projectOf(request), callerOf(request).token),
       }),
     }),
     route({
-      ...{ method: 'GET', path: `${own}/export`, policy: 'stacks:export' },
+      method: 'GET',
+      path: `${own}/export`,
+      policy: 'stacks:export',
       handle: async (request) => ({ body: await exported(await viewFor(core, request)) }),
     }),
     route({
-      ...{ method: 'DELETE', path: `${own}/abandon`, policy: 'stacks:abandon' },
+      method: 'DELETE',
+      path: `${own}/abandon`,
+      policy: 'stacks:abandon',
       handle: (request) => abandon(core, request),
     }),
   ];
@@ -37,14 +43,16 @@ async function exported(view: StackView): Promise<Readonly<Record<string, unknow
   const { stack, content, definition } = view;
   const { edition: _, ...environment } = content.environment;
   return {
-    ...{ name: stack.name, id: stack.id, action: stack.action, status: statusOf(stack) },
-    ...{
-      template: definition.template.data,
-      environment,
-      files: content.files,
-    },
+    name: stack.name,
+    id: stack.id,
+    action: stack.action,
+    status: statusOf(stack),
+    template: definition.template.data,
+    environment,
+    files: content.files,
     resources: await resourcesOf(view),
-    ...{ project_id: stack.project_id, stack_user_project_id: stack.project_id },
+    project_id: stack.project_id,
+    stack_user_project_id: stack.project_id,
     tags: JSON.parse(stack.tags_json) as string[],
   };
 }
@@ -61,9 +69,14 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
         ? undefined
         : await viewOf(core, nested);
     all[name] = {
-      ...{ name, resource_id: row.physical_id, action, status, type: row.type },
+      name,
+      resource_id: row.physical_id,
+      action,
+      status,
+      type: row.type,
       physical_name: new LiveThing(thing, around, {}).physicalName,
-      ...{ metadata: state.metadata, resource_data: state.data },
+      metadata: state.metadata,
+      resource_data: state.data,
       ...(within === undefined
         ? {}
         : {

@@ -16,7 +16,10 @@ import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>
   route({
-    ...{ method: 'POST', path: '/stacks/preview', policy: 'stacks:preview', body: StackBody },
+    method: 'POST',
+    path: '/stacks/preview',
+    policy: 'stacks:preview',
+    body: StackBody,
     isQuestion: true,
     handle: (request) => preview(core, request),
   });
@@ -28,14 +31,32 @@ async function preview(core: StackCore, request: Request<StackRequest>) {
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   const now = core.nowUs();
   const stack: StackRow = {
-    ...{ id: 'None', name: nameFrom(request.body), project_id: projectOf(request) },
-    ...{ user_id: caller.userId, user_name: caller.userName, delegation: '', secret: '' },
-    ...{ parent_id: null, parent_resource: null, depth: 0, wanted: 1, settled: 0 },
-    ...{ committed: 0, has_leftovers: 0, inherited_author: null },
-    ...{ action: 'CREATE', failure: null, cause: null, operation_id: null },
-    ...{ rollback: rollback === true ? 1 : 0, timeout_mins: timeoutMins ?? null },
+    id: 'None',
+    name: nameFrom(request.body),
+    project_id: projectOf(request),
+    user_id: caller.userId,
+    user_name: caller.userName,
+    delegation: '',
+    secret: '',
+    parent_id: null,
+    parent_resource: null,
+    depth: 0,
+    wanted: 1,
+    settled: 0,
+    committed: 0,
+    has_leftovers: 0,
+    inherited_author: null,
+    action: 'CREATE',
+    failure: null,
+    cause: null,
+    operation_id: null,
+    rollback: rollback === true ? 1 : 0,
+    timeout_mins: timeoutMins ?? null,
     tags_json: JSON.stringify(tags ?? []),
-    ...{ created_at_us: now, updated_at_us: null, deleted_at_us: null, begun_at_us: now },
+    created_at_us: now,
+    updated_at_us: null,
+    deleted_at_us: null,
+    begun_at_us: now,
   };
   const prepared = await prepareStack(core, stack, body, { kind: 'preview' });
   await validateStack(core, caller.token, prepared);

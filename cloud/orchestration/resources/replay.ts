@@ -46,7 +46,9 @@ export function viewOf(found: Replay) {
   const { group, fromUs, toUs, changes, memberHours, wasMemberHours, price } = found;
   const cost = (hours: number) => Number((hours * (price?.amount ?? 0)).toFixed(5));
   return {
-    ...{ group, from: timeText(fromUs), to: timeText(toUs) },
+    group,
+    from: timeText(fromUs),
+    to: timeText(toUs),
     changes: changes.map(({ atUs, ...one }) => ({ at: timeText(atUs), ...one })),
     member_hours: Number(memberHours.toFixed(3)),
     was_member_hours: wasMemberHours === undefined ? null : Number(wasMemberHours.toFixed(3)),
@@ -54,7 +56,8 @@ export function viewOf(found: Replay) {
       price === undefined
         ? null
         : {
-            ...{ currency: price.currency, amount: cost(memberHours) },
+            currency: price.currency,
+            amount: cost(memberHours),
             was: wasMemberHours === undefined ? null : cost(wasMemberHours),
           },
   };

@@ -42,7 +42,9 @@ const Body = Type.Union([
 export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{ method: 'GET', path: own, policy: 'stacks:list_snapshots' },
+      method: 'GET',
+      path: own,
+      policy: 'stacks:list_snapshots',
       handle: async (request) => {
         const stack = await stackOf(core, request);
         const rows = await snapshotsOf(core, stack.id);
@@ -53,7 +55,10 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'POST', path: own, policy: 'stacks:snapshot', body: Body },
+      method: 'POST',
+      path: own,
+      policy: 'stacks:snapshot',
+      body: Body,
       handle: async (request) => {
         const stack = await liveStackOf(core, request);
         const row = await take(core, request, stack, request.body?.name ?? null);
@@ -62,14 +67,18 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: one, policy: 'stacks:show_snapshot' },
+      method: 'GET',
+      path: one,
+      policy: 'stacks:show_snapshot',
       handle: async (request) => {
         const { stack, row } = await find(core, request);
         return { body: { snapshot: await viewOf(core, request, stack, row) } };
       },
     }),
     route({
-      ...{ method: 'DELETE', path: one, policy: 'stacks:delete_snapshot' },
+      method: 'DELETE',
+      path: one,
+      policy: 'stacks:delete_snapshot',
       handle: async (request) => {
         const { stack, row } = await find(core, request);
         if (row.status === 'IN_PROGRESS' || (await isBeingWritten(core, stack.id, row.id)))
@@ -79,7 +88,9 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'POST', path: `${one}/restore`, policy: 'stacks:restore_snapshot' },
+      method: 'POST',
+      path: `${one}/restore`,
+      policy: 'stacks:restore_snapshot',
       handle: async (request) => {
         await restore(core, request);
         return { status: 202, body: null };
@@ -148,7 +159,8 @@ async function restore(core: StackCore, request: Request): Promise<void> {
   const { content, resources } = openSnapshot(core, row);
   const author = await jointAuthor(core, callerOf(request), authorOf({ stack, content }));
   await reviseFor(core, request, stack.id, () => ({
-    ...{ action: 'RESTORE', content: { ...content, author, restore: keptTree(resources) } },
+    action: 'RESTORE',
+    content: { ...content, author, restore: keptTree(resources) },
   }));
 }
 
@@ -161,20 +173,22 @@ async function viewOf(core: StackCore, request: Request, stack: StackRow, row: S
     { name, type, resource_id: physicalId, resource_data: kept },
   ]);
   return {
-    ...{
-      id: row.id,
-      name: row.name,
-      status: row.status,
-      status_reason: await screen.shown(row.reason),
-    },
+    id: row.id,
+    name: row.name,
+    status: row.status,
+    status_reason: await screen.shown(row.reason),
     creation_time: timeOf(row.created_at_us),
     data: {
-      ...{ id: stack.id, name: stack.name, action: 'SNAPSHOT', status: row.status },
+      id: stack.id,
+      name: stack.name,
+      action: 'SNAPSHOT',
+      status: row.status,
       template: await screen.input(definition.template.data),
       environment: await screen.environment(content.environment, definition),
       files: await screen.shown(content.files),
       resources: Object.fromEntries(all),
-      ...{ project_id: stack.project_id, stack_user_project_id: stack.project_id },
+      project_id: stack.project_id,
+      stack_user_project_id: stack.project_id,
     },
   };
 }

@@ -47,7 +47,9 @@ interface Asker {
 export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{ method: 'GET', path: own, policy: 'resource:index' },
+      method: 'GET',
+      path: own,
+      policy: 'resource:index',
       handle: async (request) => {
         const view = await viewFor(core, request);
         const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
@@ -59,7 +61,9 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: `${own}/:resource_name`, policy: 'resource:show' },
+      method: 'GET',
+      path: `${own}/:resource_name`,
+      policy: 'resource:show',
       handle: async (request) => {
         const view = await viewFor(core, request);
         const waiting = notBegun(view);
@@ -72,22 +76,30 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: `${own}/:resource_name/metadata`, policy: 'resource:metadata' },
+      method: 'GET',
+      path: `${own}/:resource_name/metadata`,
+      policy: 'resource:metadata',
       handle: async (request) => ({ body: { metadata: await metadataFor(core, request) } }),
     }),
     route({
-      ...{ method: 'POST', path: `${own}/:resource_name/signal`, policy: 'resource:signal' },
+      method: 'POST',
+      path: `${own}/:resource_name/signal`,
+      policy: 'resource:signal',
       body: details,
       handle: (request) => signal(core, request),
     }),
     route({
-      ...{ method: 'PATCH', path: `${own}/:resource_name`, policy: 'resource:mark_unhealthy' },
+      method: 'PATCH',
+      path: `${own}/:resource_name`,
+      policy: 'resource:mark_unhealthy',
       body: Type.Record(Type.String(), Type.Unknown()),
       handle: (request) => mark(core, request),
     }),
     declare({
       // The token is in the address, so that it can be given to programs that know no more.
-      ...{ method: 'POST', path: '/v1/:project_id/signals/:token', policy: 'public' },
+      method: 'POST',
+      path: '/v1/:project_id/signals/:token',
+      policy: 'public',
       body: details,
       handle: async (request) => {
         const signalled = await signalledBy(core, parameter(request, 'token'));
@@ -280,7 +292,7 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
       .execute();
     const { stack_id, name: resource_name, physical_id, type } = row;
     await writeEvents(core, tx, [
-      { ...{ stack_id, resource_name, physical_id, type }, ...marked, reason },
+      { stack_id, resource_name, physical_id, type, ...marked, reason },
     ]);
   });
   return { body: null };

@@ -35,7 +35,11 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
     });
   const preview = (method: 'PUT' | 'PATCH', policy: string) =>
     route({
-      ...{ method, path: `${own}/preview`, policy, body: StackBody, isQuestion: true },
+      method,
+      path: `${own}/preview`,
+      policy,
+      body: StackBody,
+      isQuestion: true,
       handle: async (request) => {
         const { view, definition, content, token } = await wantedBy(
           core,
@@ -119,7 +123,8 @@ async function update(core: StackCore, request: Request<StackRequest>, isPatch: 
   const { content, view } = await wantedBy(core, request, isPatch);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   await reviseFor(core, request, view.stack.id, () => ({
-    ...{ action: 'UPDATE', content },
+    action: 'UPDATE',
+    content,
     set: {
       timeout_mins: timeoutMins ?? null,
       ...(rollback === undefined ? {} : { rollback: rollback ? 1 : 0 }),
@@ -161,7 +166,8 @@ async function remove(core: StackCore, request: Request) {
   // Asked again while it goes: it goes.
   if (stack.action === 'DELETE' && stack.failure === null) return { status: 204 };
   await reviseFor(core, request, stack.id, async ({ wanted }, tx) => ({
-    ...{ action: 'DELETE', content: emptied(await contentOf(core, stack.id, wanted, tx)) },
+    action: 'DELETE',
+    content: emptied(await contentOf(core, stack.id, wanted, tx)),
   }));
   return { status: 204 };
 }
@@ -171,18 +177,19 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
     changes
       .filter((one) => one.effect === effect)
       .map(({ name, type, physicalId, reason, changes: properties, ...harm }) => ({
-        ...{ resource_name: name, resource_type: type, physical_resource_id: physicalId },
+        resource_name: name,
+        resource_type: type,
+        physical_resource_id: physicalId,
         // Beyond upstream: why, property by property.
-        ...{ reason: reason ?? null, property_changes: properties },
+        reason: reason ?? null,
+        property_changes: properties,
         ...harmView(harm),
-        ...{
+        stack_name: stack.name,
+        stack_identity: {
+          stack_id: stack.id,
           stack_name: stack.name,
-          stack_identity: {
-            stack_id: stack.id,
-            stack_name: stack.name,
-            tenant: stack.project_id,
-            path: '',
-          },
+          tenant: stack.project_id,
+          path: '',
         },
       }));
   return {
@@ -197,7 +204,9 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 function partRoutes(core: StackCore): Route<StackCaller>[] {
   const part = (name: string, read: (screen: Screen, wanted: WantedStack) => Promise<unknown>) =>
     route({
-      ...{ method: 'GET', path: `${own}/${name}`, policy: `stacks:${name}` },
+      method: 'GET',
+      path: `${own}/${name}`,
+      policy: `stacks:${name}`,
       handle: async (request) => {
         const wanted = await wantedFor(core, request);
         return { body: await read(new Screen(core, request, wanted.stack), wanted) };
@@ -215,7 +224,9 @@ function partRoutes(core: StackCore): Route<StackCaller>[] {
 function outputRoutes(core: StackCore): Route<StackCaller>[] {
   return [
     route({
-      ...{ method: 'GET', path: `${own}/outputs`, policy: 'stacks:list_outputs' },
+      method: 'GET',
+      path: `${own}/outputs`,
+      policy: 'stacks:list_outputs',
       handle: async (request) => {
         const { definition } = await wantedFor(core, request);
         const outputs = [...definition.outputs.values()].map(({ name, description }) => ({
@@ -226,7 +237,9 @@ function outputRoutes(core: StackCore): Route<StackCaller>[] {
       },
     }),
     route({
-      ...{ method: 'GET', path: `${own}/outputs/:output_key`, policy: 'stacks:show_output' },
+      method: 'GET',
+      path: `${own}/outputs/:output_key`,
+      policy: 'stacks:show_output',
       handle: async (request) => {
         const view = await viewFor(core, request);
         const key = parameter(request, 'output_key');

@@ -181,16 +181,14 @@ function sorted(rows: StackRow[], query: URLSearchParams): StackRow[] {
   const sign = direction === 'desc' ? -1 : 1;
   const reads: Readonly<Record<string, (stack: StackRow) => string | number>> = {
     id: (stack) => stack.id,
-    ...{ stack_name: (stack) => stack.name, name: (stack) => stack.name },
-    ...{ stack_status: (stack) => `${stack.action}_${statusOf(stack)}`, status: statusOf },
-    ...{
-      creation_time: (stack) => Number(stack.created_at_us),
-      created_at: (stack) => Number(stack.created_at_us),
-    },
-    ...{
-      updated_time: (stack) => Number(stack.updated_at_us ?? 0),
-      updated_at: (stack) => Number(stack.updated_at_us ?? 0),
-    },
+    stack_name: (stack) => stack.name,
+    name: (stack) => stack.name,
+    stack_status: (stack) => `${stack.action}_${statusOf(stack)}`,
+    status: statusOf,
+    creation_time: (stack) => Number(stack.created_at_us),
+    created_at: (stack) => Number(stack.created_at_us),
+    updated_time: (stack) => Number(stack.updated_at_us ?? 0),
+    updated_at: (stack) => Number(stack.updated_at_us ?? 0),
   };
   const odd = keys.find((key) => key !== '' && !Object.hasOwn(reads, key));
   if (odd !== undefined)
@@ -225,8 +223,15 @@ async function create(core: StackCore, request: Request<StackRequest>) {
       core,
       tx,
       {
-        ...{ id: place.id, projectId, userId: caller.userId, userName: caller.userName, name },
-        ...{ delegation, rollback: rollback ?? false, timeoutMins, tags: tags ?? [] },
+        id: place.id,
+        projectId,
+        userId: caller.userId,
+        userName: caller.userName,
+        name,
+        delegation,
+        rollback: rollback ?? false,
+        timeoutMins,
+        tags: tags ?? [],
         ...(isAdopted ? { isAdopted } : {}),
       },
       content,
@@ -260,7 +265,9 @@ function lookupRoutes(core: StackCore): Route<StackCaller>[] {
     ),
     ...parts.map(([method, name]) =>
       route({
-        ...{ method, path: `/stacks/:stack_name/${name}`, policy: 'stacks:lookup' },
+        method,
+        path: `/stacks/:stack_name/${name}`,
+        policy: 'stacks:lookup',
         handle: lookUpAt(`/${name}`),
       }),
     ),

@@ -30,24 +30,27 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
       handle: (request) => listTypes(core, request),
     }),
     route({
-      ...{ method: 'GET', path: '/resource_types/:type_name', policy: 'stacks:resource_schema' },
+      method: 'GET',
+      path: '/resource_types/:type_name',
+      policy: 'stacks:resource_schema',
       handle: (request) => ({ body: schemaOf(typeNamed(request)) }),
     }),
     route({
-      ...{
-        method: 'GET',
-        path: '/resource_types/:type_name/template',
-        policy: 'stacks:generate_template',
-      },
+      method: 'GET',
+      path: '/resource_types/:type_name/template',
+      policy: 'stacks:generate_template',
       handle: (request) => ({ body: templateOf(typeNamed(request)) }),
     }),
     route({
-      ...{ method: 'GET', path: '/template_versions', policy: 'stacks:list_template_versions' },
+      method: 'GET',
+      path: '/template_versions',
+      policy: 'stacks:list_template_versions',
       handle: () => ({
         body: {
           template_versions: [
             ...versions.map(({ date, names }) => ({
-              ...{ version: `heat_template_version.${date}`, type: 'hot' },
+              version: `heat_template_version.${date}`,
+              type: 'hot',
               aliases: names.map((name) => `heat_template_version.${name}`),
             })),
             ...cfnVersions.map((version) => ({ version, type: 'cfn', aliases: [] })),
@@ -56,15 +59,16 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
       }),
     }),
     route({
-      ...{
-        method: 'GET',
-        path: '/template_versions/:template_version/functions',
-        policy: 'stacks:list_template_functions',
-      },
+      method: 'GET',
+      path: '/template_versions/:template_version/functions',
+      policy: 'stacks:list_template_functions',
       handle: functions,
     }),
     route({
-      ...{ method: 'POST', path: '/validate', policy: 'stacks:validate_template', body: StackBody },
+      method: 'POST',
+      path: '/validate',
+      policy: 'stacks:validate_template',
+      body: StackBody,
       isQuestion: true,
       handle: (request) => validate(core, request),
     }),
@@ -96,7 +100,8 @@ function typeNamed(request: Request): ResourceType {
 }
 
 const functionView = (name: string) => ({
-  ...{ functions: name, description: describeFunction(name) },
+  functions: name,
+  description: describeFunction(name),
 });
 
 function functions(request: Request) {
@@ -139,12 +144,10 @@ function propertyView(property: Property): object {
   } = property;
   const all = constraintsOf(constraints, finds);
   return {
-    ...{
-      type,
-      required: required === true,
-      update_allowed: updates === true,
-      immutable: immutable === true,
-    },
+    type,
+    required: required === true,
+    update_allowed: updates === true,
+    immutable: immutable === true,
     ...(otherwise === undefined ? {} : { default: otherwise }),
     ...(all.length === 0 ? {} : { constraints: all }),
     ...(item === undefined ? {} : { schema: { '*': propertyView(item) } }),
@@ -171,8 +174,13 @@ const schemaOf = ({ name, attributes, properties }: ResourceType) => ({
 });
 
 const parameterTypes = {
-  ...{ string: 'string', integer: 'number', number: 'number', boolean: 'boolean' },
-  ...{ list: 'comma_delimited_list', map: 'json', any: 'string' },
+  string: 'string',
+  integer: 'number',
+  number: 'number',
+  boolean: 'boolean',
+  list: 'comma_delimited_list',
+  map: 'json',
+  any: 'string',
 } as const;
 
 /** A template of one resource, whose properties are its parameters. */

@@ -64,7 +64,11 @@ export async function signalCaller(
   const { id: stackId, project_id: projectId } = signalled.view.stack;
   const userId = `signal-${resourceId}`;
   return {
-    ...{ token: '', userId, userName: 'guest', projectId, isAdmin: false },
+    token: '',
+    userId,
+    userName: 'guest',
+    projectId,
+    isAdmin: false,
     credentials: { roles: ['heat_stack_user'], user_id: userId, project_id: projectId },
     signals: { stackId, resourceId },
   };

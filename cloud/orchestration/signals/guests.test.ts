@@ -236,7 +236,9 @@ outputs:
 `;
     const hooks = { resources: { group: { '1': { hooks: 'post-create' } } } };
     await cloud.call('member', 'POST', '/stacks', {
-      ...{ stack_name: 'ready', template, environment: { resource_registry: hooks } },
+      stack_name: 'ready',
+      template,
+      environment: { resource_registry: hooks },
     });
     await cloud.settled('ready');
     const path = await own('ready');
@@ -288,7 +290,8 @@ resources:
     // An hour of one member, which from the tenth minute to the fortieth has as much to do as two and a half could.
     const firstMs = Math.floor(Date.now() / 1_000) * 1_000 - 7_200_000;
     cloud.services.load = Array.from({ length: 60 }, (_, minute) => ({
-      ...{ atUs: (firstMs + minute * 60_000) * 1_000, count: 1 },
+      atUs: (firstMs + minute * 60_000) * 1_000,
+      count: 1,
       sum: minute >= 10 && minute < 40 ? 230 : 40,
     }));
     const path = `${await own('played')}/resources`;
@@ -336,7 +339,8 @@ resources:
         },
         Ready: {
           Type: 'AWS::CloudFormation::WaitCondition',
-          ...{ Condition: 'Waits', DependsOn: 'Web' },
+          Condition: 'Waits',
+          DependsOn: 'Web',
           Properties: { Handle: { Ref: 'Handle' }, Timeout: '60' },
         },
       },

@@ -40,7 +40,11 @@ export async function clearHook(
     const { stack_id, name: resource_name, physical_id, type } = row;
     await writeEvents(core, tx, [
       {
-        ...{ stack_id, resource_name, physical_id, type, ...shownOf(thing) },
+        stack_id,
+        resource_name,
+        physical_id,
+        type,
+        ...shownOf(thing),
         reason: `Hook ${hook} is cleared`,
       },
     ]);

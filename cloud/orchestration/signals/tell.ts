@@ -11,8 +11,13 @@ export async function tellOf(
 ): Promise<void> {
   await writeEvents(core, tx, [
     {
-      ...{ stack_id, resource_name, physical_id, type },
-      ...{ action: 'SIGNAL', status: 'COMPLETE', reason: `Signal: ${reason}`.slice(0, 255) },
+      stack_id,
+      resource_name,
+      physical_id,
+      type,
+      action: 'SIGNAL',
+      status: 'COMPLETE',
+      reason: `Signal: ${reason}`.slice(0, 255),
     },
   ]);
   await wakeStack(core, tx, stack_id);

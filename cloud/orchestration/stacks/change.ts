@@ -42,28 +42,32 @@ export async function createStack(
   if (parent === undefined) await checkRoom(core, tx, projectId, name);
   const now = core.nowUs();
   const row: StackRow = {
-    ...{
-      id: stack.id,
-      project_id: projectId,
-      user_id: stack.userId,
-      user_name: stack.userName,
-      name,
-    },
-    ...{ parent_id: parent?.id ?? null, parent_resource: parent?.resource ?? null },
-    ...{ depth: parent === undefined ? 0 : parent.depth + 1, wanted: 0, settled: 0 },
-    ...{ committed: 0, has_leftovers: 0 },
-    ...{ action: 'CREATE', failure: null, cause: null, delegation: stack.delegation },
-    ...{ rollback: stack.rollback ? 1 : 0, timeout_mins: stack.timeoutMins ?? null },
+    id: stack.id,
+    project_id: projectId,
+    user_id: stack.userId,
+    user_name: stack.userName,
+    name,
+    parent_id: parent?.id ?? null,
+    parent_resource: parent?.resource ?? null,
+    depth: parent === undefined ? 0 : parent.depth + 1,
+    wanted: 0,
+    settled: 0,
+    committed: 0,
+    has_leftovers: 0,
+    action: 'CREATE',
+    failure: null,
+    cause: null,
+    delegation: stack.delegation,
+    rollback: stack.rollback ? 1 : 0,
+    timeout_mins: stack.timeoutMins ?? null,
     inherited_author: null,
     tags_json: JSON.stringify(stack.tags),
     secret: core.sealer.seal(stack.id, core.random.bytes(32).toString('base64')),
-    ...{
-      operation_id: null,
-      created_at_us: now,
-      updated_at_us: null,
-      deleted_at_us: null,
-      begun_at_us: now,
-    },
+    operation_id: null,
+    created_at_us: now,
+    updated_at_us: null,
+    deleted_at_us: null,
+    begun_at_us: now,
   };
   await tx.insertInto('stack').values(row).execute();
   return await revise(core, tx, row, {
@@ -105,14 +109,20 @@ export async function revise(
   await tx
     .insertInto('stack_revision')
     .values({
-      ...{ stack_id: stack.id, number, action },
+      stack_id: stack.id,
+      number,
+      action,
       content: sealContent(core.sealer, stack.id, number, content),
     })
     .execute();
   const changed: StackRow = {
     ...stack,
-    ...{ cause: null, ...revision.set },
-    ...{ wanted: number, action, failure: null, begun_at_us: now },
+    cause: null,
+    ...revision.set,
+    wanted: number,
+    action,
+    failure: null,
+    begun_at_us: now,
     ...(stack.wanted === 0 ? {} : { updated_at_us: now }),
     delegation: revision.delegation ?? stack.delegation,
     operation_id: await awake(core, tx, stack),
@@ -155,12 +165,11 @@ export async function startConverging(
 ): Promise<string> {
   const { id } = await operations.start(
     {
-      ...{ workflow: 'stack.converge', input: { stackId: stack.id } },
-      ...{
-        projectId: stack.project_id,
-        userId: stack.user_id,
-        resource: { type: 'stack', id: stack.id },
-      },
+      workflow: 'stack.converge',
+      input: { stackId: stack.id },
+      projectId: stack.project_id,
+      userId: stack.user_id,
+      resource: { type: 'stack', id: stack.id },
     },
     tx,
   );

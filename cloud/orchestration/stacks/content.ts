@@ -61,7 +61,8 @@ export function contentWithin(
   const adopt = action === 'ADOPT' && isMap(known) ? at(known, 'resources') : undefined;
   const restore = action === 'RESTORE' ? at(around.restore ?? {}, resource) : undefined;
   return {
-    ...{ template, files },
+    template,
+    files,
     environment: { ...environment, parameters, resource_registry: registry },
     ...(isMap(adopt) ? { adopt } : {}),
     ...(isMap(restore) ? { restore } : {}),
@@ -125,7 +126,9 @@ export function definitionOf(
   { template, environment, files, facade }: Content,
 ): StackDefinition {
   const definition = defineStack({
-    ...{ template: readTemplate(template, editionOf(environment)), environment, files },
+    template: readTemplate(template, editionOf(environment)),
+    environment,
+    files,
     ...(facade && { facade }),
     place: { id: stack.id, name: stack.name, projectId: stack.project_id, region: core.region },
   });

@@ -17,8 +17,13 @@ test('events have later times than those before them, though the clock stands st
     settings: { eventsPerStack: 100 },
   } as Partial<StackCore> as StackCore;
   const event = (name: string) => ({
-    ...{ stack_id: 's', resource_name: name, physical_id: null, type: 't' },
-    ...{ action: 'UPDATE', status: 'COMPLETE', reason: '' },
+    stack_id: 's',
+    resource_name: name,
+    physical_id: null,
+    type: 't',
+    action: 'UPDATE',
+    status: 'COMPLETE',
+    reason: '',
   });
   for (const names of [['a', 'b'], ['c'], ['d', 'e']])
     await state.transaction((tx) =>

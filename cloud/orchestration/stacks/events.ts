@@ -47,11 +47,9 @@ export const ofStack = (
   stack: { readonly id: string; readonly name: string },
   what: { readonly action: string; readonly status: string; readonly reason: string },
 ): NewStackEvent => ({
-  ...{
-    stack_id: stack.id,
-    resource_name: stack.name,
-    physical_id: stack.id,
-    type: 'OS::Heat::Stack',
-  },
+  stack_id: stack.id,
+  resource_name: stack.name,
+  physical_id: stack.id,
+  type: 'OS::Heat::Stack',
   ...what,
 });

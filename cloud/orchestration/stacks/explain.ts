@@ -26,7 +26,9 @@ export interface Explanation {
 export async function explainStack(view: StackView): Promise<Explanation> {
   const { stack } = view;
   return {
-    ...{ stack: stack.name, status: `${stack.action}_${statusOf(stack)}`, reason: reasonOf(stack) },
+    stack: stack.name,
+    status: `${stack.action}_${statusOf(stack)}`,
+    reason: reasonOf(stack),
     resources: await within(view, ''),
   };
 }
@@ -77,12 +79,10 @@ async function explained(
   const { row, name } = thing;
   const isFailed = thing.status === 'FAILED';
   const own: Explained = {
-    ...{
-      resource: prefix + name,
-      type: row.type,
-      state: isFailed ? 'failed' : 'under way',
-      waitsFor: [],
-    },
+    resource: prefix + name,
+    type: row.type,
+    state: isFailed ? 'failed' : 'under way',
+    waitsFor: [],
     forSeconds: isFailed ? undefined : Math.round((core.nowUs() - Number(row.begun_at_us)) / 1e6),
     reason: isFailed ? row.reason : row.action,
   };

@@ -79,7 +79,10 @@ export const harmView = (harm: {
   refusal: harm.refusal ?? null,
   loses_data: harm.losses.length > 0,
   data_loss: harm.losses.map(({ resource, physicalId, what, isCertain, restorableSeconds }) => ({
-    ...{ resource, physical_resource_id: physicalId, what },
-    ...{ certain: isCertain, restorable_seconds: restorableSeconds },
+    resource,
+    physical_resource_id: physicalId,
+    what,
+    certain: isCertain,
+    restorable_seconds: restorableSeconds,
   })),
 });

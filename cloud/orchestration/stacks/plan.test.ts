@@ -68,8 +68,11 @@ function resource(kind: Kind, variant: number, index: number, net: string | unde
       return of('Cinder::Volume', { size: variant + 1, description: 'a disk' });
     case 'server':
       return of('Nova::Server', {
-        ...{ image: 'blank', flavor: variant > 1 ? 'large' : 'small', networks: [{ network }] },
-        ...{ user_data: variant === 3 ? 'three' : 'fewer', metadata: { name } },
+        image: 'blank',
+        flavor: variant > 1 ? 'large' : 'small',
+        networks: [{ network }],
+        user_data: variant === 3 ? 'three' : 'fewer',
+        metadata: { name },
       });
     case 'text':
       return of('Heat::RandomString', { length: 8 + (variant >> 1) });

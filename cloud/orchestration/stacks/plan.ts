@@ -98,9 +98,14 @@ export async function planChanges(
 }
 
 const deletionOf = ({ name, row, isCurrent }: ThingRecord, losses: DataLoss[]): PlannedChange => ({
-  ...{ name, type: row.type, effect: 'delete', physicalId: row.physical_id, changes: [] },
+  name,
+  type: row.type,
+  effect: 'delete',
+  physicalId: row.physical_id,
+  changes: [],
   reason: isCurrent ? 'The template has it no more' : 'An earlier update replaced it',
-  ...{ refusal: undefined, losses },
+  refusal: undefined,
+  losses,
 });
 
 /** Requirements first. */
@@ -137,8 +142,12 @@ async function plan(
       };
     }
     const choice = await choose(view, current, {
-      ...{ type, standsFor, properties: after, unknown },
-      ...{ surroundings: planning.surroundings, converges: content.converge === true },
+      type,
+      standsFor,
+      properties: after,
+      unknown,
+      surroundings: planning.surroundings,
+      converges: content.converge === true,
     });
     const { thing, judged } = choice;
     const { effect, changes, reason } = judged;

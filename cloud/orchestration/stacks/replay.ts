@@ -87,7 +87,11 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const count = first?.load[0]?.count ?? members ?? sizeWithin(0, group);
   const played = { group, policies, watched, count, memberPrice: price?.amount, fromUs, toUs };
   return {
-    ...{ group: name, fromUs, toUs, price, wasMemberHours: first && hoursOf(first) },
+    group: name,
+    fromUs,
+    toUs,
+    price,
+    wasMemberHours: first && hoursOf(first),
     ...play(played),
   };
 }

@@ -56,8 +56,13 @@ export async function beginSnapshot(
 ): Promise<SnapshotRow> {
   const id = snapshotIdOf(stack.id, stack.wanted);
   const row: SnapshotRow = {
-    ...{ id, stack_id: stack.id, name, status: 'IN_PROGRESS', reason: 'Snapshot started' },
-    ...{ content: sealed(core, id, { content, resources: {} }), created_at_us: core.nowUs() },
+    id,
+    stack_id: stack.id,
+    name,
+    status: 'IN_PROGRESS',
+    reason: 'Snapshot started',
+    content: sealed(core, id, { content, resources: {} }),
+    created_at_us: core.nowUs(),
   };
   await tx.insertInto('stack_snapshot').values(row).execute();
   return row;

@@ -63,8 +63,13 @@ const ruleFields = ({
   remote_ip_prefix,
   remote_group_id,
 }: ValueMap) => ({
-  ...{ direction, ethertype, protocol, port_range_min, port_range_max },
-  ...{ remote_ip_prefix, remote_group_id },
+  direction,
+  ethertype,
+  protocol,
+  port_range_min,
+  port_range_max,
+  remote_ip_prefix,
+  remote_group_id,
 });
 
 const bootsFrom = (server: ValueMap): ValueMap | undefined =>
@@ -76,16 +81,22 @@ export const placeOf = (volume: ValueMap): ValueMap | undefined => mapsIn(volume
 /** In the order in which people write them. */
 export const writtenKinds: readonly WrittenKind[] = [
   {
-    ...{ type: 'OS::Neutron::Net', from: network('networks'), many: 'networks' },
+    type: 'OS::Neutron::Net',
+    from: network('networks'),
+    many: 'networks',
     isOwn: (shown) => shown['router:external'] !== true,
     properties: ({ name, admin_state_up: up, port_security_enabled: guarded, dns_domain }) =>
       said({
-        ...{ name, dns_domain, admin_state_up: onlyIf(up, false) },
+        name,
+        dns_domain,
+        admin_state_up: onlyIf(up, false),
         port_security_enabled: onlyIf(guarded, false),
       }),
   },
   {
-    ...{ type: 'OS::Neutron::Subnet', from: network('subnets'), many: 'subnets' },
+    type: 'OS::Neutron::Subnet',
+    from: network('subnets'),
+    many: 'subnets',
     properties: (shown, refers) => {
       const { name, cidr, ip_version: version, enable_dhcp: dhcp, gateway_ip: gateway } = shown;
       return {
@@ -94,15 +105,20 @@ export const writtenKinds: readonly WrittenKind[] = [
         // Empty text says that there is none.
         gateway_ip: gateway ?? '',
         ...said({
-          ...{ enable_dhcp: onlyIf(dhcp, false), allocation_pools: shown.allocation_pools },
-          ...{ dns_nameservers: shown.dns_nameservers, host_routes: shown.host_routes },
-          ...{ ipv6_ra_mode: shown.ipv6_ra_mode, ipv6_address_mode: shown.ipv6_address_mode },
+          enable_dhcp: onlyIf(dhcp, false),
+          allocation_pools: shown.allocation_pools,
+          dns_nameservers: shown.dns_nameservers,
+          host_routes: shown.host_routes,
+          ipv6_ra_mode: shown.ipv6_ra_mode,
+          ipv6_address_mode: shown.ipv6_address_mode,
         }),
       };
     },
   },
   {
-    ...{ type: 'OS::Neutron::Router', from: network('routers'), many: 'routers' },
+    type: 'OS::Neutron::Router',
+    from: network('routers'),
+    many: 'routers',
     properties: ({ name, external_gateway_info: gateway }, refers) =>
       said({
         name,
@@ -115,7 +131,9 @@ export const writtenKinds: readonly WrittenKind[] = [
       }),
   },
   {
-    ...{ type: 'OS::Neutron::RouterInterface', from: network('ports'), many: 'ports' },
+    type: 'OS::Neutron::RouterInterface',
+    from: network('ports'),
+    many: 'ports',
     isOwn: (port) =>
       ownerOf(port).includes('router_interface') && mapsIn(port.fixed_ips).length === 1,
     idOf: (port) => `${port.device_id}:subnet_id=${mapsIn(port.fixed_ips)[0]?.subnet_id}`,
@@ -126,20 +144,25 @@ export const writtenKinds: readonly WrittenKind[] = [
   },
   {
     type: 'OS::Neutron::SecurityGroup',
-    ...{ from: network('security-groups'), many: 'security_groups' },
+    from: network('security-groups'),
+    many: 'security_groups',
     isOwn: ({ name }) => name !== 'default',
     properties: (shown, refers) =>
       said({ name: shown.name, description: shown.description, rules: rulesOf(shown, refers) }),
   },
   {
-    ...{ type: 'OS::Neutron::Port', from: network('ports'), many: 'ports' },
+    type: 'OS::Neutron::Port',
+    from: network('ports'),
+    many: 'ports',
     isOwn: (port) => !ownerOf(port).startsWith('network:'),
     properties: (shown, refers) => {
       const { name, security_groups: groups, allowed_address_pairs: pairs } = shown;
       return said({
-        ...{ name, network: refers(shown.network_id) },
+        name,
+        network: refers(shown.network_id),
         fixed_ips: mapsIn(shown.fixed_ips).map(({ subnet_id: subnet, ip_address = null }) => ({
-          ...{ subnet: refers(subnet), ip_address },
+          subnet: refers(subnet),
+          ip_address,
         })),
         security_groups: isList(groups) ? groups.map(refers) : undefined,
         allowed_address_pairs: pairs,
@@ -148,35 +171,46 @@ export const writtenKinds: readonly WrittenKind[] = [
     },
   },
   {
-    ...{ type: 'OS::Neutron::FloatingIP', from: network('floatingips'), many: 'floatingips' },
+    type: 'OS::Neutron::FloatingIP',
+    from: network('floatingips'),
+    many: 'floatingips',
     properties: (shown, refers) =>
       said({ floating_network: refers(shown.floating_network_id), port_id: refers(shown.port_id) }),
   },
   {
     type: 'OS::Nova::KeyPair',
-    ...{ from: { service: 'compute', path: '/os-keypairs' }, many: 'keypairs' },
+    from: { service: 'compute', path: '/os-keypairs' },
+    many: 'keypairs',
     idOf: ({ name }) => textOf(name ?? ''),
     properties: ({ name, public_key: key }) => said({ name, public_key: key }),
   },
   {
-    ...{ type: 'OS::Cinder::Volume', many: 'volumes' },
+    type: 'OS::Cinder::Volume',
+    many: 'volumes',
     from: { service: 'volume', path: '/volumes/detail', version: 'volume 3.59' },
     properties: ({ name, size, description, metadata, volume_type, volume_image_metadata: from }) =>
       said({
-        ...{ name, size, description, metadata, volume_type },
+        name,
+        size,
+        description,
+        metadata,
+        volume_type,
         image: isMap(from) ? from.image_id : undefined,
       }),
   },
   {
-    ...{ type: 'OS::Nova::Server', many: 'servers' },
+    type: 'OS::Nova::Server',
+    many: 'servers',
     from: { service: 'compute', path: '/servers/detail', version: '2.47' },
     properties: (shown, refers) => {
       const { name, flavor, image, key_name: key, metadata } = shown;
       const disk = bootsFrom(shown);
       return said({
-        ...{ name, flavor: isMap(flavor) ? at(flavor, 'original_name') : undefined },
+        name,
+        flavor: isMap(flavor) ? at(flavor, 'original_name') : undefined,
         image: isMap(image) ? refers(image.id) : undefined,
-        ...{ key_name: refers(key), metadata },
+        key_name: refers(key),
+        metadata,
         networks: mapsIn(shown.ports).map(({ id }) => ({ port: refers(id) })),
         block_device_mapping_v2:
           disk === undefined ? undefined : [{ volume_id: refers(disk.id), boot_index: 0 }],
@@ -184,13 +218,15 @@ export const writtenKinds: readonly WrittenKind[] = [
     },
   },
   {
-    ...{ type: 'OS::Cinder::VolumeAttachment', many: 'volumes' },
+    type: 'OS::Cinder::VolumeAttachment',
+    many: 'volumes',
     from: { service: 'volume', path: '/volumes/detail', version: 'volume 3.59' },
     isOwn: (volume) => placeOf(volume) !== undefined && volume.boots !== true,
     properties: (volume, refers) => {
       const place = placeOf(volume) ?? {};
       return said({
-        ...{ instance_uuid: refers(place.server_id), volume_id: refers(volume.id) },
+        instance_uuid: refers(place.server_id),
+        volume_id: refers(volume.id),
         mountpoint: place.device,
       });
     },

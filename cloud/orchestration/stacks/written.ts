@@ -47,10 +47,12 @@ export async function writeTemplate(
   ]);
   return {
     template: {
-      ...{ heat_template_version: '2021-04-16', description: 'What the project has' },
+      heat_template_version: '2021-04-16',
+      description: 'What the project has',
       resources: Object.fromEntries(resources),
     },
-    ...{ environment: {}, files: {} },
+    environment: {},
+    files: {},
     resources: Object.fromEntries(
       found.map(({ kind, id, name }) => [name, { name, type: kind.type, resource_id: id }]),
     ),

@@ -23,15 +23,25 @@ export const isCloudFormation = (data: ValueMap): boolean =>
   Object.keys(cfnFormats).some((name) => at(data, name) !== undefined);
 
 const sections: Readonly<Record<string, string>> = {
-  ...{ Description: 'description', Parameters: 'parameters', Conditions: 'conditions' },
-  ...{ Resources: 'resources', Outputs: 'outputs', ParameterGroups: 'parameter_groups' },
+  Description: 'description',
+  Parameters: 'parameters',
+  Conditions: 'conditions',
+  Resources: 'resources',
+  Outputs: 'outputs',
+  ParameterGroups: 'parameter_groups',
 };
 const unread = [...Object.keys(cfnFormats), 'Mappings', 'Metadata'];
 
 const keys: Readonly<Record<string, string>> = {
-  ...{ Type: 'type', Properties: 'properties', Metadata: 'metadata', DependsOn: 'depends_on' },
-  ...{ DeletionPolicy: 'deletion_policy', UpdatePolicy: 'update_policy' },
-  ...{ Description: 'description', Value: 'value', Condition: 'condition' },
+  Type: 'type',
+  Properties: 'properties',
+  Metadata: 'metadata',
+  DependsOn: 'depends_on',
+  DeletionPolicy: 'deletion_policy',
+  UpdatePolicy: 'update_policy',
+  Description: 'description',
+  Value: 'value',
+  Condition: 'condition',
 };
 
 /** The same sections, in the names that definitions are read by. */
@@ -66,7 +76,10 @@ export const cfnPath = (path: Path): Path =>
   });
 
 export const cfnParameterTypes: Readonly<Record<string, string>> = {
-  ...{ String: 'string', Number: 'number', Json: 'json', Boolean: 'boolean' },
+  String: 'string',
+  Number: 'number',
+  Json: 'json',
+  Boolean: 'boolean',
   CommaDelimitedList: 'comma_delimited_list',
 };
 
@@ -103,12 +116,16 @@ function parameterFrom(given: Value): Value {
 }
 
 const pseudo: Readonly<Record<string, string>> = {
-  ...{ 'AWS::Region': 'OS::region', 'AWS::StackName': 'OS::stack_name' },
-  ...{ 'AWS::StackId': 'OS::stack_id', 'AWS::AccountId': 'OS::project_id' },
+  'AWS::Region': 'OS::region',
+  'AWS::StackName': 'OS::stack_name',
+  'AWS::StackId': 'OS::stack_id',
+  'AWS::AccountId': 'OS::project_id',
 };
 
 const facades: Readonly<Record<string, string>> = {
-  ...{ Metadata: 'metadata', DeletionPolicy: 'deletion_policy', UpdatePolicy: 'update_policy' },
+  Metadata: 'metadata',
+  DeletionPolicy: 'deletion_policy',
+  UpdatePolicy: 'update_policy',
 };
 
 class Translator {

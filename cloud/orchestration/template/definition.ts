@@ -127,7 +127,8 @@ export const linedIn = ({ template: { source, edition } }: StackDefinition, erro
 function scopeOf(inputs: Inputs, resources: ResourceScope): Scope {
   const { edition, parameters, files, conditions, facade } = inputs;
   return {
-    ...{ ...resources, edition },
+    ...resources,
+    edition,
     parameter: (name) => {
       const value = parameters.get(name);
       if (value !== undefined) return value;
@@ -172,8 +173,11 @@ class Definer {
       ),
     ]);
     this.inputs = {
-      ...{ language: languageNameOf(parts.template.version), edition: parts.template.edition },
-      ...{ parameters: this.parameters, files: parts.files, facade: parts.facade ?? {} },
+      language: languageNameOf(parts.template.version),
+      edition: parts.template.edition,
+      parameters: this.parameters,
+      files: parts.files,
+      facade: parts.facade ?? {},
       conditions: new Map(),
     };
     this.scope = { ...scopeOf(this.inputs, nothingYet), condition: (name) => this.condition(name) };
@@ -185,7 +189,9 @@ class Definer {
     const conditions = new Map(names.map((name) => [name, this.condition(name)]));
     const resources = this.resources();
     return {
-      ...{ template, resources, parameters: this.parameters },
+      template,
+      resources,
+      parameters: this.parameters,
       outputs: this.outputs(resources),
       inputs: { ...this.inputs, conditions },
     };
@@ -274,7 +280,11 @@ class Definer {
       ...this.needs([chosen, metadata]),
     ]);
     return {
-      ...{ name, type, properties: isMap(chosen) ? chosen : {}, metadata, requires },
+      name,
+      type,
+      properties: isMap(chosen) ? chosen : {},
+      metadata,
+      requires,
       standsFor: typeFor(this.parts.environment.resource_registry, type, name, edition),
       deletionPolicy: this.deletionPolicy(at(given, 'deletion_policy')),
       updatePolicy: at(given, 'update_policy') ?? {},

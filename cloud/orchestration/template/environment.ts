@@ -27,8 +27,11 @@ const maps = [
 const lists = ['encrypted_param_names', 'event_sinks'];
 
 export const noEnvironment: Environment = {
-  ...{ parameters: {}, parameter_defaults: {}, resource_registry: {} },
-  ...{ encrypted_param_names: [], event_sinks: [] },
+  parameters: {},
+  parameter_defaults: {},
+  resource_registry: {},
+  encrypted_param_names: [],
+  event_sinks: [],
 };
 
 const strategyNames = ['overwrite', 'merge', 'deep_merge'];

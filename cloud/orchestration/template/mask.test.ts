@@ -28,7 +28,10 @@ test('what is no secret stays, and so do short secrets and short keys', () => {
     'x-long-secret': 1,
   };
   expect(masked(['admin', 'ab', '4711', 'long-secret'], value)).toEqual({
-    ...{ admin_user: `the ${mask}`, on: [true, null, 12, 'ab'], port: mask, [`x-${mask}`]: 1 },
+    admin_user: `the ${mask}`,
+    on: [true, null, 12, 'ab'],
+    port: mask,
+    [`x-${mask}`]: 1,
   });
   const large = '123456789012345678901234567890';
   expect(masked([large], [new Numeral(large), new Numeral('2.0')])).toEqual([

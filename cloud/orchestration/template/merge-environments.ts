@@ -50,7 +50,9 @@ export function mergeFiles(files: readonly EnvironmentFile[], typeOf: TypeOf): E
         sections[name].set(key, found);
       }
   const others = files.map(({ environment }) => ({
-    ...{ ...environment, parameters: {}, parameter_defaults: {} },
+    ...environment,
+    parameters: {},
+    parameter_defaults: {},
     resource_registry: withoutNulls(environment.resource_registry),
   }));
   return {

@@ -78,7 +78,9 @@ function readParameter(name: string, given: Value, edition: Edition): Parameter 
   if (!isList(tags)) throw problem(`Tags property should be a list for parameter: ${name}`);
   const written = readConstraints(at(given, 'constraints'), name, edition);
   const parameter: Parameter = {
-    ...{ name, type, tags },
+    name,
+    type,
+    tags,
     label: textOf(at(given, 'label') ?? name),
     description: textOf(at(given, 'description') ?? ''),
     default: at(given, 'default') ?? undefined,
@@ -193,8 +195,18 @@ export function asNumber(value: Value): number {
 }
 
 const truths: Readonly<Record<string, boolean>> = {
-  ...{ '1': true, t: true, true: true, on: true, y: true, yes: true },
-  ...{ '0': false, f: false, false: false, off: false, n: false, no: false },
+  '1': true,
+  t: true,
+  true: true,
+  on: true,
+  y: true,
+  yes: true,
+  '0': false,
+  f: false,
+  false: false,
+  off: false,
+  n: false,
+  no: false,
 };
 
 export function asBoolean(value: Value): boolean {

@@ -87,7 +87,8 @@ describe('YAML', () => {
     const text = ['a: { join: [ -, [ { b: c::d }, "-,", e-,-f ] ] }', 'g: [-, -]', 'h: {i: -}'];
     expect(parseYaml(text.join('\n')).value).toEqual({
       a: { join: ['-', [{ b: 'c::d' }, '-,', 'e-', '-f']] },
-      ...{ g: ['-', '-'], h: { i: '-' } },
+      g: ['-', '-'],
+      h: { i: '-' },
     });
   });
 

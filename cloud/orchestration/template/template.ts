@@ -108,7 +108,11 @@ function sectionsOf(
   };
   const parameters = readParameters(at(data, 'parameters'), edition);
   return {
-    ...{ data, version, parameters, lineOf, edition },
+    data,
+    version,
+    parameters,
+    lineOf,
+    edition,
     description: textOf(at(data, 'description') || 'No description'),
     groups: groupsOf(at(data, 'parameter_groups'), parameters),
     conditions: map('conditions'),

@@ -106,7 +106,8 @@ export const cfnVersion: LanguageVersion = (() => {
   const newest = versions.at(-1);
   if (newest === undefined) throw new Failure('bug', 'no-version', 'There is no version');
   const own = Object.entries({
-    ...{ 'Fn::FindInMap': findInMap, 'Fn::Select': selectOne },
+    'Fn::FindInMap': findInMap,
+    'Fn::Select': selectOne,
     'Fn::MemberListToMap': memberListToMap,
   });
   return { ...newest, names: [], functions: new Map([...newest.functions, ...own]) };

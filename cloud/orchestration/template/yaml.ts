@@ -164,8 +164,13 @@ function read(text: string) {
   spendOnTokens(text);
   const lines = new LineCounter();
   const document = parseDocument(text, {
-    ...{ schema: 'failsafe', customTags: (basic) => [...basic, ...tags, 'merge'], merge: true },
-    ...{ uniqueKeys: false, lineCounter: lines, prettyErrors: false, logLevel: 'error' },
+    schema: 'failsafe',
+    customTags: (basic) => [...basic, ...tags, 'merge'],
+    merge: true,
+    uniqueKeys: false,
+    lineCounter: lines,
+    prettyErrors: false,
+    logLevel: 'error',
   });
   endAsText(document, text);
   const isAnother = ({ code }: YAMLError) => code === 'MULTIPLE_DOCS';

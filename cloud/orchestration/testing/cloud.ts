@@ -71,7 +71,11 @@ const coreParts = (
   operations: Operations,
   services: MemoryServices,
 ): CoreOptions => ({
-  ...{ state, operations, call: services.call, region: 'RegionOne', url: 'http://127.0.0.1' },
+  state,
+  operations,
+  call: services.call,
+  region: 'RegionOne',
+  url: 'http://127.0.0.1',
   // What is sealed can be read in a test: that it is sealed at all is seen by the mark.
   sealer: {
     seal: (purpose, text) => `${purpose}|${text}`,
@@ -90,7 +94,9 @@ const coreParts = (
   loadHistory: async () => services.load,
   settings: defaultsOf(orchestrationSettings),
   pool: inProcessPool,
-  ...{ clock: systemClock, random: systemRandom, log: silentLogger },
+  clock: systemClock,
+  random: systemRandom,
+  log: silentLogger,
 });
 
 export const coreFor = (...parts: Parameters<typeof coreParts>): StackCore =>
@@ -176,7 +182,11 @@ function callerOf(token: string): StackCaller | undefined {
   const [projectId, roles] = person;
   const userId = `user-${token}`;
   return {
-    ...{ token, userId, userName: token, projectId, isAdmin: roles.includes('admin') },
+    token,
+    userId,
+    userName: token,
+    projectId,
+    isAdmin: roles.includes('admin'),
     credentials: { roles, user_id: userId, project_id: projectId },
   };
 }

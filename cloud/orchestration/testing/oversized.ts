@@ -28,7 +28,9 @@ export const nested = (count: number, seed: Value, wrap: (inner: Value, level: n
   times(count, (level) => level).reduce<Value>(wrap, seed);
 
 export const templateOf = (resources: ValueMap, more: ValueMap = {}): ValueMap => ({
-  ...{ heat_template_version: version, resources, ...more },
+  heat_template_version: version,
+  resources,
+  ...more,
 });
 
 export const valued = (value: Value): ValueMap => ({
@@ -177,19 +179,22 @@ const functions: Readonly<Record<string, Oversized>> = {
 
 const parameters: Readonly<Record<string, Oversized>> = {
   patterns: parameter(() => ({
-    ...{ type: 'string', default: 'a'.repeat(18) },
+    type: 'string',
+    default: 'a'.repeat(18),
     constraints: times(3_000, () => ({ allowed_pattern: '(?=a)(?:(a+)+b|a*)' })),
   })),
   'distinct-patterns': parameter(
     () => ({
-      ...{ type: 'string', default: 'a'.repeat(19) },
+      type: 'string',
+      default: 'a'.repeat(19),
       constraints: times(3_000, (index) => ({ allowed_pattern: `(?=a)(?:(a+)+b${index}|a*)` })),
     }),
     /of processor time \(orchestration\.requestProcessorMs\)|takes more than 200 ms/,
   ),
   'pattern-states': parameter(
     () => ({
-      ...{ type: 'string', default: 'a'.repeat(1_000_000) },
+      type: 'string',
+      default: 'a'.repeat(1_000_000),
       constraints: [{ allowed_pattern: '(a?){1000}a*' }],
     }),
     values,
@@ -200,7 +205,8 @@ const parameters: Readonly<Record<string, Oversized>> = {
   }),
   'length-constraints': parameter(
     () => ({
-      ...{ type: 'string', default: 'a'.repeat(1_000_000) },
+      type: 'string',
+      default: 'a'.repeat(1_000_000),
       constraints: times(30_000, () => ({ length: { min: 1 } })),
     }),
     values,
@@ -211,7 +217,8 @@ const parameters: Readonly<Record<string, Oversized>> = {
   ),
   'named-resources': parameter(
     () => ({
-      ...{ type: 'comma_delimited_list', default: times(100_000, String) },
+      type: 'comma_delimited_list',
+      default: times(100_000, String),
       constraints: [{ custom_constraint: 'keystone.user' }],
     }),
     values,
@@ -324,7 +331,8 @@ const documents: Readonly<Record<string, Oversized>> = {
   'software-configs': {
     before: () =>
       times(100, (index) => ({
-        ...{ method: 'POST', path: '/software_configs' },
+        method: 'POST',
+        path: '/software_configs',
         body: { name: `c${index}`, config: 'x'.repeat(2_000_000) },
       })),
     request: () => ({ method: 'GET', path: '/software_configs?limit=1' }),

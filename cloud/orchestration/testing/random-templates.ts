@@ -12,7 +12,9 @@ import {
 } from './oversized.ts';
 
 const previewOf = (template: ValueMap): OversizedRequest => ({
-  ...{ method: 'POST', path: '/stacks/preview', body: { stack_name: 's', template } },
+  method: 'POST',
+  path: '/stacks/preview',
+  body: { stack_name: 's', template },
 });
 
 export function randomTemplate(seed: number): OversizedRequest {

@@ -14,7 +14,9 @@ export type CallStacks = (
 
 export const get = (resource: string) => ({ get_resource: resource });
 export const of = (type: string, properties: Json = {}, more: Json = {}) => ({
-  ...{ type: `OS::${type}`, properties, ...more },
+  type: `OS::${type}`,
+  properties,
+  ...more,
 });
 export const hot = (resources: Json) => ({ heat_template_version: '2021-04-16', resources });
 

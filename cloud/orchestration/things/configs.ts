@@ -61,7 +61,10 @@ export const configRow = (
   id: string,
   config: Config,
 ): ConfigRow => ({
-  ...{ id, project_id: projectId, name: config.name, group_name: config.group },
+  id,
+  project_id: projectId,
+  name: config.name,
+  group_name: config.group,
   content: core.sealer.seal(id, JSON.stringify(config)),
   created_at_us: core.nowUs(),
 });
@@ -80,7 +83,9 @@ export function configForReader(view: ReturnType<typeof configView>) {
       ? { ...(blanked(input) as ValueMap), name: input.name ?? null, type: input.type ?? null }
       : mask;
   return {
-    ...{ ...view, config: blanked(config), options: blanked(options) },
+    ...view,
+    config: blanked(config),
+    options: blanked(options),
     inputs: isList(inputs) ? inputs.map(withoutValue) : [],
   };
 }
@@ -91,5 +96,8 @@ export const configSummary = ({
   group_name: group,
   created_at_us: at,
 }: Omit<ConfigRow, 'content' | 'project_id'>) => ({
-  ...{ id, name, group, creation_time: timeOf(at) },
+  id,
+  name,
+  group,
+  creation_time: timeOf(at),
 });

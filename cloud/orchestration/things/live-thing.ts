@@ -203,8 +203,12 @@ export class LiveThing implements Thing {
     const { row, revision } = this.record;
     const { id, name, projectId } = this.stack;
     return deploymentsFor(this.around.core, {
-      ...{ id: this.id, name: this.name, projectId, stack: `${name}/${id}` },
-      ...{ action: row.action, revision },
+      id: this.id,
+      name: this.name,
+      projectId,
+      stack: `${name}/${id}`,
+      action: row.action,
+      revision,
     });
   }
 

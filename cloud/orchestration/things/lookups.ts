@@ -20,35 +20,54 @@ interface Place {
 }
 
 const network = (entity: string, says: string, plural = `${entity}s`): Place => ({
-  ...{
-    service: 'network',
-    path: `/v2.0/${plural.replaceAll('_', '-')}`,
-    one: entity,
-    many: plural,
-    says,
-  },
+  service: 'network',
+  path: `/v2.0/${plural.replaceAll('_', '-')}`,
+  one: entity,
+  many: plural,
+  says,
   byName: (name) => `/v2.0/${plural.replaceAll('_', '-')}?name=${name}`,
 });
 const volume = (entity: string, path: string, says: string): Place => ({
-  ...{ service: 'volume', path: `/${path}`, one: entity, many: path, says, version: 'volume 3.59' },
+  service: 'volume',
+  path: `/${path}`,
+  one: entity,
+  many: path,
+  says,
+  version: 'volume 3.59',
   byName: (name) => `/${path}?name=${name}`,
 });
 
 const places: Readonly<Record<Lookup, Place>> = {
   'nova.flavor': {
-    ...{ service: 'compute', path: '/flavors', one: 'flavor', many: 'flavors', says: 'Flavor' },
+    service: 'compute',
+    path: '/flavors',
+    one: 'flavor',
+    many: 'flavors',
+    says: 'Flavor',
     byName: () => '/flavors?is_public=None',
   },
   'nova.keypair': {
-    ...{ service: 'compute', path: '/os-keypairs', one: 'keypair', many: 'keypairs', says: 'Key' },
+    service: 'compute',
+    path: '/os-keypairs',
+    one: 'keypair',
+    many: 'keypairs',
+    says: 'Key',
     isNamed: true,
   },
   'nova.server': {
-    ...{ service: 'compute', path: '/servers', one: 'server', many: 'servers', says: 'Server' },
+    service: 'compute',
+    path: '/servers',
+    one: 'server',
+    many: 'servers',
+    says: 'Server',
     byName: (name) => `/servers?name=^${name}$`,
   },
   'glance.image': {
-    ...{ service: 'image', path: '/v2/images', one: '', many: 'images', says: 'Image' },
+    service: 'image',
+    path: '/v2/images',
+    one: '',
+    many: 'images',
+    says: 'Image',
     byName: (name) => `/v2/images?name=${name}`,
   },
   'cinder.volume': volume('volume', 'volumes', 'Volume'),
@@ -57,7 +76,8 @@ const places: Readonly<Record<Lookup, Place>> = {
   'cinder.vtype': { ...volume('volume_type', 'types', 'VolumeType'), many: 'volume_types' },
   'cinder.qos_specs': {
     ...volume('qos_specs', 'qos-specs', 'QoS specs'),
-    ...{ many: 'qos_specs', byName: () => '/qos-specs' },
+    many: 'qos_specs',
+    byName: () => '/qos-specs',
   },
   'neutron.network': network('network', 'network'),
   'neutron.subnet': network('subnet', 'subnet'),

@@ -71,7 +71,8 @@ export function nestedStacks(
       const { rollback: _, defers: _defers, ...asked } = is;
       if (isThere && isEqual(plain(isAgain ? asked : lasting(is)), plain(content))) return;
       await change({
-        ...{ action: content.restore === undefined ? 'UPDATE' : 'RESTORE', delegation },
+        action: content.restore === undefined ? 'UPDATE' : 'RESTORE',
+        delegation,
         content: { ...content, ...undoing, ...(wanted.cleansUp === true ? {} : { defers }) },
       });
     },
@@ -97,11 +98,13 @@ export function nestedStacks(
       const { visit, ...is } = await contentOf(core, id, nested.wanted);
       if (visit === record.revision && nested.action === action) return;
       const outer = around.content.snapshot ?? {
-        ...{ id: snapshotIdOf(stack.id, record.revision), path: '' },
+        id: snapshotIdOf(stack.id, record.revision),
+        path: '',
       };
       const snapshot = { id: outer.id, path: `${outer.path}${record.name}/` };
       const content = {
-        ...{ ...lasting(is), visit: record.revision },
+        ...lasting(is),
+        visit: record.revision,
         ...(action === 'SNAPSHOT' ? { snapshot } : {}),
       };
       await change({ action, content, delegation });
@@ -181,14 +184,15 @@ async function begin(
       core,
       tx,
       {
-        ...{
-          id,
-          name,
-          projectId: stack.project_id,
-          userId: stack.user_id,
-          userName: stack.user_name,
-        },
-        ...{ delegation: stack.delegation, rollback: false, timeoutMins, tags: [] },
+        id,
+        name,
+        projectId: stack.project_id,
+        userId: stack.user_id,
+        userName: stack.user_name,
+        delegation: stack.delegation,
+        rollback: false,
+        timeoutMins,
+        tags: [],
         ...(content.adopt === undefined ? {} : { isAdopted: true }),
         parent: { id: stack.id, resource, depth: stack.depth },
       },

@@ -36,7 +36,10 @@ export async function askService(
     });
   const header = version === undefined || version.includes(' ') ? version : `${service} ${version}`;
   const reply = await core.call({
-    ...{ token: await asker.token(), service, method, path },
+    token: await asker.token(),
+    service,
+    method,
+    path,
     headers: {
       ...request.headers,
       ...(header === undefined ? {} : { 'openstack-api-version': header }),

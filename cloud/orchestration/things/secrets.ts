@@ -36,7 +36,8 @@ export async function secretsOf(
   const secrets = [...new Set([...hidden.flatMap(({ texts }) => texts), ...holders.flat()])];
   const hasAny = secrets.length + holders.length > 0;
   return {
-    ...{ secrets, masksCredentials: which === 'all' },
+    secrets,
+    masksCredentials: which === 'all',
     names: new Set(hidden.flatMap(({ names }) => names)),
     isOpaque: hidden.some((one) => one.readsPayloads || (one.transforms && hasAny)),
   };

@@ -45,8 +45,15 @@ export const recordOf = (
   state: ThingState,
   hasNewState = false,
 ): ThingRecord => ({
-  ...{ row, state, hasNewState, id: row.id, name: row.name, isCurrent: row.is_current === 1 },
-  ...{ revision: Number(row.revision), status: row.status, action: row.action },
+  row,
+  state,
+  hasNewState,
+  id: row.id,
+  name: row.name,
+  isCurrent: row.is_current === 1,
+  revision: Number(row.revision),
+  status: row.status,
+  action: row.action,
   requires: JSON.parse(row.requires_json) as string[],
 });
 

@@ -96,12 +96,10 @@ export class StackValues {
     const record = this.current.get(name);
     if (record === undefined) throw new Unknown(`The resource ${name}`);
     const around = {
-      ...{
-        core: this.view.core,
-        stack: this.view.stack,
-        siblings: this.view.things,
-        content: this.view.content,
-      },
+      core: this.view.core,
+      stack: this.view.stack,
+      siblings: this.view.things,
+      content: this.view.content,
       evaluation: { token: this.token, within: (nested: StackView) => this.within(nested) },
     };
     const properties = record.state.applied ?? record.state.wanted;

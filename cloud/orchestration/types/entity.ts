@@ -53,14 +53,18 @@ export function entityType(declared: Entity): ResourceType {
   const show = async (thing: Thing): Promise<ValueMap | undefined> => {
     if (thing.physicalId === undefined) return undefined;
     const answer = await thing.ask({
-      ...{ ...atService(declared), method: 'GET' },
+      ...atService(declared),
+      method: 'GET',
       path: `${pathOf(declared, thing)}/${thing.physicalId}`,
     });
     const shown = answer && at(answer, entity);
     return isMap(shown) ? shown : undefined;
   };
   return {
-    ...{ name, properties, attributes, show },
+    name,
+    properties,
+    attributes,
+    show,
     create: async (thing) => {
       const id = thing.physicalId ?? (await create(declared, thing));
       thing.created(id);
@@ -116,7 +120,9 @@ async function create(declared: Entity, thing: Thing): Promise<string> {
   await declared.prepare?.(thing);
   const body = bodyOf(declared, thing.properties, thing);
   const answer = await thing.ask({
-    ...{ ...atService(declared), method: 'POST', path: pathOf(declared, thing) },
+    ...atService(declared),
+    method: 'POST',
+    path: pathOf(declared, thing),
     body: { [declared.entity]: body },
   });
   return idOf(answer, declared.entity);
@@ -148,11 +154,9 @@ async function update(declared: Entity, thing: Thing): Promise<Progress> {
   );
   if (changed.length > 0)
     await thing.ask({
-      ...{
-        ...atService(declared),
-        method: declared.change ?? 'PUT',
-        path: `${pathOf(declared, thing)}/${id}`,
-      },
+      ...atService(declared),
+      method: declared.change ?? 'PUT',
+      path: `${pathOf(declared, thing)}/${id}`,
       body: { [declared.entity]: Object.fromEntries(changed) },
     });
   await setTags(declared, thing, id, at(thing.before, 'tags') ?? []);
@@ -164,7 +168,9 @@ async function setTags(declared: Entity, thing: Thing, id: string, before: Value
   const wanted = at(thing.properties, 'tags') ?? [];
   if (isEqual(wanted, before)) return;
   await thing.ask({
-    ...{ ...atService(declared), method: 'PUT', path: `${pathOf(declared, thing)}/${id}/tags` },
+    ...atService(declared),
+    method: 'PUT',
+    path: `${pathOf(declared, thing)}/${id}/tags`,
     body: { tags: wanted },
   });
 }

@@ -57,7 +57,8 @@ function heatFlagOf(type: ResourceType, name: string): string | undefined {
 const differing = [...resourceTypes.values()].flatMap((type) =>
   Object.keys(type.properties)
     .map((name) => ({
-      ...{ property: `${type.name} ${name}`, here: flagOf(type, name) },
+      property: `${type.name} ${name}`,
+      here: flagOf(type, name),
       heat: heatFlagOf(type, name),
     }))
     .filter((one) => one.here !== one.heat),

@@ -18,7 +18,10 @@ import { done, type ResourceType, type Thing } from './type.ts';
 import { hasOnlyRestorable } from './volume/restorable.ts';
 
 export const flavor = entityType({
-  ...{ name: 'OS::Nova::Flavor', entity: 'flavor', path: '/flavors', service: 'compute' },
+  name: 'OS::Nova::Flavor',
+  entity: 'flavor',
+  path: '/flavors',
+  service: 'compute',
   properties: {
     disk: integer({ default: 0 }),
     ephemeral: integer({ default: 0 }),
@@ -38,23 +41,25 @@ export const flavor = entityType({
   },
   body: ({ extra_specs: _, tenants: _tenants, ephemeral = 0, is_public, flavorid, ...rest }) => ({
     ...rest,
-    ...{ 'OS-FLV-EXT-DATA:ephemeral': ephemeral, 'os-flavor-access:is_public': is_public ?? true },
+    'OS-FLV-EXT-DATA:ephemeral': ephemeral,
+    'os-flavor-access:is_public': is_public ?? true,
     ...(flavorid === undefined ? {} : { id: flavorid }),
   }),
   after: async (thing, id) => {
     await lend(thing, {
-      ...{ service: 'compute', path: `/flavors/${id}/action`, property: 'tenants' },
-      ...{ word: 'tenant', whenNone: [thing.stack.projectId] },
+      service: 'compute',
+      path: `/flavors/${id}/action`,
+      property: 'tenants',
+      word: 'tenant',
+      whenNone: [thing.stack.projectId],
     });
     const specs = at(thing.properties, 'extra_specs');
     if (isMap(specs) && Object.keys(specs).length > 0)
       await thing.ask({
-        ...{
-          service: 'compute',
-          method: 'POST',
-          path: `/flavors/${id}/os-extra_specs`,
-          step: 'specs',
-        },
+        service: 'compute',
+        method: 'POST',
+        path: `/flavors/${id}/os-extra_specs`,
+        step: 'specs',
         body: { extra_specs: specs },
       });
     for (const name of goneFrom(thing, 'extra_specs', specs))
@@ -101,7 +106,10 @@ async function lend(thing: Thing, lending: Lending): Promise<void> {
   const [before, after] = [await projectsOf(thing.before), await projectsOf(thing.properties)];
   const ask = async (verb: string, project: string) =>
     await thing.ask({
-      ...{ service, method: 'POST', path, step: `${verb}-${project}` },
+      service,
+      method: 'POST',
+      path,
+      step: `${verb}-${project}`,
       body: { [`${verb}${word === 'tenant' ? 'Tenant' : 'Project'}Access`]: { [word]: project } },
     });
   for (const one of after) if (!before.includes(one)) await ask('add', one);
@@ -116,7 +124,10 @@ function goneFrom({ before }: Thing, name: string, now: ValueMap[string] | undef
 }
 
 const volumeTypeEntity = entityType({
-  ...{ name: 'OS::Cinder::VolumeType', entity: 'volume_type', path: '/types', service: 'volume' },
+  name: 'OS::Cinder::VolumeType',
+  entity: 'volume_type',
+  path: '/types',
+  service: 'volume',
   properties: {
     description: text(inPlace),
     is_public: boolean({ ...inPlace, default: true }),
@@ -127,8 +138,11 @@ const volumeTypeEntity = entityType({
   attributes: {},
   after: async (thing, id) => {
     await lend(thing, {
-      ...{ service: 'volume', path: `/types/${id}/action`, property: 'projects' },
-      ...{ word: 'project', whenNone: [] },
+      service: 'volume',
+      path: `/types/${id}/action`,
+      property: 'projects',
+      word: 'project',
+      whenNone: [],
     });
     if (Object.keys(thing.before).length > 0) await changeSpecs(thing, id);
   },
@@ -173,15 +187,15 @@ export const volumeType: ResourceType = {
 const length = integer({ ...inPlace, constraints: [{ range: { min: 0 } }] });
 
 export const subnetPool = entityType({
-  ...{ name: 'OS::Neutron::SubnetPool', entity: 'subnetpool', path: '/v2.0/subnetpools' },
+  name: 'OS::Neutron::SubnetPool',
+  entity: 'subnetpool',
+  path: '/v2.0/subnetpools',
   properties: {
     address_scope: text(inPlace),
-    ...{
-      default_prefixlen: length,
-      default_quota: length,
-      max_prefixlen: length,
-      min_prefixlen: length,
-    },
+    default_prefixlen: length,
+    default_quota: length,
+    max_prefixlen: length,
+    min_prefixlen: length,
     is_default: boolean({ ...inPlace, default: false }),
     name: text(inPlace),
     prefixes: list(text(), { ...needed, ...inPlace, constraints: [{ length: { min: 1 } }] }),

@@ -117,8 +117,13 @@ function quotaType(api: QuotaApi): ResourceType {
   const show = (thing: Thing) => read(api, thing, thing.physicalId ?? '');
   const set = (thing: Thing) => apply(api, thing);
   return {
-    ...{ name: api.name, properties, attributes: {}, show },
-    ...{ create: set, update: set, reclaim: set },
+    name: api.name,
+    properties,
+    attributes: {},
+    show,
+    create: set,
+    update: set,
+    reclaim: set,
     refuses: (given) =>
       Object.keys(limitsOf(given)).length === 0
         ? `At least one of the following properties must be specified: ${api.limits.join(', ')}.`
@@ -143,7 +148,9 @@ const quotaSets = { path: '/os-quota-sets', defaultsPath: 'defaults', entity: 'q
 
 export const quotaTypes: readonly ResourceType[] = [
   quotaType({
-    ...{ ...quotaSets, name: 'OS::Nova::Quota', service: 'compute' },
+    ...quotaSets,
+    name: 'OS::Nova::Quota',
+    service: 'compute',
     limits: [
       ...['cores', 'fixed_ips', 'floating_ips', 'injected_file_content_bytes'],
       ...['injected_file_path_bytes', 'injected_files', 'instances', 'key_pairs'],
@@ -152,12 +159,17 @@ export const quotaTypes: readonly ResourceType[] = [
     ],
   }),
   quotaType({
-    ...{ ...quotaSets, name: 'OS::Cinder::Quota', service: 'volume' },
+    ...quotaSets,
+    name: 'OS::Cinder::Quota',
+    service: 'volume',
     limits: ['backup_gigabytes', 'backups', 'gigabytes', 'snapshots', 'volumes'],
   }),
   quotaType({
-    ...{ name: 'OS::Neutron::Quota', service: 'network', path: '/v2.0/quotas' },
-    ...{ defaultsPath: 'default', entity: 'quota' },
+    name: 'OS::Neutron::Quota',
+    service: 'network',
+    path: '/v2.0/quotas',
+    defaultsPath: 'default',
+    entity: 'quota',
     limits: [
       ...['floatingip', 'network', 'port', 'rbac_policy', 'router', 'security_group'],
       ...['security_group_rule', 'subnet', 'subnetpool'],

@@ -141,8 +141,11 @@ test('servers, disks and addresses by the names of EC2', async () => {
       Web: {
         Type: 'AWS::EC2::Instance',
         Properties: {
-          ...{ ImageId: 'blank', InstanceType: type, KeyName: 'mine' },
-          ...{ SecurityGroups: [get('Group')], NetworkInterfaces: [get('Port')] },
+          ImageId: 'blank',
+          InstanceType: type,
+          KeyName: 'mine',
+          SecurityGroups: [get('Group')],
+          NetworkInterfaces: [get('Port')],
           UserData: '#!/bin/sh\ncfn-init\n',
         },
         Metadata: { 'AWS::CloudFormation::Init': { config: { files: {} } } },
@@ -185,15 +188,19 @@ test('servers, disks and addresses by the names of EC2', async () => {
   };
   const web = thing('/servers', 'Web');
   expect(web).toMatchObject({
-    ...{ flavorRef: 'small', imageRef: 'blank', key_name: 'mine' },
-    ...{ security_groups: [{ name: thing('/v2.0/security-groups', 'Group')?.id }] },
+    flavorRef: 'small',
+    imageRef: 'blank',
+    key_name: 'mine',
+    security_groups: [{ name: thing('/v2.0/security-groups', 'Group')?.id }],
   });
   const told = Buffer.from(String(web?.user_data), 'base64').toString();
   expect(told).toContain('{"AWS::CloudFormation::Init":{"config":{"files":{}}}}');
   expect(told).toContain('#!/bin/sh\ncfn-init\n');
   expect(told).toContain('#cloud-config\nuser: ec2-user\n');
   expect(thing('/volumes', 'Disk')).toMatchObject({
-    ...{ size: 1, metadata: { a: 'small' }, attachments: [{ server_id: web?.id }] },
+    size: 1,
+    metadata: { a: 'small' },
+    attachments: [{ server_id: web?.id }],
   });
   expect(thing('/v2.0/floatingips', 'Address')).toMatchObject({
     port_id: thing('/v2.0/ports', 'Port')?.id,

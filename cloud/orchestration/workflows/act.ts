@@ -208,8 +208,14 @@ function actionOf(type: ResourceType, action: string): Act | undefined {
   const { create, update, remove, suspend, resume, check, snapshot, visit, adopt = check } = type;
   if (visit !== undefined && visits.has(action)) return (thing) => visit(thing, action);
   const acts: Readonly<Record<string, Act | undefined>> = {
-    ...{ CREATE: create, UPDATE: update, DELETE: remove, SUSPEND: suspend },
-    ...{ RESUME: resume, CHECK: check, ADOPT: adopt, SNAPSHOT: snapshot },
+    CREATE: create,
+    UPDATE: update,
+    DELETE: remove,
+    SUSPEND: suspend,
+    RESUME: resume,
+    CHECK: check,
+    ADOPT: adopt,
+    SNAPSHOT: snapshot,
   };
   return acts[action];
 }
@@ -241,7 +247,8 @@ function advanced(thing: ThingRecord, progress: Progress): Acted {
     const found = { progress: { [driftKey]: drift } };
     return {
       thing: withChange(thing, { ...physical, status: 'FAILED', reason }, found),
-      ...{ changed: true, gone: false },
+      changed: true,
+      gone: false,
     };
   }
   const complete = { ...physical, status: 'COMPLETE', reason: 'state changed' } as const;

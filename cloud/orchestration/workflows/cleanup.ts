@@ -45,7 +45,9 @@ export async function cleanUp(view: StackView): Promise<Decision> {
       next.filter((one) => !holders.includes(one)),
     ),
     cleanups: waiting.filter((one) => isAtRest(one) && !hasFailedSince(one, stack)),
-    ...{ commits: true, settled: going.length === 0, hasLeftovers: false },
+    commits: true,
+    settled: going.length === 0,
+    hasLeftovers: false,
   };
 }
 
@@ -124,8 +126,11 @@ const removing = (view: StackView, thing: ThingRecord): ThingRecord =>
   withChange(
     thing,
     {
-      ...{ action: 'DELETE', status: 'IN_PROGRESS', reason: 'state changed' },
-      ...{ revision: view.stack.wanted, begun_at_us: view.core.nowUs() },
+      action: 'DELETE',
+      status: 'IN_PROGRESS',
+      reason: 'state changed',
+      revision: view.stack.wanted,
+      begun_at_us: view.core.nowUs(),
       delegation: authorOfApplied(thing),
     },
     {

@@ -140,12 +140,10 @@ const lookedAtAgain = ({ stack, core }: StackView, thing: ThingRecord): ThingRec
   thing.status === 'COMPLETE'
     ? withChange(thing, { revision: stack.wanted })
     : withChange(thing, {
-        ...{
-          revision: stack.wanted,
-          action: 'CHECK',
-          status: 'IN_PROGRESS',
-          reason: 'state changed',
-        },
+        revision: stack.wanted,
+        action: 'CHECK',
+        status: 'IN_PROGRESS',
+        reason: 'state changed',
         begun_at_us: core.nowUs(),
       });
 
@@ -171,7 +169,10 @@ async function changed(
   const { standsFor } = definition;
   const isRestored = at(progress, 'restore') !== undefined;
   const { thing, judged } = await choose(view, current, {
-    ...{ type, standsFor, properties: wanted, surroundings: view.surroundings },
+    type,
+    standsFor,
+    properties: wanted,
+    surroundings: view.surroundings,
     converges: view.content.converge === true && view.stack.action === 'UPDATE',
   });
   const { changes, unsure, refusal, effect: found } = judged;
@@ -190,9 +191,13 @@ async function changed(
   const stays = isIdle && exceeds(view.core, thing.row.delegation, author);
   const delegation = stays ? thing.row.delegation : author;
   const same = {
-    ...{ revision: view.stack.wanted, deletion_policy: definition.deletionPolicy },
-    ...{ requires_json: fresh.row.requires_json, delegation },
-    ...{ type: definition.type, stands_for: standsFor, is_current: 1 },
+    revision: view.stack.wanted,
+    deletion_policy: definition.deletionPolicy,
+    requires_json: fresh.row.requires_json,
+    delegation,
+    type: definition.type,
+    stands_for: standsFor,
+    is_current: 1,
   };
   const isSaid = isEqual(metadata, thing.state.metadata);
   if (isIdle && !stopsBefore(view, thing.name))
@@ -200,7 +205,9 @@ async function changed(
   const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
   const isReturning = !thing.isCurrent || at(thing.state.progress, returningKey) === true;
   const update: Partial<ThingState> = {
-    ...{ wanted, metadata, applied: thing.state.applied ?? thing.state.wanted },
+    wanted,
+    metadata,
+    applied: thing.state.applied ?? thing.state.wanted,
     appliedBy: authorOfApplied(thing),
     data: { ...thing.state.data, ...fresh.state.data },
     progress: { ...progress, [unsureKey]: unsure, [returningKey]: isReturning },
@@ -232,7 +239,8 @@ function adopted(
     { action: 'ADOPT', physical_id: id, adopted_by: id === null ? null : thing.row.delegation },
     {
       data: {
-        ...{ ...(isMap(data) ? data : {}), ...thing.state.data },
+        ...(isMap(data) ? data : {}),
+        ...thing.state.data,
         ...(name === undefined ? {} : { [nameKey]: name }),
       },
     },
@@ -279,13 +287,12 @@ const visited = ({ stack, core, content }: StackView, thing: ThingRecord): Thing
   return withChange(
     thing,
     {
-      ...{
-        action: stack.action,
-        status: 'IN_PROGRESS',
-        reason: 'state changed',
-        revision: stack.wanted,
-      },
-      ...{ begun_at_us: core.nowUs(), delegation: authorOfApplied(thing) },
+      action: stack.action,
+      status: 'IN_PROGRESS',
+      reason: 'state changed',
+      revision: stack.wanted,
+      begun_at_us: core.nowUs(),
+      delegation: authorOfApplied(thing),
     },
     { progress, wanted: thing.state.applied ?? thing.state.wanted, data },
   );
@@ -301,18 +308,25 @@ function freshThing(
   const now = core.nowUs();
   const record = recordOf(
     {
-      ...{
-        id: rowIdOf(stack.id, name, stack.wanted),
-        stack_id: stack.id,
-        name,
-        type,
-        stands_for: standsFor,
-      },
-      ...{ physical_id: null, action: 'CREATE', status: 'IN_PROGRESS', reason: 'state changed' },
-      ...{ revision: stack.wanted, is_current: 1, requires_json: JSON.stringify([...requires]) },
-      ...{ deletion_policy: deletionPolicy, state: '' },
-      ...{ delegation: authorOf({ stack, content }), adopted_by: null },
-      ...{ created_at_us: now, updated_at_us: now, begun_at_us: now },
+      id: rowIdOf(stack.id, name, stack.wanted),
+      stack_id: stack.id,
+      name,
+      type,
+      stands_for: standsFor,
+      physical_id: null,
+      action: 'CREATE',
+      status: 'IN_PROGRESS',
+      reason: 'state changed',
+      revision: stack.wanted,
+      is_current: 1,
+      requires_json: JSON.stringify([...requires]),
+      deletion_policy: deletionPolicy,
+      state: '',
+      delegation: authorOf({ stack, content }),
+      adopted_by: null,
+      created_at_us: now,
+      updated_at_us: now,
+      begun_at_us: now,
     },
     { ...noState, wanted, ...more },
   );

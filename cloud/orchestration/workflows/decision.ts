@@ -19,6 +19,10 @@ export interface Decision {
 }
 
 export const nothing: Decision = {
-  ...{ things: [], dropped: [], cleanups: [] },
-  ...{ commits: false, settled: false, failure: undefined },
+  things: [],
+  dropped: [],
+  cleanups: [],
+  commits: false,
+  settled: false,
+  failure: undefined,
 };

@@ -32,8 +32,10 @@ export async function startExpiry(
   const atMs = core.nowUs() / 1000 + core.settings.restorableMs + marginMs;
   await core.operations.start(
     {
-      ...{ workflow: 'stack.expire', input: { ...expiry, stackId: stack.id, atMs } },
-      ...{ projectId: stack.project_id, userId: stack.user_id },
+      workflow: 'stack.expire',
+      input: { ...expiry, stackId: stack.id, atMs },
+      projectId: stack.project_id,
+      userId: stack.user_id,
     },
     tx,
   );
@@ -46,14 +48,18 @@ export const expireWorkflow = (core: StackCore): Workflow =>
     pointOfNoReturn: 'delete',
     steps: [
       {
-        ...{ name: 'wait', timeoutMs: 60_000, retriesMax: 10 },
+        name: 'wait',
+        timeoutMs: 60_000,
+        retriesMax: 10,
         run: async ({ input: { atMs } }) => {
           const leftMs = Math.ceil(atMs - core.nowUs() / 1000);
           return leftMs > 0 ? { againAfterMs: leftMs } : undefined;
         },
       },
       {
-        ...{ name: 'delete', timeoutMs: 60_000, retriesMax: 10 },
+        name: 'delete',
+        timeoutMs: 60_000,
+        retriesMax: 10,
         run: async ({ input: given, operation }) => {
           await expire(core, operation.id, given);
           return undefined;

@@ -78,7 +78,8 @@ export function heldBack(view: StackView, { name, action }: ThingRecord, news: P
   if (!news.done || !hooksFor(view, name).includes(hook)) return news;
   const former = { action, status: 'COMPLETE' };
   return {
-    ...{ ...news, done: false },
+    ...news,
+    done: false,
     progress: { ...news.progress, [hookKey]: hook, [pastKey]: true, [formerKey]: former },
   };
 }

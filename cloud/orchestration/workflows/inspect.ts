@@ -14,7 +14,9 @@ export async function inspected(
   const looking = withChange(
     thing,
     {
-      ...{ action: 'CHECK', status: 'IN_PROGRESS', begun_at_us: view.core.nowUs() },
+      action: 'CHECK',
+      status: 'IN_PROGRESS',
+      begun_at_us: view.core.nowUs(),
       delegation: authorOfApplied(thing),
     },
     { progress: {}, wanted: thing.state.applied ?? thing.state.wanted },

@@ -15,13 +15,13 @@ import { startExpiry } from './expire.ts';
 import { hookOf, shownOf } from './hooks.ts';
 
 const eventOf = (thing: ThingRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
-  ...{
-    stack_id: thing.row.stack_id,
-    resource_name: thing.row.name,
-    physical_id: thing.row.physical_id,
-    type: thing.row.type,
-  },
-  ...{ ...shownOf(thing), reason: thing.row.reason, ...more },
+  stack_id: thing.row.stack_id,
+  resource_name: thing.row.name,
+  physical_id: thing.row.physical_id,
+  type: thing.row.type,
+  ...shownOf(thing),
+  reason: thing.row.reason,
+  ...more,
 });
 
 export async function record(
@@ -95,7 +95,8 @@ async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: S
   const own = lasting(await contentOf(core, nested.id, nested.wanted, tx));
   const { rollback } = content;
   await revise(core, tx, nested, {
-    ...{ action: 'UPDATE', delegation: stack.delegation },
+    action: 'UPDATE',
+    delegation: stack.delegation,
     content: { ...own, isCleanup: true, ...(rollback === undefined ? {} : { rollback }) },
   });
 }

@@ -31,7 +31,8 @@ export async function startSecretCloud(
   keyCopies = memoryCopies(),
 ): Promise<SecretCloud> {
   const { state, made, call, settled, close } = await startServiceCloud({
-    ...{ engine, migrations: [secretMigrations] },
+    engine,
+    migrations: [secretMigrations],
     start: async (parts) => {
       const { service, forVolumes, copying } = await createSecrets({
         ...parts,
@@ -44,7 +45,10 @@ export async function startSecretCloud(
     },
   });
   return {
-    ...{ forVolumes: made.forVolumes, copying: made.copying, settled, close },
+    forVolumes: made.forVolumes,
+    copying: made.copying,
+    settled,
+    close,
     change: (work) => state.transaction(work),
     rows: () => state.db.$extendTables<SecretTables>().selectFrom('secret').selectAll().execute(),
     call: (token, method, path, body, headers) =>
@@ -80,7 +84,9 @@ export function memoryKeys(): MasterKeys {
 function callerOf(token: string): SecretCaller | undefined {
   if (token !== 'system') return personOf(token);
   const credentials = {
-    ...{ roles: ['admin', 'reader'], user_id: 'user-system', system_scope: 'all' },
+    roles: ['admin', 'reader'],
+    user_id: 'user-system',
+    system_scope: 'all',
   };
   return { userId: 'user-system', projectId: undefined, isAdmin: true, credentials };
 }

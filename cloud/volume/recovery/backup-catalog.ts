@@ -7,10 +7,22 @@ const text = Type.String();
 const textOrNull = Type.Union([Type.String(), Type.Null()]);
 
 export const cataloguedBackup = Type.Object({
-  ...{ id: text, volume_id: text, project_id: text, user_id: text, name: textOrNull },
-  ...{ container: text, parent_id: textOrNull, snapshot_id: textOrNull, pin_id: text },
-  ...{ record_json: text, encryption_key_id: textOrNull, volume_json: text, zone: text },
-  ...{ size_gib: Type.Number(), data_at_us: Type.Number(), created_at_us: Type.Number() },
+  id: text,
+  volume_id: text,
+  project_id: text,
+  user_id: text,
+  name: textOrNull,
+  container: text,
+  parent_id: textOrNull,
+  snapshot_id: textOrNull,
+  pin_id: text,
+  record_json: text,
+  encryption_key_id: textOrNull,
+  volume_json: text,
+  zone: text,
+  size_gib: Type.Number(),
+  data_at_us: Type.Number(),
+  created_at_us: Type.Number(),
 });
 export type CataloguedBackup = Static<typeof cataloguedBackup>;
 
@@ -32,8 +44,20 @@ export function catalogued(row: BackupRow, made: EngineBackupRecord): Catalogued
   // The chain grows with every incremental backup; it follows from `parent_id`.
   const record = { ...made, chain: [] };
   return {
-    ...{ id, volume_id, project_id, user_id, name, container, parent_id, snapshot_id },
-    ...{ pin_id, encryption_key_id, zone, size_gib, data_at_us, created_at_us },
+    id,
+    volume_id,
+    project_id,
+    user_id,
+    name,
+    container,
+    parent_id,
+    snapshot_id,
+    pin_id,
+    encryption_key_id,
+    zone,
+    size_gib,
+    data_at_us,
+    created_at_us,
     record_json: JSON.stringify(record),
     volume_json: Buffer.byteLength(row.volume_json) > volumeBytesMax ? '{}' : row.volume_json,
   };

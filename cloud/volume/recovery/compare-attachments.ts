@@ -59,9 +59,17 @@ function rowOf(volume: VolumeRow, { id, mode, note, createdUs }: StoredAttachmen
   const [first = '', second] = note.split(' on ');
   const serverId = uuid.test(first) ? first : null;
   return {
-    ...{ id, mode, volume_id: volume.id, project_id: volume.project_id, server_id: serverId },
+    id,
+    mode,
+    volume_id: volume.id,
+    project_id: volume.project_id,
+    server_id: serverId,
     host: (serverId === null ? note : second) || null,
-    ...{ mountpoint: null, stage: 'attached', connector_json: foundConnector, connected: 1 },
-    ...{ created_at_us: createdUs, attached_at_us: createdUs },
+    mountpoint: null,
+    stage: 'attached',
+    connector_json: foundConnector,
+    connected: 1,
+    created_at_us: createdUs,
+    attached_at_us: createdUs,
   };
 }

@@ -57,7 +57,10 @@ function unknownBackup(
 ): Difference {
   const { id, project_id: projectId } = entry;
   return {
-    ...{ resource: 'backup', id, projectId, kind: 'unknown' },
+    resource: 'backup',
+    id,
+    projectId,
+    kind: 'unknown',
     detail: `${named(entry.name)}of volume ${entry.volume_id} is in container ${JSON.stringify(entry.container)} but not in the database`,
     repair: () => adoptBackup(comparison, entry, projectId),
     adopt: (adoption) => adoptBackup(comparison, entry, adoption.projectId ?? projectId),
@@ -74,13 +77,14 @@ async function adoptBackup(
   const { id, encryption_key_id: keyId } = entry;
   const row: BackupRow = {
     ...entry,
-    ...{ project_id: projectId, description: null, metadata_json: '{}', made: 1 },
-    ...{
-      operation_id: null,
-      operation_kind: null,
-      failure: null,
-      updated_at_us: core.clock.nowUs(),
-    },
+    project_id: projectId,
+    description: null,
+    metadata_json: '{}',
+    made: 1,
+    operation_id: null,
+    operation_kind: null,
+    failure: null,
+    updated_at_us: core.clock.nowUs(),
     place_project_id: projectId === entry.project_id ? null : entry.project_id,
     record_json: JSON.stringify({
       ...parseRecord(entry.record_json),

@@ -72,7 +72,10 @@ async function rowsOf({ db }: VolumeCore, volumeId: string) {
 
 function missingPin(core: VolumeCore, volume: VolumeRow, id: string): Difference {
   return {
-    ...{ resource: 'backup', id, projectId: volume.project_id, kind: 'changed' },
+    resource: 'backup',
+    id,
+    projectId: volume.project_id,
+    kind: 'changed',
     detail: `has lost its pin on volume ${volume.id}`,
     repair: async () => {
       await core.db.updateTable('volume_backup').set({ pin_id: '' }).where('id', '=', id).execute();
@@ -89,9 +92,13 @@ function unknownSnapshot(
   const { id } = snapshot;
   const adopt = uuid.test(id) ? () => adoptSnapshot(core, volume, snapshot) : undefined;
   return {
-    ...{ resource: 'snapshot', id, projectId: volume.project_id, kind: 'unknown' },
+    resource: 'snapshot',
+    id,
+    projectId: volume.project_id,
+    kind: 'unknown',
     detail: `${named(snapshot.name)}of volume ${volume.id} is not in the database`,
-    ...{ repair: adopt, adopt },
+    repair: adopt,
+    adopt,
     delete: async () => {
       await core.engine.deleteSnapshot(volume.id, id);
       return 'deleted';
@@ -105,14 +112,15 @@ async function adoptSnapshot(
   snapshot: StoredSnapshot,
 ): Promise<string> {
   const row: SnapshotRow = {
-    ...{
-      id: snapshot.id,
-      volume_id: volume.id,
-      project_id: volume.project_id,
-      user_id: volume.user_id,
-    },
-    ...{ name: snapshot.name || null, description: 'Found after a restore of the control plane' },
-    ...{ size_gib: gibOf(snapshot.sizeBytes), metadata_json: '{}', group_snapshot_id: null },
+    id: snapshot.id,
+    volume_id: volume.id,
+    project_id: volume.project_id,
+    user_id: volume.user_id,
+    name: snapshot.name || null,
+    description: 'Found after a restore of the control plane',
+    size_gib: gibOf(snapshot.sizeBytes),
+    metadata_json: '{}',
+    group_snapshot_id: null,
     ...adopted(core),
     created_at_us: snapshot.createdUs,
   };

@@ -81,7 +81,10 @@ export function missingData(
     return 'its record is being deleted';
   };
   return {
-    ...{ resource, id, projectId, kind: 'missing' },
+    resource,
+    id,
+    projectId,
+    kind: 'missing',
     detail: `${named(row.name)}has no data in the store`,
     repair: row.said_status === 'error' ? undefined : markError,
     delete: () => core.change(remove),

@@ -21,7 +21,10 @@ export async function findUnknownVolume(
   const attached = attachment === undefined ? '' : `; attached: ${JSON.stringify(attachment.note)}`;
   const isUsable = stored.state === 'ready' && !stored.sealed;
   return {
-    ...{ resource: 'volume', id, projectId, kind: 'unknown' },
+    resource: 'volume',
+    id,
+    projectId,
+    kind: 'unknown',
     detail: `${named(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the store but not in the database${attached}`,
     adopt: isUsable ? (adoption) => adoptVolume(comparison, stored, adoption) : undefined,
     delete: () => deleteVolume(comparison, stored),
@@ -39,25 +42,23 @@ async function adoptVolume(
   const keyId = stored.encryption?.keyId ?? null;
   const type = await typeFor(core, projectId, keyId);
   const row: VolumeRow = {
-    ...{
-      id,
-      project_id: projectId,
-      user_id: userId,
-      name: stored.name === id ? null : stored.name,
-    },
-    ...{
-      description: 'Found after a restore of the control plane',
-      size_gib: gibOf(stored.sizeBytes),
-    },
-    ...{ type_id: type.id, zone: core.settings.zone, bootable: 0, readonly: 0 },
-    ...{ multiattach: typeAllowsMultiattach(type) ? 1 : 0, encryption_key_id: keyId },
-    ...{
-      metadata_json: '{}',
-      image_metadata_json: '{}',
-      snapshot_id: null,
-      source_volid: null,
-      group_id: null,
-    },
+    id,
+    project_id: projectId,
+    user_id: userId,
+    name: stored.name === id ? null : stored.name,
+    description: 'Found after a restore of the control plane',
+    size_gib: gibOf(stored.sizeBytes),
+    type_id: type.id,
+    zone: core.settings.zone,
+    bootable: 0,
+    readonly: 0,
+    multiattach: typeAllowsMultiattach(type) ? 1 : 0,
+    encryption_key_id: keyId,
+    metadata_json: '{}',
+    image_metadata_json: '{}',
+    snapshot_id: null,
+    source_volid: null,
+    group_id: null,
     ...adopted(core),
     created_at_us: stored.createdUs,
   };

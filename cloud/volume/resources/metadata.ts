@@ -56,7 +56,11 @@ function routesOf(core: VolumeCore, kind: Kind): Route<VolumeCaller>[] {
   const { table, path, policies } = kind;
   const target = targetOf(core.db, table, kind.parameter);
   return propertyRoutes<Request, Route<VolumeCaller>[]>({
-    ...{ path, policies, member: 'metadata', single: 'meta', pairs: fields.metadata },
+    path,
+    policies,
+    member: 'metadata',
+    single: 'meta',
+    pairs: fields.metadata,
     route: (declaration) => scoped({ ...declaration, target }),
     read: async (request) => {
       const row = await visibleRow(core.db, request, table, parameter(request, kind.parameter));

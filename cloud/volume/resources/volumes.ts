@@ -114,7 +114,10 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           const row = await theVolume(request, transaction);
           const found = await releaseKept(transaction, row);
           await beginDelete(core, transaction, request, found.row, {
-            ...{ cascade, force, isRestorable, retiredMs },
+            cascade,
+            force,
+            isRestorable,
+            retiredMs,
           });
           return found.operationId;
         });

@@ -60,8 +60,10 @@ export async function take(
   const taken = await transaction
     .updateTable(table as 'volume')
     .set({
-      ...{ operation_id: operationId, operation_kind: kind },
-      ...{ failure: null, said_status: null },
+      operation_id: operationId,
+      operation_kind: kind,
+      failure: null,
+      said_status: null,
     })
     .where('id', '=', id)
     .where('operation_id', 'is', null)

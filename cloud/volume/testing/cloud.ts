@@ -150,7 +150,15 @@ export async function startVolumeCloud(
     },
   });
   return {
-    ...{ engine, state, operations, images, imageVolumes, filled, objects, keys, settled },
+    engine,
+    state,
+    operations,
+    images,
+    imageVolumes,
+    filled,
+    objects,
+    keys,
+    settled,
     forServers: made.forServers,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

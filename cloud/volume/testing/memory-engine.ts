@@ -58,7 +58,9 @@ export function memoryEngine(): MemoryEngine {
       }
       const made: Kept = kept.get(id) ?? {
         id,
-        ...{ name, state: 'ready', sealed },
+        name,
+        state: 'ready',
+        sealed,
         project,
         sizeBytes,
         from,

@@ -45,7 +45,10 @@ afterEach(() => {
 
 const open = () =>
   new Agents({
-    ...{ net: systemNet, clock: systemClock, log: silentLogger, folderOf: () => folder },
+    net: systemNet,
+    clock: systemClock,
+    log: silentLogger,
+    folderOf: () => folder,
     find: async () =>
       ({ run: async () => [{ label: 'agent', 'frontend-open': isOpen }] }) as unknown as Monitor,
   });

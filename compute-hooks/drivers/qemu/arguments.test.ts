@@ -3,8 +3,13 @@ import type { GuestSpec } from '../driver.ts';
 import { qemuArguments } from './arguments.ts';
 
 const spec: GuestSpec = {
-  ...{ id: '11111111-1111-4111-8111-111111111111', name: 'web', vcpus: 1, memoryMib: 64 },
-  ...{ disks: [], ports: [], configDrive: undefined },
+  id: '11111111-1111-4111-8111-111111111111',
+  name: 'web',
+  vcpus: 1,
+  memoryMib: 64,
+  disks: [],
+  ports: [],
+  configDrive: undefined,
 };
 const argument = (name: string, of: GuestSpec = spec) => {
   const args = qemuArguments(of, 'tcg');

@@ -12,14 +12,23 @@ import { Qemu } from './qemu.ts';
 
 const id = '5f0c3c56-3a0e-4d54-9a53-0d7a2b1f9e11';
 const spec = {
-  ...{ id, name: 'caged', vcpus: 1, memoryMib: 32, disks: [], ports: [] },
+  id,
+  name: 'caged',
+  vcpus: 1,
+  memoryMib: 32,
+  disks: [],
+  ports: [],
   configDrive: Buffer.alloc(2048),
 };
 const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-cage-'));
 const guests = join(folder, 'guests');
 const qemu = new Qemu({
-  ...{ folder: guests, accelerator: 'tcg', consoleBytesMax: 1024 * 1024 },
-  ...{ net: systemNet, clock: systemClock, log: silentLogger },
+  folder: guests,
+  accelerator: 'tcg',
+  consoleBytesMax: 1024 * 1024,
+  net: systemNet,
+  clock: systemClock,
+  log: silentLogger,
 });
 const inIt = (...path: string[]) => join(guests, id, ...path);
 
@@ -73,8 +82,13 @@ test('its socket is not taken for one that it leads to', async () => {
 
 test('what its disks are opened by is not for everybody to read', () => {
   const disk = {
-    ...{ id, device: 'vda', bootIndex: 0, readOnly: false, serial: id },
-    ...{ socketPath: '/run/nbd.sock', exportName: 'a-secret' },
+    id,
+    device: 'vda',
+    bootIndex: 0,
+    readOnly: false,
+    serial: id,
+    socketPath: '/run/nbd.sock',
+    exportName: 'a-secret',
   };
   expect(qemuArguments({ ...spec, disks: [disk] }, 'tcg').join(' ')).not.toContain('a-secret');
 });

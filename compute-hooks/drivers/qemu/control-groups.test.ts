@@ -6,8 +6,13 @@ import { systemClock } from '#common';
 import { dropLimits, lackOfLimits, limit, limitsOf } from './control-groups.ts';
 
 const spec = {
-  ...{ id: '5f0c3c56-3a0e-4d54-9a53-0d7a2b1f9e11', name: 'one', vcpus: 2, memoryMib: 512 },
-  ...{ disks: [], ports: [], configDrive: undefined },
+  id: '5f0c3c56-3a0e-4d54-9a53-0d7a2b1f9e11',
+  name: 'one',
+  vcpus: 2,
+  memoryMib: 512,
+  disks: [],
+  ports: [],
+  configDrive: undefined,
 };
 let root: string;
 beforeEach(() => {

@@ -35,9 +35,13 @@ export async function mirrorDisk(
     if (!(await nodesOf(monitor, other.id)).includes(to))
       await monitor.run('blockdev-add', { ...blockDevice(other), 'node-name': to });
     await monitor.run('blockdev-mirror', {
-      ...{ 'job-id': job, device: from, target: to, sync: 'full' },
+      'job-id': job,
+      device: from,
+      target: to,
+      sync: 'full',
       // A write is answered when both have it.
-      ...{ 'copy-mode': 'write-blocking', 'auto-dismiss': false },
+      'copy-mode': 'write-blocking',
+      'auto-dismiss': false,
     });
   }
   for (;;) {

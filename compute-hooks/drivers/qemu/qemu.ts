@@ -101,7 +101,9 @@ export class Qemu implements Hypervisor {
     fs.mkdirSync(options.folder, { recursive: true, mode: 0o700 });
     this.trimming = this.trimLater();
     this.agents = new Agents({
-      ...{ net: options.net, clock: options.clock, log: options.log },
+      net: options.net,
+      clock: options.clock,
+      log: options.log,
       folderOf: (id) => this.path(id),
       find: (id) => this.find(id),
     });
@@ -192,7 +194,10 @@ export class Qemu implements Hypervisor {
     const accelerator = await this.acceleratorOf();
     const args = withSlots(qemuArguments(spec, accelerator), spec.places);
     const child = launch({
-      ...{ guestId: spec.id, folder, accelerator, disks: spec.disks },
+      guestId: spec.id,
+      folder,
+      accelerator,
+      disks: spec.disks,
       enter: spec.ports[0]?.enter ?? [],
       command: [this.program, ...args, ...more],
     });

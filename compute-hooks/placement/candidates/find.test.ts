@@ -22,7 +22,12 @@ function worldOf(sketches: Readonly<Record<string, Sketch>>): World {
       { total, reserved: 0, min_unit: 1, max_unit: total, step_size: 1, allocation_ratio: 1 },
     ]);
     providers.set(id, {
-      ...{ id, name: id, generation: 0, parentId: parent, reported: undefined, used },
+      id,
+      name: id,
+      generation: 0,
+      parentId: parent,
+      reported: undefined,
+      used,
       rootId: providers.get(parent ?? '')?.rootId ?? id,
       inventories: Object.fromEntries(inventories),
       traits: new Set(traits),
@@ -33,7 +38,11 @@ function worldOf(sketches: Readonly<Record<string, Sketch>>): World {
 }
 
 const group = (name: string, resources: Group['resources'], more: Partial<Group> = {}): Group => ({
-  ...{ name, resources, traits: noMarks, aggregates: noMarks, inTree: undefined },
+  name,
+  resources,
+  traits: noMarks,
+  aggregates: noMarks,
+  inTree: undefined,
   ...more,
 });
 

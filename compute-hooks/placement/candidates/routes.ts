@@ -36,10 +36,16 @@ export function candidateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 }
 
 const wide: Readonly<Record<string, number>> = {
-  ...{ limit: 16, group_policy: 25, root_required: 35, same_subtree: 36 },
+  limit: 16,
+  group_policy: 25,
+  root_required: 35,
+  same_subtree: 36,
 };
 const ofGroup: Readonly<Record<string, number>> = {
-  ...{ resources: 10, required: 17, member_of: 21, in_tree: 31 },
+  resources: 10,
+  required: 17,
+  member_of: 21,
+  in_tree: 31,
 };
 
 /** Names of the groups that the query speaks of. */
@@ -82,7 +88,10 @@ function wishesIn(request: Request, world: World): Wishes {
       'The "group_policy" parameter is required when specifying more than one "resources{N}" parameter.',
     );
   return {
-    ...{ groups, sameSubtrees, isolate: policy === 'isolate', nested: minor >= 29 },
+    groups,
+    sameSubtrees,
+    isolate: policy === 'isolate',
+    nested: minor >= 29,
     rootTraits: rootTraitsIn(request, world),
     limit: limitIn(query),
   };

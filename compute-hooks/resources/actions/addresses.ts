@@ -24,7 +24,9 @@ const address = fields.name;
 async function floatingIpAt(core: ComputeCore, request: Request, wanted: string) {
   const path = `/v2.0/floatingips?floating_ip_address=${encodeURIComponent(wanted)}`;
   const { floatingips } = (await ask(core, request, {
-    ...{ service: 'network', method: 'GET', path },
+    service: 'network',
+    method: 'GET',
+    path,
   })) as { readonly floatingips: readonly FloatingIp[] };
   const [found] = floatingips;
   if (found !== undefined) return found;
@@ -34,20 +36,26 @@ async function floatingIpAt(core: ComputeCore, request: Request, wanted: string)
 async function portsOf(core: ComputeCore, request: Request, serverId: string) {
   const path = `/v2.0/ports?device_id=${serverId}`;
   const { ports } = (await ask(core, request, {
-    ...{ service: 'network', method: 'GET', path },
+    service: 'network',
+    method: 'GET',
+    path,
   })) as { readonly ports: readonly AddressedPort[] };
   return ports;
 }
 
 const tie = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) =>
   ask(core, request, {
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/floatingips/${ip.id}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/floatingips/${ip.id}`,
     body: { floatingip: body },
   });
 
 const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, wanted: object[]) =>
   ask(core, request, {
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/ports/${port.id}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/ports/${port.id}`,
     body: { port: { fixed_ips: wanted } },
   });
 

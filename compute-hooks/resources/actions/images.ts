@@ -87,13 +87,19 @@ async function rotate(
   }: { readonly kind: string; readonly keep: number; readonly imageId: string },
 ): Promise<void> {
   const query = new URLSearchParams({
-    ...{ image_type: 'backup', backup_type: kind, instance_uuid: row.id },
-    ...{ sort: 'created_at:desc', limit: '1000', status: 'active' },
+    image_type: 'backup',
+    backup_type: kind,
+    instance_uuid: row.id,
+    sort: 'created_at:desc',
+    limit: '1000',
+    status: 'active',
     // Anybody can give an image these properties.
     owner: callerOf(request).projectId ?? row.project_id,
   });
   const { images } = (await ask(core, request, {
-    ...{ service: 'image', method: 'GET', path: `/v2/images?${query}` },
+    service: 'image',
+    method: 'GET',
+    path: `/v2/images?${query}`,
   })) as { readonly images: readonly Backup[] };
   const made = images.find(({ id }) => id === imageId);
   if (made === undefined) return;
@@ -115,7 +121,10 @@ export const imageActions: Readonly<Record<string, Action>> = {
     ) => {
       const { name, metadata = {} } = argument;
       const { imageId: id } = await beginImage(core, request, row, {
-        ...{ name, properties: metadata, action: 'createImage', kind: 'server.image' },
+        name,
+        properties: metadata,
+        action: 'createImage',
+        kind: 'server.image',
       });
       const headers = imageLocation(request, id);
       return request.minor >= 45
@@ -134,7 +143,9 @@ export const imageActions: Readonly<Record<string, Action>> = {
           why: 'It is not supported to backup volume-backed instance.',
         });
       const { imageId, operationId } = await beginImage(core, request, row, {
-        ...{ name, action: 'createBackup', kind: 'server.backup' },
+        name,
+        action: 'createBackup',
+        kind: 'server.backup',
         properties: { ...metadata, image_type: 'backup', backup_type: kind },
       });
       // Older ones go when the new one is whole. Should this program end before, the next backup sees to it.

@@ -62,7 +62,8 @@ async function beginMove(core: ComputeCore, request: Request, row: ServerRow, mo
     });
     const kind = moving.action === 'resize' ? 'resize' : 'migration';
     await recordMove(core, transaction, {
-      ...{ id, kind },
+      id,
+      kind,
       ...sidesOf(now, host, moving.flavor),
     });
   });
@@ -230,7 +231,8 @@ export const moveActions: Readonly<Record<string, Action>> = {
           takesOver: true,
         });
         await recordMove(core, transaction, {
-          ...{ id, kind: 'evacuation' },
+          id,
+          kind: 'evacuation',
           ...sidesOf(now, host, parseFlavor(now.flavor_json)),
         });
       });
@@ -291,7 +293,8 @@ export async function beginLive(
       input: { serverId: now.id, change: 'live-migrate', input: { host, from: now.host } },
     });
     await recordMove(core, transaction, {
-      ...{ id, kind: 'live-migration' },
+      id,
+      kind: 'live-migration',
       ...sidesOf(now, host, flavor),
     });
     await claimSource(core, transaction, now, { id, flavor });
@@ -340,7 +343,9 @@ async function claimSource(
   const { project_id: projectId, user_id: userId } = server;
   await claim(core, transaction, source.id, {
     type: 'MIGRATION',
-    ...{ serverId: move.id, projectId, userId },
+    serverId: move.id,
+    projectId,
+    userId,
     flavor: move.flavor,
   });
 }

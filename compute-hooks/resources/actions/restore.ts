@@ -44,7 +44,9 @@ async function restoreRetired(core: ComputeCore, request: Request, row: ServerRo
       zone: now.zone,
     });
     await begin(core, transaction, request, {
-      ...{ server: now, kind: restoring.kind, action: restoring.action },
+      server: now,
+      kind: restoring.kind,
+      action: restoring.action,
       workflow: 'server.change',
       input: { serverId: now.id, change: 'unretire', input: placed },
     });

@@ -71,7 +71,9 @@ async function setGroups(
   security_groups: readonly string[],
 ): Promise<void> {
   await ask(core, request, {
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/ports/${port.id}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/ports/${port.id}`,
     body: { port: { security_groups } },
   });
 }

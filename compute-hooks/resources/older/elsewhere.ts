@@ -51,7 +51,9 @@ export const questionTo = (
   rest = '',
   body?: object,
 ): Question => ({
-  ...{ service: there.service, method, path: `${there.path}${rest}` },
+  service: there.service,
+  method,
+  path: `${there.path}${rest}`,
   ...(there.version === undefined ? {} : { version: there.version }),
   ...(body === undefined ? {} : { body }),
 });
@@ -110,13 +112,19 @@ export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<Compute
     ...(hasDetail === true
       ? [
           compute({
-            ...{ method: 'GET', path: `${path}/detail`, policy, versions: until },
+            method: 'GET',
+            path: `${path}/detail`,
+            policy,
+            versions: until,
             handle: list(false),
           }),
         ]
       : []),
     compute({
-      ...{ method: 'GET', path: `${path}/:id`, policy, versions: until },
+      method: 'GET',
+      path: `${path}/:id`,
+      policy,
+      versions: until,
       handle: async (request) => {
         const row = await theOne(core, request, elsewhere);
         const [view] = await elsewhere.views(core, request, [row], false);
@@ -127,7 +135,10 @@ export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<Compute
       ? []
       : [
           compute({
-            ...{ method: 'DELETE', path: `${path}/:id`, policy, versions: until },
+            method: 'DELETE',
+            path: `${path}/:id`,
+            policy,
+            versions: until,
             handle: async (request) => {
               const row = await theOne(core, request, elsewhere);
               elsewhere.checkDelete?.(row);

@@ -101,7 +101,11 @@ async function theHost(core: ComputeCore, request: Request): Promise<HostView> {
 /** What there is, what is given out, and what each project has of it. */
 async function sharesOf(core: ComputeCore, { row, used, inventories }: HostView) {
   const share = (project: string, cpu: number, memory_mb: number, disk_gb: number) => ({
-    ...{ host: row.name, project, cpu, memory_mb, disk_gb },
+    host: row.name,
+    project,
+    cpu,
+    memory_mb,
+    disk_gb,
   });
   const servers = await core.db
     .selectFrom('compute_server')

@@ -80,24 +80,35 @@ function metadataRoutes(
         .filter(([name, value]) => before[name] !== value)
         .map(([name, value]) => ({
           op: Object.hasOwn(before, name) ? 'replace' : 'add',
-          ...{ path: `/${pointer(name)}`, value },
+          path: `/${pointer(name)}`,
+          value,
         })),
     ];
     if (changes.length === 0) return before;
     const body = Buffer.from(JSON.stringify(changes));
     const type = 'application/openstack-images-v2.1-json-patch';
     const changed = await ask(core, request, {
-      ...{ service: 'image', method: 'PATCH', path: `/v2/images/${image.id}`, body, type },
+      service: 'image',
+      method: 'PATCH',
+      path: `/v2/images/${image.id}`,
+      body,
+      type,
     });
     return propertiesOf(changed as Image);
   };
   return propertyRoutes<Request, Route<ComputeCaller>>({
     route: (declaration) => compute({ ...declaration, versions: untilMetadata }),
-    ...{ path: '/images/:id/metadata', member: 'metadata', single: 'meta' },
+    path: '/images/:id/metadata',
+    member: 'metadata',
+    single: 'meta',
     pairs: fields.metadata,
     policies: {
-      ...{ list: policy, merge: policy, replace: policy },
-      ...{ show: policy, set: policy, delete: policy },
+      list: policy,
+      merge: policy,
+      replace: policy,
+      show: policy,
+      set: policy,
+      delete: policy,
     },
     statuses: { delete: 204 },
     read: async (request) => propertiesOf(await one(request)),

@@ -42,7 +42,9 @@ const newRule = fields.object({
 });
 
 const asked = (method: Question['method'], path: string, body?: object): Question => ({
-  ...{ service: 'network', method, path: `/v2.0${path}` },
+  service: 'network',
+  method,
+  path: `/v2.0${path}`,
   ...(body === undefined ? {} : { body }),
 });
 
@@ -55,7 +57,8 @@ const groups: Elsewhere = {
   policy: 'os_compute_api:os-security-groups',
   names: ['security_group', 'security_groups'],
   there: {
-    ...{ service: 'network', path: '/v2.0/security-groups' },
+    service: 'network',
+    path: '/v2.0/security-groups',
     names: ['security_group', 'security_groups'],
   },
   missing: 'Security group not found.',
@@ -85,14 +88,22 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     ...routesOf(core, groups),
     compute({
-      ...{ method: 'POST', path, policy, versions: until, body },
+      method: 'POST',
+      path,
+      policy,
+      versions: until,
+      body,
       handle: (request) => {
         const wanted = wantedOf(request.body.security_group);
         return write(core, request, groups, { method: 'POST', wanted });
       },
     }),
     compute({
-      ...{ method: 'PUT', path: `${path}/:id`, policy, versions: until, body },
+      method: 'PUT',
+      path: `${path}/:id`,
+      policy,
+      versions: until,
+      body,
       handle: async (request) => {
         const { id } = await theOne(core, request, groups);
         const wanted = wantedOf(request.body.security_group);

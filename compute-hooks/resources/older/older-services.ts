@@ -80,7 +80,9 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       routesOf(core, one),
     ),
     compute({
-      ...{ method: 'GET', path: '/os-floating-ip-pools', versions: until },
+      method: 'GET',
+      path: '/os-floating-ip-pools',
+      versions: until,
       policy: 'os_compute_api:os-floating-ip-pools',
       handle: async (request) => {
         const names = [...(await namesOfPools(core, request)).values()];
@@ -88,7 +90,10 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     compute({
-      ...{ method: 'POST', path: floatingIps.path, policy: floatingIps.policy, versions: until },
+      method: 'POST',
+      path: floatingIps.path,
+      policy: floatingIps.policy,
+      versions: until,
       body: fields.nullable(fields.object({ pool: fields.optional(fields.text) })),
       handle: async (request) => {
         const wanted = request.body?.pool;
@@ -100,7 +105,10 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     compute({
-      ...{ method: 'POST', path: volumes.path, policy: volumes.policy, versions: until },
+      method: 'POST',
+      path: volumes.path,
+      policy: volumes.policy,
+      versions: until,
       body: fields.object({ volume: newVolume }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.volume;
@@ -109,7 +117,10 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     compute({
-      ...{ method: 'POST', path: snapshots.path, policy: snapshots.policy, versions: until },
+      method: 'POST',
+      path: snapshots.path,
+      policy: snapshots.policy,
+      versions: until,
       body: fields.object({ snapshot: newSnapshot }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.snapshot;
@@ -177,11 +188,18 @@ function volumeView(row: Row): View {
 }
 
 const attachmentView = (row: Row): View => ({
-  ...{ id: row.volume_id, volumeId: row.volume_id },
-  ...{ serverId: row.server_id, device: row.device ?? '' },
+  id: row.volume_id,
+  volumeId: row.volume_id,
+  serverId: row.server_id,
+  device: row.device ?? '',
 });
 
 const snapshotView = (row: Row): View => ({
-  ...{ id: row.id, status: row.status, size: row.size, createdAt: row.created_at },
-  ...{ volumeId: row.volume_id, displayName: row.name, displayDescription: row.description },
+  id: row.id,
+  status: row.status,
+  size: row.size,
+  createdAt: row.created_at,
+  volumeId: row.volume_id,
+  displayName: row.name,
+  displayDescription: row.description,
 });

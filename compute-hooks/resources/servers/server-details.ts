@@ -65,7 +65,8 @@ function metadataRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       refuseLocked(request, row);
       await refuseManyItems(core, row.project_id, metadata);
       const set = {
-        ...{ metadata_json: JSON.stringify(metadata), updated_at_us: core.clock.nowUs() },
+        metadata_json: JSON.stringify(metadata),
+        updated_at_us: core.clock.nowUs(),
       };
       await core.change((tx) =>
         changeServers(core, tx, (server) => server('id', '=', row.id), set),

@@ -29,7 +29,10 @@ export async function withVolumes(
 
 async function make(core: ComputeCore, request: Request, wanted: NewVolume) {
   const { volume } = (await ask(core, request, {
-    ...{ service: 'volume', method: 'POST', path: '/volumes', version },
+    service: 'volume',
+    method: 'POST',
+    path: '/volumes',
+    version,
     body: { volume: wanted },
   })) as { readonly volume: { readonly id: string; readonly size: number } };
   return { volumeId: volume.id, sizeGib: volume.size };
@@ -45,7 +48,10 @@ export async function dropVolumes(
     if (newVolume === undefined || volumeId === undefined) continue;
     const path = `/volumes/${volumeId}?force=true`;
     const { status } = await attempt(core, request, {
-      ...{ service: 'volume', method: 'DELETE', path, version },
+      service: 'volume',
+      method: 'DELETE',
+      path,
+      version,
     });
     if (status >= 400)
       core.log.warn({ volume: volumeId, status }, 'a volume of a server that was not made stays');

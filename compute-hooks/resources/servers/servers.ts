@@ -230,7 +230,10 @@ async function beginRetire(
   // Until its resize is confirmed or reverted it has allocations on two hosts.
   if (row.mode === 'resized')
     throw computeFailure('wrong-state', {
-      ...{ action: 'delete', id: row.id, what: 'vm_state', state: 'resized' },
+      action: 'delete',
+      id: row.id,
+      what: 'vm_state',
+      state: 'resized',
     });
   await begin(core, transaction, request, {
     server: row,

@@ -83,7 +83,9 @@ export async function claimWhereItIs(
   const { project_id: projectId, user_id: userId } = server;
   if (host !== undefined)
     await claim(core, transaction, host.id, {
-      ...{ serverId, projectId, userId },
+      serverId,
+      projectId,
+      userId,
       flavor: parseFlavor(server.flavor_json),
     });
 }

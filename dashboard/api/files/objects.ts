@@ -55,8 +55,12 @@ export async function entriesIn(
   const listed = await call<Listed>(`${root()}/${pathOf(container)}?${query}`);
   return listed
     .map(({ name, subdir, bytes = 0, last_modified: changed = '', ...more }) => ({
-      ...{ id: subdir ?? name ?? '', isFolder: subdir !== undefined, bytes, changed },
-      ...{ type: more.content_type ?? '', isSliced: more.slo_etag !== undefined },
+      id: subdir ?? name ?? '',
+      isFolder: subdir !== undefined,
+      bytes,
+      changed,
+      type: more.content_type ?? '',
+      isSliced: more.slo_etag !== undefined,
     }))
     .filter(({ id }) => id !== folder);
 }
@@ -101,7 +105,9 @@ export async function deleteAll(container: string, names: readonly string[]): Pr
     const lines = names.slice(at, at + atOnceMax).map((name) => pathOf(container, name));
     const headers = { 'Content-Type': 'text/plain', Accept: 'application/json' };
     const { Errors: errors } = await call<BulkAnswer>(`${root()}?bulk-delete`, {
-      ...{ method: 'POST', headers, body: lines.join('\n') },
+      method: 'POST',
+      headers,
+      body: lines.join('\n'),
     });
     const [first] = errors;
     if (first !== undefined) throw new Error(first.join(': '));

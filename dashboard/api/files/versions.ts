@@ -35,7 +35,10 @@ export async function versionsOf(container: string, name: string): Promise<reado
   return listed
     .filter((one) => one.name === name && !one.content_type.startsWith('application/x-deleted'))
     .map(({ version_id: id, bytes, last_modified: changed, is_latest: isLatest }) => ({
-      ...{ id, bytes, changed, isLatest },
+      id,
+      bytes,
+      changed,
+      isLatest,
     }));
 }
 

@@ -56,9 +56,14 @@ export interface BusyAlarm {
 export async function createAlarm(alarm: BusyAlarm): Promise<void> {
   const { name, serverId, above, minutes, url } = alarm;
   const rule = {
-    ...{ metric: 'cpu_util', resource_type: 'instance', resource_id: serverId },
-    ...{ aggregation_method: 'mean', granularity: 60, evaluation_periods: minutes },
-    ...{ comparison_operator: 'gt', threshold: above },
+    metric: 'cpu_util',
+    resource_type: 'instance',
+    resource_id: serverId,
+    aggregation_method: 'mean',
+    granularity: 60,
+    evaluation_periods: minutes,
+    comparison_operator: 'gt',
+    threshold: above,
   };
   const type = 'gnocchi_resources_threshold';
   const body = { name, type, [`${type}_rule`]: rule, alarm_actions: url === '' ? [] : [url] };

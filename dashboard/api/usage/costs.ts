@@ -64,7 +64,11 @@ async function costsIn(
 ): Promise<MonthOfCosts> {
   const [begin, end] = boundsOf(month);
   const query = new URLSearchParams({
-    ...{ begin, end, response_format: 'object', limit: String(rowsMax), ...filterOf(project) },
+    begin,
+    end,
+    response_format: 'object',
+    limit: String(rowsMax),
+    ...filterOf(project),
   });
   for (const one of ['type', by]) query.append('groupby', one);
   type Row = Readonly<Record<string, string | null>> & {
@@ -75,7 +79,9 @@ async function costsIn(
   return {
     id: month,
     costs: results.map(({ type: kind, rate: amount, [by]: group }) => ({
-      ...{ kind, group: group ?? '', amount },
+      kind,
+      group: group ?? '',
+      amount,
     })),
   };
 }

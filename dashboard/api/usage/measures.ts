@@ -45,7 +45,8 @@ async function measured(id: string, span: SpanName, wanted: Wanted): Promise<Mea
   const query = new URLSearchParams({ start: String(start), granularity: String(step) });
   const references = wanted.metrics.map((name) => `(${name} ${wanted.method})`).join(' ');
   const body = {
-    ...{ operations: `(metric ${references})`, resource_type: wanted.type },
+    operations: `(metric ${references})`,
+    resource_type: wanted.type,
     search: { '=': { [wanted.by]: id } },
   };
   const options = { method: 'POST', body, mayBeRefused: true } as const;
@@ -78,14 +79,21 @@ const perSecond = (step: number) => 1 / step;
 export async function loadOf(id: string, span: SpanName): Promise<Load> {
   const [server, ports, disks] = await Promise.all([
     measured(id, span, {
-      ...{ type: 'instance', by: 'id', method: 'mean', metrics: ['cpu_util', 'memory.resident'] },
+      type: 'instance',
+      by: 'id',
+      method: 'mean',
+      metrics: ['cpu_util', 'memory.resident'],
     }),
     measured(id, span, {
-      ...{ type: 'instance_network_interface', by: 'instance_id', method: 'rate:mean' },
+      type: 'instance_network_interface',
+      by: 'instance_id',
+      method: 'rate:mean',
       metrics: ['network.incoming.bytes', 'network.outgoing.bytes'],
     }),
     measured(id, span, {
-      ...{ type: 'instance_disk', by: 'instance_id', method: 'rate:mean' },
+      type: 'instance_disk',
+      by: 'instance_id',
+      method: 'rate:mean',
       metrics: ['disk.device.read.bytes', 'disk.device.write.bytes'],
     }),
   ]);

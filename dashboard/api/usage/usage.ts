@@ -17,7 +17,8 @@ export async function spansIn({ start, end }: Period, everywhere: boolean): Prom
   let marker: string | null = null;
   for (let page = 0; page < pagesMax; page++) {
     const query = new URLSearchParams({
-      ...{ start: start.toISOString(), end: end.toISOString() },
+      start: start.toISOString(),
+      end: end.toISOString(),
       ...(everywhere ? { all_projects: '1' } : {}),
       ...(marker === null ? {} : { marker }),
     });

@@ -42,7 +42,12 @@ export function Alarms() {
 }
 
 const signs: Readonly<Record<string, string>> = {
-  ...{ gt: '>', ge: '≥', lt: '<', le: '≤', eq: '=', ne: '≠' },
+  gt: '>',
+  ge: '≥',
+  lt: '<',
+  le: '≤',
+  eq: '=',
+  ne: '≠',
 };
 
 /** `cpu_util > 80`; what has no threshold is called by its kind. */
@@ -97,8 +102,11 @@ function NewAlarm() {
   const create = async () => {
     if (server === undefined) return;
     await createAlarm({
-      ...{ name: p.alarms.busy(server.name), serverId: server.id, url: url.value.trim() },
-      ...{ above: Number(above.value), minutes: Math.ceil(Number(minutes.value)) },
+      name: p.alarms.busy(server.name),
+      serverId: server.id,
+      url: url.value.trim(),
+      above: Number(above.value),
+      minutes: Math.ceil(Number(minutes.value)),
     });
   };
   return (

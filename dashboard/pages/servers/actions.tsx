@@ -98,7 +98,9 @@ function Resize({ server, close }: { readonly server: Server; readonly close: ()
       <Choice
         label={p.servers.size}
         options={(others ?? []).map(({ id, name, vcpus, ram, disk }) => ({
-          ...{ id, name, detail: p.servers.sizeOf(vcpus, gib(ram), disk) },
+          id,
+          name,
+          detail: p.servers.sizeOf(vcpus, gib(ram), disk),
         }))}
         value={size?.id}
         set={(id) => {

@@ -47,8 +47,11 @@ export function NewServer({ close }: { readonly close: () => void }) {
 
   const isWhole = image !== undefined && size !== undefined && net !== undefined;
   const wanted = {
-    ...{ name: name.value, imageRef: image?.id ?? '', flavorRef: size?.id ?? '' },
-    ...{ network: net?.id ?? '', ...(keyName === noKey ? {} : { key_name: keyName }) },
+    name: name.value,
+    imageRef: image?.id ?? '',
+    flavorRef: size?.id ?? '',
+    network: net?.id ?? '',
+    ...(keyName === noKey ? {} : { key_name: keyName }),
   };
   const create = async (event: Event) => {
     event.preventDefault();
@@ -90,7 +93,9 @@ export function NewServer({ close }: { readonly close: () => void }) {
         <Choice
           label={p.servers.size}
           options={(sizes ?? []).map(({ id, name: of, vcpus, ram, disk }) => ({
-            ...{ id, name: of, detail: p.servers.sizeOf(vcpus, gib(ram), disk) },
+            id,
+            name: of,
+            detail: p.servers.sizeOf(vcpus, gib(ram), disk),
           }))}
           value={size?.id}
           set={(id) => set({ size: id })}
@@ -99,7 +104,8 @@ export function NewServer({ close }: { readonly close: () => void }) {
         <Choice
           label={p.servers.network}
           options={(nets ?? []).map((one) => ({
-            ...{ id: one.id, name: one.name },
+            id: one.id,
+            name: one.name,
             ...(one['router:external'] ? { detail: p.servers.outer } : {}),
           }))}
           value={net?.id}

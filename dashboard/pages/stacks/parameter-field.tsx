@@ -44,7 +44,9 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
   const said = present ?? (of.Default === undefined ? '' : textFor(of.Default));
   const usual = Type === 'Boolean' ? said.toLowerCase() : said;
   const props = {
-    ...{ label: Label || name, value: given ?? (isSecret ? '' : usual), set },
+    label: Label || name,
+    value: given ?? (isSecret ? '' : usual),
+    set,
     ...(hint === '' ? {} : { hint }),
     required: of.Default === undefined && of.Value === undefined && present === undefined,
   };

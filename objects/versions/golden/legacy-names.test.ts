@@ -37,7 +37,12 @@ async function open({ rows }: Name, versioning = 'enabled') {
   const random = seededRandom(1);
   const { tables, blobs } = createMemoryCluster(random, clock);
   const { objects, containers } = createObjectService({
-    ...{ tables, blobs, clock, random, log: silentLogger, soleCoordinator: true },
+    tables,
+    blobs,
+    clock,
+    random,
+    log: silentLogger,
+    soleCoordinator: true,
     settings: defaultsOf(objectSettings),
   });
   const { container } = await containers.create({

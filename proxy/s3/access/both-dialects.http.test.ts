@@ -37,7 +37,8 @@ test('a token of identity does where a signature would', async () => {
   await s3('PUT', '/by-token');
   const ask = (token: string, method = 'GET', body?: string) =>
     fetch(`${world.endpoint}/by-token?lifecycle`, {
-      ...{ method, headers: { 'x-auth-token': token } },
+      method,
+      headers: { 'x-auth-token': token },
       ...(body === undefined ? {} : { body }),
     });
   const rule =
@@ -54,7 +55,8 @@ test('a token of identity does where a signature would', async () => {
   // Keys that it made would outlive it.
   for (const action of ['CreateUser&UserName=eve', 'GetSessionToken', 'GetCallerIdentity']) {
     const answer = await fetch(world.endpoint, {
-      ...{ method: 'POST', headers: { 'x-auth-token': 'token-blue' } },
+      method: 'POST',
+      headers: { 'x-auth-token': 'token-blue' },
       body: new URLSearchParams(`Action=${action}`),
     });
     expect([answer.status, await answer.text()]).toEqual([
@@ -104,7 +106,10 @@ test('what a policy denies it denies by Swift, and by way of what stands for it'
     await s3('PUT', `/denied/${key}`, { body: 'x'.repeat(10) });
   expect(await swift('POST', '/denied', { headers: { 'x-container-read': 'red:*' } })).toBe(204);
   const statement = (Action: string, Resource: string, more = {}) => ({
-    ...{ Effect: 'Deny', Principal: '*', Action, Resource: `arn:aws:s3:::denied${Resource}` },
+    Effect: 'Deny',
+    Principal: '*',
+    Action,
+    Resource: `arn:aws:s3:::denied${Resource}`,
     ...more,
   });
   const policy = {
@@ -184,7 +189,8 @@ test('the keys of a bulk deletion share the effort of one request', async () => 
   ]);
 
   const bulk = await fetch(`${world.swift}/AUTH_blue?bulk-delete`, {
-    ...{ method: 'POST', body: keys.map((key) => `costly/${key}`).join('\n') },
+    method: 'POST',
+    body: keys.map((key) => `costly/${key}`).join('\n'),
     headers: { 'x-auth-token': 'token-blue', 'content-type': 'text/plain' },
   });
   expect((await bulk.text()).match(/403 Forbidden/g)).toHaveLength(2);

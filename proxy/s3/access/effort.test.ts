@@ -9,7 +9,9 @@ function bulk(patterns: readonly string[], key: string) {
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];
   const policy = parsePolicy(JSON.stringify({ Version: '2012-10-17', Statement }), { bucket: 'b' });
   const question = {
-    ...{ principal: undefined, action: 's3:DeleteObject', resource: `arn:aws:s3:::b/${key}` },
+    principal: undefined,
+    action: 's3:DeleteObject',
+    resource: `arn:aws:s3:::b/${key}`,
     context: () => undefined,
   };
   const request = {};

@@ -15,7 +15,9 @@ describe('patterns that are costly to match', () => {
       { Effect: 'Deny', ...every, Condition },
     ];
     return evaluatePolicy(parsePolicy(JSON.stringify({ Version: '2012-10-17', Statement }), {}), {
-      ...{ principal: undefined, action: 's3:GetObject', resource: 'arn:aws:s3:::b/k' },
+      principal: undefined,
+      action: 's3:GetObject',
+      resource: 'arn:aws:s3:::b/k',
       context: () => [agent],
     });
   };
@@ -145,7 +147,9 @@ describe('variables', () => {
     expect(evaluatePolicy(homes, asked)).toBe('silent');
     const condition = { StringLike: { 's3:prefix': `\${aws:username}/*` } };
     const lists = policy({
-      ...{ Action: 's3:ListBucket', Resource: 'arn:aws:s3:::b', Condition: condition },
+      Action: 's3:ListBucket',
+      Resource: 'arn:aws:s3:::b',
+      Condition: condition,
     });
     const listing = { action: 's3:ListBucket', resource: 'arn:aws:s3:::b' };
     const seen = { 'aws:username': '*', 's3:prefix': 'bob/' };
@@ -171,13 +175,18 @@ test('a denial beats everything, and inversions mean the rest', () => {
   expect(evaluatePolicy([...all, ...deny], secret)).toBe('deny');
   expect(evaluatePolicy([...deny, ...all], ask())).toBe('allow');
   const others = policy({
-    ...{ Effect: 'Deny', Principal: undefined, Resource: 'arn:aws:s3:::b/*' },
+    Effect: 'Deny',
+    Principal: undefined,
+    Resource: 'arn:aws:s3:::b/*',
     NotPrincipal: { AWS: 'arn:aws:iam::p:user/ann' },
   });
   expect(evaluatePolicy(others, ask())).toBe('silent');
   expect(evaluatePolicy(others, ask({ principal: undefined }))).toBe('deny');
   const notRead = policy({
-    ...{ Effect: 'Deny', Action: undefined, NotAction: 's3:Get*', Resource: 'arn:aws:s3:::b/*' },
+    Effect: 'Deny',
+    Action: undefined,
+    NotAction: 's3:Get*',
+    Resource: 'arn:aws:s3:::b/*',
   });
   expect(evaluatePolicy(notRead, ask({ action: 's3:PutObject' }))).toBe('deny');
   expect(evaluatePolicy(notRead, ask())).toBe('silent');

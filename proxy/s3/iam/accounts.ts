@@ -217,7 +217,12 @@ export class Accounts implements AccountKeys {
 
 function nobodyIn(projectId: string) {
   return {
-    ...{ projectId, projectName: undefined, domainId: undefined, domainName: undefined },
-    ...{ roles: [], reseller: false, expiresMs: undefined },
+    projectId,
+    projectName: undefined,
+    domainId: undefined,
+    domainName: undefined,
+    roles: [],
+    reseller: false,
+    expiresMs: undefined,
   };
 }

@@ -89,8 +89,12 @@ const own: Readonly<Record<string, Action>> = {
     const { accounts, caller, nowMs } = query;
     const name = checkName(query.get('GroupName'));
     const group: Group = {
-      ...{ name, id: accounts.newId('AGPA'), path: pathOf(query), createdMs: nowMs },
-      ...{ policies: {}, attached: [] },
+      name,
+      id: accounts.newId('AGPA'),
+      path: pathOf(query),
+      createdMs: nowMs,
+      policies: {},
+      attached: [],
     };
     await accounts.store.groups.create(caller.account, name, group);
     return wrap('Group', renderGroup(query, group));

@@ -49,15 +49,15 @@ const own: Readonly<Record<string, Action>> = {
     checkPolicy(trust, { trust: true });
     const maxSessionS = maxSessionOf(query) ?? 3_600;
     const role: Role = {
-      ...{
-        name,
-        id: accounts.newId('AROA'),
-        path: pathOf(query),
-        createdMs: nowMs,
-        trust,
-        maxSessionS,
-      },
-      ...{ policies: {}, attached: [], description: query.find('Description') ?? '' },
+      name,
+      id: accounts.newId('AROA'),
+      path: pathOf(query),
+      createdMs: nowMs,
+      trust,
+      maxSessionS,
+      policies: {},
+      attached: [],
+      description: query.find('Description') ?? '',
       tags: tagsOfForm(query),
     };
     await accounts.store.roles.create(caller.account, name, role);

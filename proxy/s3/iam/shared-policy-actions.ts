@@ -25,8 +25,14 @@ function everybodys(arn: string): Policy | undefined {
   if (text === undefined) return undefined;
   const createdMs = managedSinceMs;
   return {
-    ...{ name: nameOfArn(arn), id: `ANPA${nameOfArn(arn).toUpperCase()}`, path: '/', createdMs },
-    ...{ updatedMs: createdMs, description: '', used: 1, last: 1 },
+    name: nameOfArn(arn),
+    id: `ANPA${nameOfArn(arn).toUpperCase()}`,
+    path: '/',
+    createdMs,
+    updatedMs: createdMs,
+    description: '',
+    used: 1,
+    last: 1,
     versions: [{ number: 1, createdMs, text }],
   };
 }
@@ -140,8 +146,14 @@ const actions: Readonly<Record<string, Action>> = {
     checkPolicy(text);
     const tags = tagsOfForm(query);
     const policy: Policy = {
-      ...{ name, id: accounts.newId('ANPA'), path: pathOf(query), createdMs: nowMs },
-      ...{ updatedMs: nowMs, description: query.find('Description') ?? '', used: 1, last: 1 },
+      name,
+      id: accounts.newId('ANPA'),
+      path: pathOf(query),
+      createdMs: nowMs,
+      updatedMs: nowMs,
+      description: query.find('Description') ?? '',
+      used: 1,
+      last: 1,
       versions: [{ number: 1, createdMs: nowMs, text }],
       tags,
     };

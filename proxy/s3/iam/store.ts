@@ -78,7 +78,10 @@ export class IamStore {
     this.groups = new Shelf({ records, kind: 'iam-group', word: 'Group', schema: GroupDocument });
     this.roles = new Shelf({ records, kind: 'iam-role', word: 'Role', schema: RoleDocument });
     this.policies = new Shelf({
-      ...{ records, kind: 'iam-policy', word: 'Policy', schema: PolicyDocument },
+      records,
+      kind: 'iam-policy',
+      word: 'Policy',
+      schema: PolicyDocument,
     });
   }
 

@@ -88,8 +88,14 @@ const own: Readonly<Record<string, Action>> = {
     const { accounts, caller, nowMs } = query;
     const name = checkName(query.get('UserName'));
     const user: User = {
-      ...{ name, id: accounts.newId('AIDA'), path: pathOf(query), createdMs: nowMs },
-      ...{ policies: {}, attached: [], keys: [], tags: tagsOfForm(query) },
+      name,
+      id: accounts.newId('AIDA'),
+      path: pathOf(query),
+      createdMs: nowMs,
+      policies: {},
+      attached: [],
+      keys: [],
+      tags: tagsOfForm(query),
     };
     await accounts.store.users.create(caller.account, name, user);
     return wrap('User', renderUser(query, user));

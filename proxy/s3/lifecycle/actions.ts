@@ -47,11 +47,9 @@ export async function expire(
     const madeMarker = done.deleteMarker === true && version.versionId === undefined;
     notifier.tell(undefined, {
       event: madeMarker ? 'LifecycleExpiration:DeleteMarkerCreated' : 'LifecycleExpiration:Delete',
-      ...{
-        container,
-        key: name,
-        ...(done.versionId === undefined ? {} : { versionId: done.versionId }),
-      },
+      container,
+      key: name,
+      ...(done.versionId === undefined ? {} : { versionId: done.versionId }),
     });
     return true;
   } catch (error) {

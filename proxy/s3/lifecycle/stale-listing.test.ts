@@ -22,8 +22,13 @@ async function bucket(versioning: string | undefined, action: string, filter = '
   const random = seededRandom(1);
   const cluster = createMemoryCluster(random, clock);
   const service = createObjectService({
-    ...{ tables: cluster.tables, blobs: cluster.blobs, clock, random, log: silentLogger },
-    ...{ soleCoordinator: true, deviceCount: () => 3 },
+    tables: cluster.tables,
+    blobs: cluster.blobs,
+    clock,
+    random,
+    log: silentLogger,
+    soleCoordinator: true,
+    deviceCount: () => 3,
     settings: {
       ...defaultsOf(objectSettings),
       erasurePolicies: 'cold=2+1',
@@ -41,7 +46,10 @@ async function bucket(versioning: string | undefined, action: string, filter = '
     return await run();
   };
   return {
-    ...{ service, ref, cluster, clock },
+    service,
+    ref,
+    cluster,
+    clock,
     put: (text: string, more = {}) =>
       later(
         async () =>
@@ -59,7 +67,9 @@ async function bucket(versioning: string | undefined, action: string, filter = '
         return await objects.delete(...args);
       };
       const work = lifecycleWork({
-        ...{ clock, log: silentLogger, notifier: silentNotifier },
+        clock,
+        log: silentLogger,
+        notifier: silentNotifier,
         objects: { ...service, objects: { ...objects, delete: remove } },
         settings: { ...defaultsOf(s3Settings), lifecycleDayS: dayMs / 1000 },
       });

@@ -114,7 +114,10 @@ async function authenticateHeader(
   return {
     caller,
     payload: planPayload(contentSha256, {
-      ...{ key, amzDate, scope: claim.scope, seed: claim.signature },
+      key,
+      amzDate,
+      scope: claim.scope,
+      seed: claim.signature,
     }),
     head,
     signature: factsOf('AWS4-HMAC-SHA256', 'REST-HEADER', nowMs - ms),
@@ -248,7 +251,10 @@ interface ToProve {
 function prove(head: RequestHead, { claim, amzDate, payloadHash, key, withoutQuery }: ToProve) {
   const { signedHeaders, signedText, scope } = claim;
   const canonical = canonicalRequest(head, {
-    ...{ signedHeaders, signedText, payloadHash, withoutQuery },
+    signedHeaders,
+    signedText,
+    payloadHash,
+    withoutQuery,
   });
   const digest = hash('sha256', Buffer.from(canonical, 'latin1'));
   const stringToSign = `AWS4-HMAC-SHA256\n${amzDate}\n${scope}\n${digest}`;

@@ -148,7 +148,11 @@ function signedHead(draft: Draft, region = 'us-east-1'): RequestHead {
   const joined = query === '' ? path : `${path}${path.includes('?') ? '&' : '?'}${query}`;
   const signed = aws4.sign(
     {
-      ...{ host: 'h.example', service: 's3', region, method, path: joined },
+      host: 'h.example',
+      service: 's3',
+      region,
+      method,
+      path: joined,
       headers: { ...dated, ...draft.headers },
       signQuery: presign === true,
     },

@@ -114,7 +114,10 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
   const traffic = new TrafficCounts();
   const server = await createS3Server({
     address: { host: '127.0.0.1', port: 0 },
-    ...{ objects, fronts, traffic, isNodeOnly },
+    objects,
+    fronts,
+    traffic,
+    isNodeOnly,
     authenticator,
     settings,
     s3: { ...defaultsOf(s3Settings), ...options.s3 },
@@ -124,7 +127,8 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
   });
   const swift = await createSwiftServer({
     address: { host: '127.0.0.1', port: 0 },
-    ...{ objects, traffic },
+    objects,
+    traffic,
     authenticator,
     settings,
     swift: defaultsOf(swiftSettings),
@@ -137,7 +141,8 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     swift: `http://127.0.0.1:${swift.port}/v1`,
     endpoint: `http://127.0.0.1:${port}`,
     objects,
-    ...{ cluster, traffic },
+    cluster,
+    traffic,
     flushLogs: () => server.flushLogs(),
     close: async () => {
       await fronts?.close();

@@ -235,7 +235,8 @@ async function listing(context: Context, prefix: string): Promise<Reply> {
     top: signed?.prefix ?? '',
   };
   return forFolder(context, {
-    ...{ status: 200, headers },
+    status: 200,
+    headers,
     body: listingPage({ ...about, ...links, entries }),
   });
 }

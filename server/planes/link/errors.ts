@@ -21,7 +21,10 @@ export function describeError(error: Error, depth = 0): DescribedError {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : undefined;
   const hasCause = cause instanceof Error && depth < causesMax;
   return {
-    ...{ name, message, stack, code },
+    name,
+    message,
+    stack,
+    code,
     ...(isFailure(error) && {
       failure: { kind: error.kind, sentence: error.sentence, facts: error.facts },
     }),

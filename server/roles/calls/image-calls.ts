@@ -84,7 +84,10 @@ async function unregistered(
 function lineOf(image: LocalImage): ImageLine {
   const { id, name, status, size, diskFormat, visibility, reason } = image;
   return {
-    ...{ id, name, status, visibility },
+    id,
+    name,
+    status,
+    visibility,
     ...(size === undefined ? {} : { size }),
     ...(diskFormat === undefined ? {} : { format: diskFormat }),
     ...(reason === undefined ? {} : { reason }),

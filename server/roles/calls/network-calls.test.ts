@@ -3,8 +3,12 @@ import { networkBar } from '../hosts/network-host.ts';
 import { networkMends, networkProblems, networkStatus } from './network-calls.ts';
 
 const drift = {
-  ...{ mended: 0, restarts: 0, inSync: true },
-  ...{ lastMendedAtUs: undefined, lastError: undefined, setAside: [] },
+  mended: 0,
+  restarts: 0,
+  inSync: true,
+  lastMendedAtUs: undefined,
+  lastError: undefined,
+  setAside: [],
 };
 const having = (values: Partial<typeof drift> | object) => ({
   status: () => ({ state: 'ready' as const, drift: { ...drift, ...values } }),
@@ -43,7 +47,8 @@ test('who may not start OVN is not told that the first port will', () => {
   const few = 'Name:\tnode\nCapEff:\t00000000a80425fb\n';
   expect(networkStatus(off, networkBar(0, all, '/dev/null'))).toEqual({ state: 'off' });
   const missing = (reason: string, advice: string) => ({
-    ...{ state: 'missing', reason: expect.stringContaining(reason) },
+    state: 'missing',
+    reason: expect.stringContaining(reason),
     advice: expect.stringContaining(advice),
   });
   expect(networkStatus(off, networkBar(1000, all))).toEqual(missing('root', 'as root'));

@@ -31,7 +31,8 @@ export function networkStatus(
   return {
     ...status,
     drift: {
-      ...{ mended, restarts },
+      mended,
+      restarts,
       in_sync: inSync,
       last_error: lastError ?? null,
       last_mended_at: at,

@@ -105,7 +105,10 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
 function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCallsParts): NodeLine {
   const link = links.find(name);
   return {
-    ...{ name, host, port, devices: devices.map(deviceName) },
+    name,
+    host,
+    port,
+    devices: devices.map(deviceName),
     joined: link !== undefined,
     since: link === undefined ? null : new Date(link.sinceUs / 1000).toISOString(),
     version: link?.version ?? null,
@@ -168,8 +171,12 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   });
   const devices = parts.deviceIds.give(membership.map, joining.devices);
   await asking.call('welcome', {
-    ...{ clusterId, name, devices, authority: authority.certificate },
-    ...{ certificate: issued.certificate, key: issued.key },
+    clusterId,
+    name,
+    devices,
+    authority: authority.certificate,
+    certificate: issued.certificate,
+    key: issued.key,
   });
   const fingerprint = fingerprintOf(issued.certificate);
   const node: ClusterNode = { name, host, port, devices: [...devices], fingerprint };

@@ -74,7 +74,10 @@ async function planned(parts: RingCallsParts, wish: RingWish) {
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
-    ...{ ring, target, replicator, partitionsMax },
+    ring,
+    target,
+    replicator,
+    partitionsMax,
     bytesPerSecond: wish.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
     unwell: await unwellOf(membership.devices),

@@ -26,9 +26,15 @@ export const stackCalls = (stacks: StackOperators): Readonly<Record<string, Cont
     const { stack, ...wanted } = parseArguments(Plan, args);
     return (await stacks.plan(stack, wanted)).map(
       ({ name, type, effect, changes, reason, ...harm }) => ({
-        ...{ resource: name, type, effect, reason: reason ?? null, ...harmView(harm) },
+        resource: name,
+        type,
+        effect,
+        reason: reason ?? null,
+        ...harmView(harm),
         changes: changes.map(({ property, before, after, replaces }) => ({
-          ...{ property, before, replaces },
+          property,
+          before,
+          replaces,
           // What is not known yet has no value at all.
           ...(after === undefined ? {} : { after }),
         })),
@@ -45,7 +51,10 @@ export const stackCalls = (stacks: StackOperators): Readonly<Record<string, Cont
     return {
       ...said,
       resources: resources.map(({ waitsFor, forSeconds, reason, ...one }) => ({
-        ...{ ...one, waits_for: waitsFor, seconds: forSeconds ?? null, reason: reason ?? null },
+        ...one,
+        waits_for: waitsFor,
+        seconds: forSeconds ?? null,
+        reason: reason ?? null,
       })),
     };
   },

@@ -110,8 +110,14 @@ class ComputeRole {
     const root = join(this.run, 'net');
     const { physicalNetworks, tunnelCard } = config.settings.network;
     return openNetworkHost({
-      ...{ tag, central, log, clock: systemClock, folder: root, hostname: config.name },
-      ...{ namespace: `pn-${tag}`, ownNamespace: true },
+      tag,
+      central,
+      log,
+      clock: systemClock,
+      folder: root,
+      hostname: config.name,
+      namespace: `pn-${tag}`,
+      ownNamespace: true,
       uplink: {
         ...uplinkOf(config.tunnel.address, '', tunnelCard),
         bridge: config.tunnel.bridge,

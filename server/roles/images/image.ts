@@ -33,7 +33,10 @@ export async function openImages(
   const { state, operations, quotas, events } = parts;
   const project = await serviceProject(parts.identity);
   const images = await createImages({
-    ...{ state, operations, quotas, events },
+    state,
+    operations,
+    quotas,
+    events,
     policy: parts.policies.image ?? {},
     settings: settings.image,
     clock: systemClock,
@@ -41,7 +44,9 @@ export async function openImages(
     log: context.log.child({ room: 'image' }),
     store: imageStore(parts.objects, project),
     objects: userObjects({
-      ...{ objects: parts.objects, identity: parts.identity, endpoints: parts.endpoints },
+      objects: parts.objects,
+      identity: parts.identity,
+      endpoints: parts.endpoints,
       imageAccount: accountOf(project),
       imageContainer,
     }),

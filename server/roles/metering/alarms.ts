@@ -21,7 +21,11 @@ export interface AlarmParts
 export function openAlarms(parts: AlarmParts, context: RoleContext, opened: Undo): Alarms {
   const { state, operations, quotas, events, identity, readings } = parts;
   const alarms = createAlarms({
-    ...{ state, operations, quotas, events, delegations: identity },
+    state,
+    operations,
+    quotas,
+    events,
+    delegations: identity,
     readings: readingsOf(readings),
     callAction: actionsBy(parts, context),
     settings: context.settings.alarm,
@@ -56,14 +60,17 @@ function actionsBy(
   { settings }: RoleContext,
 ): CallAction {
   const guard = {
-    ...{ webDownloadHosts: settings.alarm.actionHosts, webDownloadPorts: '*' },
-    ...{ webDownloadTimeoutMs: answerTimeoutMs, uploadIdleMs: answerTimeoutMs },
+    webDownloadHosts: settings.alarm.actionHosts,
+    webDownloadPorts: '*',
+    webDownloadTimeoutMs: answerTimeoutMs,
+    uploadIdleMs: answerTimeoutMs,
   };
   const status = async ({ url, token, body, signal }: Parameters<CallAction>[0]) => {
     const { origin, pathname, search } = new URL(url);
     if (origin !== new URL(endpoints.api).origin) return await sent(guard, url, { body, signal });
     const headers = {
-      ...{ host: new URL(url).host, 'content-type': 'application/json' },
+      host: new URL(url).host,
+      'content-type': 'application/json',
       ...(token === undefined ? {} : { 'x-auth-token': token }),
     };
     const reply = await ask({ method: 'POST', path: `${pathname}${search}`, headers, body });

@@ -23,7 +23,9 @@ export function tokensByCredential(ask: AskForClient): TokenFor {
     const proof = { id: text.slice(0, colon), secret: text.slice(colon + 1) };
     const identity = { methods: ['application_credential'], application_credential: proof };
     const reply = await ask({
-      ...{ method: 'POST', path: '/identity/v3/auth/tokens', from },
+      method: 'POST',
+      path: '/identity/v3/auth/tokens',
+      from,
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ auth: { identity } }),
     });

@@ -19,7 +19,9 @@ export function openMetering(parts: MeteringParts, context: RoleContext, opened:
   const tokenFor = tokensByCredential((request) => api.askFor(request));
   const authenticate = authenticatorOf(identity);
   const metering = createMetering({
-    ...{ state, quotas, tables },
+    state,
+    quotas,
+    tables,
     settings: context.settings.metering,
     holdsDeletions: () => parts.operations.restore.holdsDeletions(),
     pool: threadPool,

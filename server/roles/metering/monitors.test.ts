@@ -33,28 +33,36 @@ it('the cloud measures servers, volumes and containers', async () => {
       setUsage(tx, { kind: 'volume', id: 'v', projectId: 'p' }, { size_gib: 7, type: 'fast' }, 1),
     );
     const traffic = {
-      ...{ incomingBytes: 1, incomingPackets: 2, outgoingBytes: 3, outgoingPackets: 4 },
+      incomingBytes: 1,
+      incomingPackets: 2,
+      outgoingBytes: 3,
+      outgoingPackets: 4,
     };
     const disk = { readBytes: 5, readRequests: 6, writeBytes: 7, writeRequests: 8, errors: 0 };
     let cpuNs = 1_000_000_000;
     const server = (): MeasuredServer => ({
-      ...{
-        id: 's',
-        projectId: 'p',
-        userId: 'u',
-        name: 'web',
-        host: 'h',
-        imageId: null,
-        zone: null,
-      },
+      id: 's',
+      projectId: 'p',
+      userId: 'u',
+      name: 'web',
+      host: 'h',
+      imageId: null,
+      zone: null,
       metadata: { 'metering.server_group': 'web' },
       flavor: { id: '1', name: 'f', vcpus: 2, memoryMib: 64, diskGib: 1, ephemeralGib: 0 },
-      ...{ createdUs: 1, launchedUs: 2, isRunning: true, ports: [{ id: 'port', traffic }] },
+      createdUs: 1,
+      launchedUs: 2,
+      isRunning: true,
+      ports: [{ id: 'port', traffic }],
       load: { cpuNs, memoryResidentMib: 60, disks: [{ ...disk, device: 'vda' }] },
     });
     const entry = {
-      ...{ name: 'photos', createdUs: 1, modifiedUs: 1, policy: 'standard' },
-      ...{ objects: 3, bytes: 30 },
+      name: 'photos',
+      createdUs: 1,
+      modifiedUs: 1,
+      policy: 'standard',
+      objects: 3,
+      bytes: 30,
     };
     const photos = { requests: 2, incomingBytes: 30, outgoingBytes: 5 };
     const gone = { requests: 1, incomingBytes: 0, outgoingBytes: 1 };
@@ -63,7 +71,9 @@ it('the cloud measures servers, volumes and containers', async () => {
     const monitors = cloudMonitors({
       traffic: { take: () => new Map([['AUTH_p', new Map(Object.entries({ photos, gone }))]]) },
       outside: { take: () => new Map([['r', { id: 'r', by: 'router', ...crossed }]]) },
-      ...{ state, clock, seconds: 60 },
+      state,
+      clock,
+      seconds: 60,
       identity: { projectIds: async () => ['p', 'empty'] },
       compute: {
         measured: async function* () {
@@ -97,10 +107,12 @@ it('the cloud measures servers, volumes and containers', async () => {
     const [container, account] = await seenBy(named('object store'));
     expect([container?.id, account?.id]).toEqual(['p_photos', 'p']);
     expect(metersOf(container)).toMatchObject({
-      ...{ 'storage.containers.api.request': 2, 'storage.containers.objects.incoming.bytes': 30 },
+      'storage.containers.api.request': 2,
+      'storage.containers.objects.incoming.bytes': 30,
     });
     expect(metersOf(account)).toMatchObject({
-      ...{ 'storage.api.request': 3, 'storage.objects.outgoing.bytes': 6 },
+      'storage.api.request': 3,
+      'storage.objects.outgoing.bytes': 6,
     });
     const [router] = await seenBy(named('network'));
     expect([router?.id, metersOf(router)]).toEqual([
@@ -121,7 +133,9 @@ it('a file of its own is a monitor more', async () => {
   const [room] = await plugInMonitors(folder, 'p');
   expect(await seenBy(room)).toEqual([
     {
-      ...{ type: 'generic', id: 'cellar', projectId: 'p' },
+      type: 'generic',
+      id: 'cellar',
+      projectId: 'p',
       meters: [{ name: 'room.temperature', unit: '°C', value: 11.5 }],
     },
   ]);

@@ -31,7 +31,9 @@ const seldom = 5;
 export function cloudMonitors(parts: MonitorParts): Monitor[] {
   const slowly = { everySeconds: parts.seconds * seldom };
   const ofUsage = (kind: UsageKind, type: string, samples: (span: UsageSpan) => Sample) => ({
-    ...{ name: type, ...slowly, tellsAll: [type] },
+    name: type,
+    ...slowly,
+    tellsAll: [type],
     look: async function* () {
       for await (const span of present(parts, kind)) yield samples(span);
     },
@@ -48,18 +50,24 @@ export function cloudMonitors(parts: MonitorParts): Monitor[] {
     });
   if (outside !== undefined)
     ofOthers.push({
-      ...{ name: 'network', ...slowly, tellsAll: ['network'] },
+      name: 'network',
+      ...slowly,
+      tellsAll: ['network'],
       look: () => leading(parts, outside),
     });
   return [
     ...ofOthers,
     ofUsage('volume', 'volume', ({ facts, ...span }) => ({
-      ...{ type: 'volume', id: span.resourceId, projectId: span.projectId },
+      type: 'volume',
+      id: span.resourceId,
+      projectId: span.projectId,
       attributes: typeof facts.type === 'string' ? { volume_type: facts.type } : {},
       meters: [meter('volume.size', 'GB', facts.size_gib)],
     })),
     ofUsage('image', 'image', ({ facts, resourceId, projectId }) => ({
-      ...{ type: 'image', id: resourceId, projectId },
+      type: 'image',
+      id: resourceId,
+      projectId,
       meters: [meter('image.size', 'B', facts.size_bytes)],
     })),
     { name: 'object store', ...slowly, tellsAll: ['swift_account'], look: () => stored(parts) },
@@ -67,7 +75,9 @@ export function cloudMonitors(parts: MonitorParts): Monitor[] {
 }
 
 const meter = (name: string, unit: string, value: unknown): Meter => ({
-  ...{ name, unit, value: Number(value ?? 0) },
+  name,
+  unit,
+  value: Number(value ?? 0),
 });
 
 const pageSpans = 1_000;
@@ -113,11 +123,20 @@ function instance(server: MeasuredServer, cpuPercent: number | undefined): Sampl
   const { flavor, load, metadata } = server;
   const group = metadata['metering.server_group'];
   return {
-    ...{ type: 'instance', id: server.id, projectId: server.projectId, userId: server.userId },
+    type: 'instance',
+    id: server.id,
+    projectId: server.projectId,
+    userId: server.userId,
     attributes: {
-      ...{ availability_zone: server.zone, created_at: server.createdUs, deleted_at: null },
-      ...{ display_name: server.name, flavor_id: flavor.id, flavor_name: flavor.name },
-      ...{ host: server.host, image_ref: server.imageId, launched_at: server.launchedUs },
+      availability_zone: server.zone,
+      created_at: server.createdUs,
+      deleted_at: null,
+      display_name: server.name,
+      flavor_id: flavor.id,
+      flavor_name: flavor.name,
+      host: server.host,
+      image_ref: server.imageId,
+      launched_at: server.launchedUs,
       server_group: group ?? null,
     },
     meters: [
@@ -139,7 +158,10 @@ function instance(server: MeasuredServer, cpuPercent: number | undefined): Sampl
 function* partsOf({ id, projectId, userId, load, ports }: MeasuredServer): Iterable<Sample> {
   for (const disk of load?.disks ?? [])
     yield {
-      ...{ type: 'instance_disk', id: `${id}-${disk.device}`, projectId, userId },
+      type: 'instance_disk',
+      id: `${id}-${disk.device}`,
+      projectId,
+      userId,
       attributes: { instance_id: id, name: disk.device },
       meters: [
         meter('disk.device.read.bytes', 'B', disk.readBytes),
@@ -150,7 +172,10 @@ function* partsOf({ id, projectId, userId, load, ports }: MeasuredServer): Itera
     };
   for (const { id: port, traffic } of ports)
     yield {
-      ...{ type: 'instance_network_interface', id: port, projectId, userId },
+      type: 'instance_network_interface',
+      id: port,
+      projectId,
+      userId,
       attributes: { instance_id: id, name: `tap${port.slice(0, 11)}` },
       meters: [
         meter('network.incoming.bytes', 'B', traffic.incomingBytes),
@@ -210,7 +235,9 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
         total.bytes += entry.bytes;
         yield {
           // A slash would end the id in addresses.
-          ...{ type: 'swift_account', id: `${projectId}_${entry.name}`, projectId },
+          type: 'swift_account',
+          id: `${projectId}_${entry.name}`,
+          projectId,
           meters: [
             meter('storage.containers.objects', 'object', entry.objects),
             meter('storage.containers.objects.size', 'B', entry.bytes),
@@ -221,7 +248,9 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
     }
     if (total.containers > 0)
       yield {
-        ...{ type: 'swift_account', id: projectId, projectId },
+        type: 'swift_account',
+        id: projectId,
+        projectId,
         meters: [
           meter('storage.objects', 'object', total.objects),
           meter('storage.objects.size', 'B', total.bytes),

@@ -52,7 +52,9 @@ export class OutsideWatch {
     const grown = new Map<string, Crossed>();
     for (const one of seen) if (known.has(one.host)) add(grown, since(before.get(keyOf(one)), one));
     const uses = [...grown.values()].filter(isSome).map((one) => ({
-      ...{ kind: 'network-traffic' as const, id: one.id, projectId: one.projectId },
+      kind: 'network-traffic' as const,
+      id: one.id,
+      projectId: one.projectId,
       amounts: { incoming_bytes: one.incomingBytes, outgoing_bytes: one.outgoingBytes },
     }));
     try {
@@ -96,7 +98,9 @@ function add(sums: Map<string, Crossed>, more: Crossed): void {
   const { id, by, projectId, incomingBytes, outgoingBytes } = more;
   const sum = sums.get(id);
   sums.set(id, {
-    ...{ id, by, projectId },
+    id,
+    by,
+    projectId,
     incomingBytes: (sum?.incomingBytes ?? 0) + incomingBytes,
     outgoingBytes: (sum?.outgoingBytes ?? 0) + outgoingBytes,
   });

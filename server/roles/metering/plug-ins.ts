@@ -43,7 +43,9 @@ async function monitorOf(path: string, projectId: string | null): Promise<Monito
     );
   const { name, unit, everySeconds = usualSeconds } = given;
   return {
-    ...{ name, everySeconds, tellsAll: [] },
+    name,
+    everySeconds,
+    tellsAll: [],
     look: async function* (signal): AsyncIterable<Sample> {
       const readings: unknown = await Reflect.apply(read, given, [{ signal }]);
       if (!Value.Check(Readings, readings))

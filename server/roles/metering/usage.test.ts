@@ -16,7 +16,8 @@ it('the totals of the object store are spans of their project, until nothing is 
     const projects = ['p', 'empty'];
     const look = () =>
       writeStoredBytes({
-        ...{ state, clock: systemClock },
+        state,
+        clock: systemClock,
         identity: { projectIds: async () => projects },
         objects: { accounts: { usage: async (account) => totals.get(account) ?? nothing } },
       });
@@ -94,8 +95,12 @@ it('traffic is added to the day of its project, and of each floating address and
       networks: {
         outsideTraffic: async () =>
           seen.map(([id, incomingBytes]) => ({
-            ...{ host: 'h', by: 'router' as const, id, projectId: 'p' },
-            ...{ incomingBytes, outgoingBytes: 0 },
+            host: 'h',
+            by: 'router' as const,
+            id,
+            projectId: 'p',
+            incomingBytes,
+            outgoingBytes: 0,
           })),
       },
     });
@@ -116,7 +121,8 @@ it('traffic is added to the day of its project, and of each floating address and
     }
     const of = (incoming_bytes: number) => ({ incoming_bytes, outgoing_bytes: 0 });
     expect(await told()).toMatchObject({
-      ...{ 'network-traffic r': of(35), 'network-traffic new': of(7) },
+      'network-traffic r': of(35),
+      'network-traffic new': of(7),
     });
     expect(outside.take().get('r')?.incomingBytes).toBe(35);
     expect(outside.take().get('r')?.incomingBytes).toBe(0);

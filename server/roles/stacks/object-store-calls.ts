@@ -16,7 +16,9 @@ export function objectStoreCalls({ api }: Endpoints, door: Door): CallService {
     const [near, far] = duplexPair();
     far.once('close', () => near.push(null));
     const outgoing = request({
-      ...{ method, path: `${prefix}/v1${path}`, createConnection: () => near },
+      method,
+      path: `${prefix}/v1${path}`,
+      createConnection: () => near,
       headers: { ...recoded(headers, 'utf8', 'latin1'), host, 'x-auth-token': token },
     });
     try {

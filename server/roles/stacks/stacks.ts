@@ -38,7 +38,10 @@ export function openStacks(
   const { state, operations, identity, sealer, ask, objects, billing, readings } = parts;
   const log = context.log.child({ room: 'orchestration' });
   const orchestration = createOrchestration({
-    ...{ state, operations, sealer, delegations: identity },
+    state,
+    operations,
+    sealer,
+    delegations: identity,
     call: callsTo(endpoints, ask, objectStoreCalls(endpoints, parts.swiftDoor)),
     templates: templateStore({ objects, identity, endpoints }, context),
     hourlyPrice: billing.hourlyPrice,
@@ -70,7 +73,9 @@ const loadIn =
     );
     const countAt = new Map(counts?.map(({ atUs, value }) => [atUs, value]));
     return (sums ?? []).map(({ atUs, value }) => ({
-      ...{ atUs, sum: value, count: countAt.get(atUs) ?? 0 },
+      atUs,
+      sum: value,
+      count: countAt.get(atUs) ?? 0,
     }));
   };
 
@@ -80,10 +85,13 @@ function callsTo(endpoints: Endpoints, ask: AskNeighbour, objectStore: CallServi
     if (service === 'object_store') return await objectStore(call);
     const { host, pathname } = new URL(endpoints[service]);
     const reply = await ask({
-      ...{ method, path: `${pathname}${path}` },
+      method,
+      path: `${pathname}${path}`,
       headers: {
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-        ...{ host, 'x-auth-token': token, ...headers },
+        host,
+        'x-auth-token': token,
+        ...headers,
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });

@@ -49,12 +49,17 @@ export async function openBlockStorage(
   const nbd = new URL(parts.nbd);
   const imageAccount = accountOf(await serviceProject(identity));
   return await createBlockStorage({
-    ...{ state, operations, quotas },
+    state,
+    operations,
+    quotas,
     engine: { ...gateway.volumes, checkBackup: checkChain, deleteBackup },
     images: parts.images,
     keys: parts.keys,
     objects: volumeObjects({
-      ...{ objects: parts.objects, identity, endpoints: parts.endpoints, imageAccount },
+      objects: parts.objects,
+      identity,
+      endpoints: parts.endpoints,
+      imageAccount,
       imageContainer,
     }),
     backups: backupStores(parts.objects, parts.backupTargets),

@@ -84,7 +84,11 @@ async function request(
   const sent = method === 'PUT' ? (body ?? Buffer.alloc(0)) : undefined;
   const signed = aws4.sign(
     {
-      ...{ host, method, path, service: 's3', region: target.region ?? firstRegion },
+      host,
+      method,
+      path,
+      service: 's3',
+      region: target.region ?? firstRegion,
       // All headers are signed: one that is not sent would spoil it.
       ...(sent === undefined ? {} : { body: sent }),
       headers: sent === undefined ? {} : { 'Content-Length': String(sent.length) },

@@ -78,7 +78,9 @@ export function volumeKeys(
       for await (const id of copies.ids()) {
         if (hasFile(id)) continue;
         yield {
-          ...{ resource: 'key', id, kind: 'unknown' },
+          resource: 'key',
+          id,
+          kind: 'unknown',
           detail: `is in the store but secrets/${nameOf(id)} does not exist`,
           repair: () => ensure(id).then(() => 'the file was written again'),
           delete: () => copies.delete(id).then(() => 'destroyed'),

@@ -17,7 +17,10 @@ import { openDevice } from '../open-device.ts';
 
 const settings = {
   ...defaultsOf(storageNodeSettings),
-  ...{ logFileBytes: 65_536, logAheadBytes: 8192, ownFileBytesMin: 20_000, reserveBytes: 0 },
+  logFileBytes: 65_536,
+  logAheadBytes: 8192,
+  ownFileBytesMin: 20_000,
+  reserveBytes: 0,
 };
 const [small, large] = [seededRandom(1).bytes(10_000), seededRandom(2).bytes(50_000)];
 const keyOf = (at: number) => ({ id: String(at).padStart(32, '0'), hash: at });
@@ -30,8 +33,15 @@ let device: DeviceStore;
 
 const open = (more: { replaced: boolean; hasPeers: boolean }) =>
   openDevice({
-    ...{ folder, settings, clock, disk: systemDisk, random: seededRandom(7) },
-    ...{ log: silentLogger, metrics: createMetrics(), deviceId: 'd'.repeat(32), ...more },
+    folder,
+    settings,
+    clock,
+    disk: systemDisk,
+    random: seededRandom(7),
+    log: silentLogger,
+    metrics: createMetrics(),
+    deviceId: 'd'.repeat(32),
+    ...more,
   });
 
 beforeEach(async () => {

@@ -344,8 +344,14 @@ export class Rows {
     const fields: RecordFields = {
       type: recordTypes.accept,
       flags: (row.deleted ? flagDeleted : 0) | lostFlags,
-      ...{ hash: key.hash, table: key.table, partition: key.partition, sort: key.sort },
-      ...{ version: row.version, bytes: row.bytes, meta: written, body: [body] },
+      hash: key.hash,
+      table: key.table,
+      partition: key.partition,
+      sort: key.sort,
+      version: row.version,
+      bytes: row.bytes,
+      meta: written,
+      body: [body],
       bodyLength: body.length,
     };
     return this.appendChange(at, fields, ({ headBytes, metaCrc, bodyCrc }) => {

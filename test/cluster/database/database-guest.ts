@@ -105,8 +105,13 @@ function deviceOf(uri: string): object {
   const { pathname, searchParams } = new URL(uri);
   const path = searchParams.get('socket') ?? '';
   const device = blockDevice({
-    ...{ id: 'database', serial: 'database', device: 'vdb', bootIndex: undefined },
-    ...{ socketPath: path, exportName: pathname.slice(1), readOnly: false },
+    id: 'database',
+    serial: 'database',
+    device: 'vdb',
+    bootIndex: undefined,
+    socketPath: path,
+    exportName: pathname.slice(1),
+    readOnly: false,
   });
   return { ...device, 'node-name': 'database', server: { type: 'unix', path } };
 }

@@ -31,7 +31,9 @@ export function runPostgres(folder: string, program: string, ...args: string[]):
   const said = join(folder, `${program}.said`);
   const out = fs.openSync(said, 'w');
   const { status } = spawnSync(programPath(program), args, {
-    ...{ cwd: folder, stdio: ['ignore', out, out], ...postgresUser() },
+    cwd: folder,
+    stdio: ['ignore', out, out],
+    ...postgresUser(),
   });
   fs.closeSync(out);
   return { status, output: fs.readFileSync(said, 'utf8') };

@@ -15,7 +15,10 @@ export const toMetering = (request: MeteringRequest): Sent => ({
 });
 
 const json = (path: string, body: unknown): Sent => ({
-  ...{ method: 'POST', path, type: 'application/json', body: JSON.stringify(body) },
+  method: 'POST',
+  path,
+  type: 'application/json',
+  body: JSON.stringify(body),
 });
 
 export async function openMember(cloud: TestCloud) {
@@ -29,7 +32,8 @@ export async function openMember(cloud: TestCloud) {
   let own = '';
   const send = async ({ method, path, type, body, token = own }: Sent) => {
     const response = await fetch(origin + path, {
-      ...{ method, body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null) },
+      method,
+      body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null),
       headers: { ...(token && { 'X-Auth-Token': token }), ...(type && { 'Content-Type': type }) },
     });
     return {
@@ -57,7 +61,9 @@ export async function openMember(cloud: TestCloud) {
     /** A long path, with a credential whose access rules have many wildcards. */
     pastAccessRules: async (): Promise<Sent> => {
       const access_rules = Array.from({ length: 100 }, (_, at) => ({
-        ...{ service: 'compute', method: 'GET', path: `/${'**a'.repeat(70)}z${at}` },
+        service: 'compute',
+        method: 'GET',
+        path: `/${'**a'.repeat(70)}z${at}`,
       }));
       const path = `/v3/users/${token.user.id}/application_credentials`;
       const made = await send(

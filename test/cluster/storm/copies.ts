@@ -45,9 +45,15 @@ async function readCopies(machines: StormMachines): Promise<Copies> {
   const found: Found = new Map();
   for (const { host, port, devices } of map.nodes) {
     const client = connectNode({
-      ...{ address: { host, port }, tls: identityOf(machines), ringEpoch: map.epoch },
-      ...{ cluster: map.clusterId, client: 'front', settings: defaultsOf(wireSettings) },
-      ...{ clock: systemClock, random: systemRandom, log: silentLogger },
+      address: { host, port },
+      tls: identityOf(machines),
+      ringEpoch: map.epoch,
+      cluster: map.clusterId,
+      client: 'front',
+      settings: defaultsOf(wireSettings),
+      clock: systemClock,
+      random: systemRandom,
+      log: silentLogger,
     });
     for (const id of devices) {
       await readRows(client.device(id), id, found);
@@ -61,7 +67,8 @@ async function readCopies(machines: StormMachines): Promise<Copies> {
 function identityOf({ folder }: StormMachines) {
   const read = (name: string) => fs.readFileSync(join(folder, 'secrets', name), 'utf8');
   return {
-    ...{ authority: read('authority.pem'), certificate: read('front.pem') },
+    authority: read('authority.pem'),
+    certificate: read('front.pem'),
     key: read('front.key'),
   };
 }
@@ -89,7 +96,10 @@ function note(found: Found, record: string, hash: number, copy: readonly [number
 async function readRows(device: DeviceService, id: number, found: Found): Promise<void> {
   for (let after: SurveyedPartition | undefined, more = true; more; ) {
     const { partitions } = await device.survey({
-      ...{ what: 'partitions', from: 0, until: 2 ** 32, limit: surveyEntriesMax },
+      what: 'partitions',
+      from: 0,
+      until: 2 ** 32,
+      limit: surveyEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
     for (const partition of partitions) await readPartition(device, id, partition, found);
@@ -107,7 +117,9 @@ async function readPartition(
   const of = { table, partition, hash };
   for (let after: string | undefined, more = true; more; ) {
     const { versions } = await device.survey({
-      ...{ what: 'versions', of, limit: surveyEntriesMax },
+      what: 'versions',
+      of,
+      limit: surveyEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
     for (const { sort } of versions) {

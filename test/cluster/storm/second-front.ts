@@ -22,7 +22,11 @@ export async function makeSecondFront(folder: string): Promise<Machine> {
   const read = (file: string) => fs.readFileSync(join(secrets, file), 'utf8');
   const authority = { certificate: read('authority.pem'), key: read('authority.key') };
   const issued = await issueCertificate({
-    ...{ authority, name, hosts: [machine.address], clock: systemClock, random: systemRandom },
+    authority,
+    name,
+    hosts: [machine.address],
+    clock: systemClock,
+    random: systemRandom,
   });
   writePrivate(join(secrets, `${name}.pem`), issued.certificate);
   writePrivate(join(secrets, `${name}.key`), issued.key);
@@ -43,7 +47,10 @@ export interface NewMachine {
 export function addMachine(folder: string, { name, place, roles, config }: NewMachine): Machine {
   const cluster = readCluster(folder);
   const machine = {
-    ...{ name, roles, address: addressAt(cluster, place), namespace: namespaceOf(cluster, name) },
+    name,
+    roles,
+    address: addressAt(cluster, place),
+    namespace: namespaceOf(cluster, name),
     config: config ?? join(folder, `${name}.yaml`),
   };
   makeNamespace(cluster, name, place);

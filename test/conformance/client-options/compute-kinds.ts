@@ -5,8 +5,15 @@ export const flavors: readonly Step[] = [
   has(
     'flavor create f1 --id 77 --ram 512 --disk 3 --ephemeral 2 --swap 64 --vcpus 2 --rxtx-factor 1.5 --public --property a=b --description d',
     {
-      ...{ id: '77', ram: 512, disk: 3, 'OS-FLV-EXT-DATA:ephemeral': 2, swap: 64, vcpus: 2 },
-      ...{ rxtx_factor: 1.5, 'os-flavor-access:is_public': true, description: 'd' },
+      id: '77',
+      ram: 512,
+      disk: 3,
+      'OS-FLV-EXT-DATA:ephemeral': 2,
+      swap: 64,
+      vcpus: 2,
+      rxtx_factor: 1.5,
+      'os-flavor-access:is_public': true,
+      description: 'd',
       properties: { a: 'b' },
     },
   ),
@@ -49,7 +56,8 @@ export const keys: readonly Step[] = [
 
 export const groups: readonly Step[] = [
   has('server group create apart --policy anti-affinity --rule max_server_per_host=2', {
-    ...{ policy: 'anti-affinity', rules: { max_server_per_host: 2 } },
+    policy: 'anti-affinity',
+    rules: { max_server_per_host: 2 },
   }),
   has('server group create close --policy soft-affinity', { policy: 'soft-affinity' }),
   lists('server group list --all-projects --long', 'apart', 'close'),

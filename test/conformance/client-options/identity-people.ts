@@ -3,7 +3,9 @@ import { done, gone, has, lists, type Step, says } from './steps.ts';
 
 export const people: readonly Step[] = [
   has('domain create d1 --description d --enable --immutable', {
-    ...{ description: 'd', enabled: true, options: { immutable: true } },
+    description: 'd',
+    enabled: true,
+    options: { immutable: true },
   }),
   says('domain set d1 --description e', /immutable/i),
   ...done('domain set d1 --no-immutable', 'domain set d1 --name d2 --description e --disable'),
@@ -21,7 +23,9 @@ export const people: readonly Step[] = [
     'p1',
   ),
   has('project create p2 --parent p1 --domain d2 --disable --immutable', {
-    ...{ parent_id: '$p1', enabled: false, options: { immutable: true } },
+    parent_id: '$p1',
+    enabled: false,
+    options: { immutable: true },
   }),
   has('project create p1 --domain d2 --or-show', { id: '$p1' }),
   ...done('project set p2 --domain d2 --no-immutable'),
@@ -47,10 +51,15 @@ export const people: readonly Step[] = [
   has(
     'user create u1 --domain d2 --project p1 --project-domain d2 --password secret-1 --email u@x --description d --ignore-lockout-failure-attempts --ignore-password-expiry --ignore-change-password-upon-first-use --enable-lock-password --enable-multi-factor-auth --multi-factor-auth-rule password,totp --multi-factor-auth-rule password --enable',
     {
-      ...{ default_project_id: '$p1', email: 'u@x', description: 'd', enabled: true },
+      default_project_id: '$p1',
+      email: 'u@x',
+      description: 'd',
+      enabled: true,
       options: {
-        ...{ ignore_lockout_failure_attempts: true, ignore_password_expiry: true },
-        ...{ ignore_change_password_upon_first_use: true, lock_password: true },
+        ignore_lockout_failure_attempts: true,
+        ignore_password_expiry: true,
+        ignore_change_password_upon_first_use: true,
+        lock_password: true,
         multi_factor_auth_enabled: true,
         multi_factor_auth_rules: [['password', 'totp'], ['password']],
       },
@@ -62,8 +71,10 @@ export const people: readonly Step[] = [
     {
       enabled: false,
       options: {
-        ...{ ignore_lockout_failure_attempts: false, ignore_password_expiry: false },
-        ...{ ignore_change_password_upon_first_use: false, lock_password: false },
+        ignore_lockout_failure_attempts: false,
+        ignore_password_expiry: false,
+        ignore_change_password_upon_first_use: false,
+        lock_password: false,
         multi_factor_auth_enabled: false,
       },
     },
@@ -74,7 +85,10 @@ export const people: readonly Step[] = [
     'user set u3 --domain d2 --ignore-lockout-failure-attempts --ignore-password-expiry --ignore-change-password-upon-first-use --enable-lock-password --enable-multi-factor-auth --multi-factor-auth-rule password',
   ),
   has('user show u3 --domain d2', {
-    ...{ email: 'v@x', description: 'e', enabled: true, default_project_id: '$p1' },
+    email: 'v@x',
+    description: 'e',
+    enabled: true,
+    default_project_id: '$p1',
     options: { lock_password: true, multi_factor_auth_rules: [['password']] },
   }),
   ...done(

@@ -25,7 +25,10 @@ export const services: readonly Step[] = [
     'endpoint set $endpoint --enable',
   ),
   has('endpoint show $endpoint', {
-    ...{ region: 'r2', interface: 'internal', url: 'http://127.0.0.1:1/c', enabled: true },
+    region: 'r2',
+    interface: 'internal',
+    url: 'http://127.0.0.1:1/c',
+    enabled: true,
     service_type: 'coffee',
   }),
   ...done('endpoint add project $endpoint friends --project-domain Default'),
@@ -151,7 +154,8 @@ export const federation: readonly Step[] = [
     { id: 'idp', description: 'd', enabled: true, remote_ids: ['a', 'b'] },
   ),
   has('identity provider create idq --remote-id-file $files/text --disable', {
-    ...{ remote_ids: ['hello'], enabled: false },
+    remote_ids: ['hello'],
+    enabled: false,
   }),
   // The library below this client does not let it.
   says('identity provider list --id idp', /unexpected keyword argument/),

@@ -16,7 +16,9 @@ const made: readonly Step[] = [
     'uno',
   ),
   has('server show uno', {
-    ...{ properties: { a: 'b' }, description: 'd', 'OS-EXT-SRV-ATTR:hostname': 'host1' },
+    properties: { a: 'b' },
+    description: 'd',
+    'OS-EXT-SRV-ATTR:hostname': 'host1',
     'OS-EXT-AZ:availability_zone': 'nova',
   }),
   ...older([

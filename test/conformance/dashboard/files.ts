@@ -16,7 +16,9 @@ export async function keepFiles(person: Person): Promise<void> {
   await page.keyboard.press('Enter');
   await person.link('Fotos & mehr').click();
   const files = names.map((name, at) => ({
-    ...{ name, mimeType: 'text/html', buffer: Buffer.alloc(100_000 + at, name) },
+    name,
+    mimeType: 'text/html',
+    buffer: Buffer.alloc(100_000 + at, name),
   }));
   await page.getByLabel('Drop files here').setInputFiles(files);
   for (const { name, buffer } of files) {
@@ -40,7 +42,9 @@ async function readOlder(person: Person, first: string): Promise<void> {
     page.getByLabel('Keep former versions').check(),
   ]);
   await page.getByLabel('Drop files here').setInputFiles({
-    ...{ name: '<b>.html', mimeType: 'text/html', buffer: Buffer.from('<b>second</b>') },
+    name: '<b>.html',
+    mimeType: 'text/html',
+    buffer: Buffer.from('<b>second</b>'),
   });
   await page.getByRole('row', { name: /html/ }).getByText('13 B').waitFor();
   await person.link('<b>.html').click();

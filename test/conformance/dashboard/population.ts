@@ -44,7 +44,10 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   const subnet = { network_id: network.id, cidr: '10.9.0.0/24', ip_version: 4 };
   await post('/network/v2.0/subnets', { subnet });
   const flavors = ['small', 'huge'].map((name, at) => ({
-    ...{ name, vcpus: 1, disk: 0, ram: at === 0 ? 64 : 64 * 1024 ** 2 },
+    name,
+    vcpus: 1,
+    disk: 0,
+    ram: at === 0 ? 64 : 64 * 1024 ** 2,
   }));
   // The second one is too large for every host, so it fails.
   await client.call('PUT', `/compute/v2.1/os-quota-sets/${project}`, { quota_set: { ram: -1 } });
@@ -52,7 +55,9 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   for (const flavor of flavors) {
     const { flavor: size } = await post<{ flavor: One }>('/compute/v2.1/flavors', { flavor });
     const server = {
-      ...{ name: flavor.name, imageRef: images[0].id, flavorRef: size.id },
+      name: flavor.name,
+      imageRef: images[0].id,
+      flavorRef: size.id,
       networks: [{ uuid: network.id }],
     };
     made.push((await post<{ server: One }>('/compute/v2.1/servers', { server })).server.id);
@@ -70,18 +75,22 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   const { url, token } = await cloud.session();
   for (const path of ['holiday', 'holiday/beach.txt', 'holiday/day 2/hills.txt'])
     await fetch(`${url}/${path}`, {
-      ...{ method: 'PUT', headers: { 'X-Auth-Token': token } },
+      method: 'PUT',
+      headers: { 'X-Auth-Token': token },
       ...(path === 'holiday' ? {} : { body: 'sunny' }),
     });
   const { stack } = await post<{ stack: One }>(`/orchestration/v1/${project}/stacks`, {
-    ...{ stack_name: 'words', template },
+    stack_name: 'words',
+    template,
   });
   await post(`/identity/v3/users/${me.user.id}/application_credentials`, {
     application_credential: { name: 'backup' },
   });
   const { secret_ref: secret } = await post<{ secret_ref: string }>('/key-manager/v1/secrets', {
-    ...{ name: 'database', secret_type: 'passphrase' },
-    ...{ payload: 'correct horse', payload_content_type: 'text/plain' },
+    name: 'database',
+    secret_type: 'passphrase',
+    payload: 'correct horse',
+    payload_content_type: 'text/plain',
   });
   return [
     ...made.map((id) => `servers/${id}`),

@@ -91,7 +91,8 @@ async function picturesOf(page: Page, one: View, paths: readonly string[]): Prom
     const length = await page.evaluate<number>('document.documentElement.scrollHeight');
     const height = Math.min(Math.max(length, 800), heightMax);
     const png = await page.screenshot({
-      ...{ fullPage: true, animations: 'disabled' },
+      fullPage: true,
+      animations: 'disabled',
       clip: { x: 0, y: 0, width: one.width, height },
     });
     const width = await page.evaluate<number>('document.documentElement.scrollWidth');

@@ -80,8 +80,11 @@ const actions = {
     {
       body: {
         port_forwarding: {
-          ...{ protocol: 'tcp', external_port: 22, internal_port: 22 },
-          ...{ internal_port_id: ids.ports, internal_ip_address: '10.1.0.5' },
+          protocol: 'tcp',
+          external_port: 22,
+          internal_port: 22,
+          internal_port_id: ids.ports,
+          internal_ip_address: '10.1.0.5',
         },
       },
     },
@@ -92,8 +95,11 @@ const actions = {
       version: '2.35',
       body: {
         security_group_rule: {
-          ...{ parent_group_id: ids['security-groups'], ip_protocol: 'tcp' },
-          ...{ from_port: 22, to_port: 22, cidr: '0.0.0.0/0' },
+          parent_group_id: ids['security-groups'],
+          ip_protocol: 'tcp',
+          from_port: 22,
+          to_port: 22,
+          cidr: '0.0.0.0/0',
         },
       },
     },

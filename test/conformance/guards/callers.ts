@@ -61,10 +61,8 @@ async function credential(world: World, { userId, token: own }: Team, fields: ob
   const { json } = await world.make({ method: 'POST', path, token: own, body });
   const made = json.application_credential as { readonly id: string; readonly secret: string };
   const token = await world.proven({
-    ...{
-      methods: ['application_credential'],
-      application_credential: { id: made.id, secret: made.secret },
-    },
+    methods: ['application_credential'],
+    application_credential: { id: made.id, secret: made.secret },
   });
   return { token, id: made.id };
 }

@@ -25,7 +25,11 @@ const origin = 's3.test';
 export function signed(call: Call, key: S3Key | undefined): Call {
   const { method, path, headers, body } = call;
   const request = {
-    ...{ host: origin, service: 's3', region: 'us-east-1', method, path: `/s3${path}` },
+    host: origin,
+    service: 's3',
+    region: 'us-east-1',
+    method,
+    path: `/s3${path}`,
     headers: {
       host: origin,
       ...(body === undefined ? {} : { 'content-type': 'text/plain' }),
@@ -70,13 +74,17 @@ export async function boxOf(client: Client, world: World, team: Team): Promise<B
   await form({ Action: 'CreateUser', UserName: 'powerless' });
   const made = await form({ Action: 'CreateAccessKey', UserName: 'powerless' });
   return {
-    ...{ bucket, key, uploadId: text(upload, 'UploadId') },
+    bucket,
+    key,
+    uploadId: text(upload, 'UploadId'),
     powerless: { access: text(made, 'AccessKeyId'), secret: text(made, 'SecretAccessKey') },
   };
 }
 
 const formCall = (fields: Readonly<Record<string, string>>): Call => ({
-  ...{ method: 'POST', path: '/', body: new URLSearchParams(fields).toString() },
+  method: 'POST',
+  path: '/',
+  body: new URLSearchParams(fields).toString(),
   headers: { 'content-type': 'application/x-www-form-urlencoded' },
 });
 
@@ -117,7 +125,8 @@ export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readon
       .map((name) => (name.includes('=') ? name : `${name}=`));
     const body = documents[operation];
     return {
-      ...{ method, path: asked.length === 0 ? path : `${path}?${asked.join('&')}` },
+      method,
+      path: asked.length === 0 ? path : `${path}?${asked.join('&')}`,
       headers: {
         ...(header === undefined ? {} : source),
         ...(operation === 'GetObjectAttributes' ? { 'x-amz-object-attributes': 'ETag' } : {}),
@@ -146,9 +155,17 @@ export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readon
 
 /** Every parameter that any action takes: each takes its own. */
 const parameters = {
-  ...{ UserName: 'powerless', GroupName: 'group', RoleName: 'role', PolicyName: 'policy' },
-  ...{ RoleSessionName: 'session', Status: 'Inactive', NewUserName: 'new', VersionId: 'v1' },
-  ...{ 'TagKeys.member.1': 'tag', 'Tags.member.1.Key': 'tag', 'Tags.member.1.Value': 'tag' },
+  UserName: 'powerless',
+  GroupName: 'group',
+  RoleName: 'role',
+  PolicyName: 'policy',
+  RoleSessionName: 'session',
+  Status: 'Inactive',
+  NewUserName: 'new',
+  VersionId: 'v1',
+  'TagKeys.member.1': 'tag',
+  'Tags.member.1.Key': 'tag',
+  'Tags.member.1.Value': 'tag',
   PolicyDocument:
     '{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}',
   AssumeRolePolicyDocument:
@@ -171,7 +188,10 @@ export function iamProbes(team: Team, box: Box, signers: readonly Signer[]): rea
     signers
       .filter(({ caller }) => caller.name !== 'other member' || /Policy$|^AssumeRole/.test(Action))
       .map(({ caller, key }) => ({
-        ...{ place: `IAM ${Action}`, caller, only401: false, isOpen: false },
+        place: `IAM ${Action}`,
+        caller,
+        only401: false,
+        isOpen: false,
         call: signed(formCall({ Action, ...parametersOf(Action), ...arns }), key),
       })),
   );
@@ -195,7 +215,9 @@ export function swiftProbes(
     [...methods, ...(level === 'object' ? ['COPY'] : [])].flatMap((method) =>
       (method === 'POST' || method === 'PUT' ? swiftQueries : ['']).flatMap((query) =>
         callers.map((caller) => ({
-          ...{ place: `Swift ${method} ${level} ${query}`.trim(), caller, only401: true },
+          place: `Swift ${method} ${level} ${query}`.trim(),
+          caller,
+          only401: true,
           ...reading(caller, method),
           call: {
             method,

@@ -83,7 +83,11 @@ function placeOf(service: string, prefix: string, route: AnyRoute): Place {
     return bodies.map((body) => ({ body }));
   };
   return {
-    ...{ name, service, method, path, policy },
+    name,
+    service,
+    method,
+    path,
+    policy,
     asked: (ids, references, own) =>
       asked(ids, references, own).map((one) => ({ ...more, ...one })),
   };
@@ -92,7 +96,8 @@ function placeOf(service: string, prefix: string, route: AnyRoute): Place {
 export function callOf({ method, path, service }: Place, ids: Ids, asked: Asked): Call {
   const { body, version, type } = asked;
   return {
-    ...{ method, path: filled(path, ids).path },
+    method,
+    path: filled(path, ids).path,
     headers: {
       'openstack-api-version': `${service} ${version ?? 'latest'}`,
       ...(type === undefined ? {} : { 'content-type': type }),

@@ -52,7 +52,9 @@ async function readBy({ world, team, reader: token, places }: Search): Promise<T
   const path = `/orchestration/v1/${team.projectId}/stacks?show_nested=true`;
   const stacks = (await world.make({ method: 'GET', path, token })).json.stacks as Json[];
   const ofStacks = stacks.map(({ stack_name: name, id }) => ({
-    ...{ ...team.ids, ':stack_name': String(name), ':stack_id': String(id) },
+    ...team.ids,
+    ':stack_name': String(name),
+    ':stack_id': String(id),
   }));
   const texts: Text[] = [];
   for (const place of places.filter(({ method }) => method === 'GET'))
@@ -93,7 +95,9 @@ async function openPage(dashboard: string, username: string): Promise<WebSocket>
   const { origin } = new URL(dashboard);
   const client = openClient(origin);
   const { headers } = await client.call({
-    ...{ method: 'POST', path: '/session', headers: { 'x-pileus-dashboard': 'active' } },
+    method: 'POST',
+    path: '/session',
+    headers: { 'x-pileus-dashboard': 'active' },
     body: { username, password: username },
   });
   await client.close();

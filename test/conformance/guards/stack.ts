@@ -15,7 +15,8 @@ function templateOf(word: string): Json {
     resources: {
       pool: heat('AutoScalingGroup', { min_size: 0, max_size: 1, resource: heat('None') }),
       grow: heat('ScalingPolicy', {
-        ...{ adjustment_type: 'exact_capacity', scaling_adjustment: 0 },
+        adjustment_type: 'exact_capacity',
+        scaling_adjustment: 0,
         auto_scaling_group_id: { get_resource: 'pool' },
       }),
       script: heat('CloudConfig', { cloud_config: { secrets } }),
@@ -59,12 +60,20 @@ export async function stackOf(
   const [event] = (await ask('GET', `${own}/resources/${word}-copy/events`)).events as Json[];
   const config = String(script.physical_resource_id);
   const { software_deployment: deployment } = await ask('POST', '/software_deployments', {
-    ...{ config_id: config, server_id: ids.servers, input_values: { password: plantedSecret } },
+    config_id: config,
+    server_id: ids.servers,
+    input_values: { password: plantedSecret },
   });
   return {
-    ...{ ':stack_name': name, ':stack_id': id, ':snapshot_id': String(snapshot.id) },
-    ...{ ':resource_name': `${word}-copy`, ':output_key': `${word}-output` },
-    ...{ ':event_id': String(event?.id), ':deployment_id': String((deployment as Json).id) },
-    ...{ ':config_id': config, configs: config, signal: /signal\.[\w.-]+/.exec(url)?.[0] ?? '' },
+    ':stack_name': name,
+    ':stack_id': id,
+    ':snapshot_id': String(snapshot.id),
+    ':resource_name': `${word}-copy`,
+    ':output_key': `${word}-output`,
+    ':event_id': String(event?.id),
+    ':deployment_id': String((deployment as Json).id),
+    ':config_id': config,
+    configs: config,
+    signal: /signal\.[\w.-]+/.exec(url)?.[0] ?? '',
   };
 }

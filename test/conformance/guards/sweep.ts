@@ -93,13 +93,17 @@ function indirect(
   const caller = callers.find(({ name }) => name === 'other member');
   if (caller === undefined || place.method === 'DELETE') return [];
   const probe = (call: Call, open: boolean) => ({
-    ...{ place: `${place.name} with references`, caller, only401: true, isOpen: open },
+    place: `${place.name} with references`,
+    caller,
+    only401: true,
+    isOpen: open,
     call: as(caller, call),
   });
   if (place.method === 'GET') {
     // Neutron refuses filters that it does not know, and then has shown nothing.
     const asked = new URLSearchParams({
-      ...{ project_id: team.projectId, tenant_id: team.projectId },
+      project_id: team.projectId,
+      tenant_id: team.projectId,
       ...(place.service === 'network'
         ? {}
         : { owner: team.projectId, user_id: team.userId, all_tenants: '1', all_projects: '1' }),
@@ -107,7 +111,8 @@ function indirect(
     const call = callOf(place, other.ids, {});
     const headers = {
       ...call.headers,
-      ...{ 'x-project-id': team.projectId, 'x-tenant-id': team.projectId },
+      'x-project-id': team.projectId,
+      'x-tenant-id': team.projectId,
     };
     // These refuse a request with any argument that they do not know, so each is sent alone.
     const queries = ['rating', 'alarming'].includes(place.service)

@@ -46,12 +46,19 @@ const volumeNamed = ({ name }: Making): Json => ({ name, size: 1 });
 export const things: readonly Thing[] = [
   thing(`${network}/networks`, 'network'),
   thing(`${network}/subnets`, 'subnet', ({ name, ids }) => ({
-    ...{ name, network_id: ids.networks, ip_version: 4, cidr: '10.1.0.0/24' },
+    name,
+    network_id: ids.networks,
+    ip_version: 4,
+    cidr: '10.1.0.0/24',
   })),
   thing(`${network}/security-groups`, 'security_group'),
   thing(`${network}/security-group-rules`, 'security_group_rule', ({ ids, name }) => ({
-    ...{ security_group_id: ids['security-groups'], direction: 'ingress', protocol: 'tcp' },
-    ...{ port_range_min: 22, port_range_max: 22, description: name },
+    security_group_id: ids['security-groups'],
+    direction: 'ingress',
+    protocol: 'tcp',
+    port_range_min: 22,
+    port_range_max: 22,
+    description: name,
   })),
   thing(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks }), {
     key: 'trunk-port',
@@ -60,17 +67,23 @@ export const things: readonly Thing[] = [
   thing(`${network}/ports`, 'port', ({ name, ids }) => ({ name, network_id: ids.networks })),
   thing(`${network}/routers`, 'router'),
   thing(`${network}/subnetpools`, 'subnetpool', ({ name }) => ({
-    ...{ name, prefixes: ['10.64.0.0/16'], default_prefixlen: 24 },
+    name,
+    prefixes: ['10.64.0.0/16'],
+    default_prefixlen: 24,
   })),
   thing(`${network}/address-scopes`, 'address_scope', ({ name }) => ({ name, ip_version: 4 })),
   thing(`${network}/address-groups`, 'address_group', ({ name }) => ({
-    ...{ name, addresses: ['192.0.2.0/24'] },
+    name,
+    addresses: ['192.0.2.0/24'],
   })),
   thing(`${network}/floatingips`, 'floatingip', ({ name, ids }) => ({
-    ...{ description: name, floating_network_id: ids.external },
+    description: name,
+    floating_network_id: ids.external,
   })),
   thing(`${network}/rbac-policies`, 'rbac_policy', ({ ids }) => ({
-    ...{ object_type: 'network', object_id: ids.networks, action: 'access_as_shared' },
+    object_type: 'network',
+    object_id: ids.networks,
+    action: 'access_as_shared',
     target_tenant: ids.nobody,
   })),
   thing(`${volume}/volumes`, 'volume', volumeNamed, {
@@ -91,7 +104,9 @@ export const things: readonly Thing[] = [
     settle: (ids) => `/volume/v3/${ids.projects}/backups/${ids.backups}`,
   }),
   thing('/image/v2/images', '', ({ name }) => ({
-    ...{ name, container_format: 'bare', disk_format: 'raw' },
+    name,
+    container_format: 'bare',
+    disk_format: 'raw',
   })),
   thing(`${compute}/os-keypairs`, 'keypair', ({ name }) => ({ name, public_key: publicKey })),
   thing(`${compute}/os-server-groups`, 'server_group', ({ name }) => ({
@@ -102,22 +117,23 @@ export const things: readonly Thing[] = [
     `${compute}/servers`,
     'server',
     ({ name, ids }) => ({
-      ...{
-        name,
-        imageRef: ids.bootable,
-        flavorRef: '1',
-        networks: 'none',
-        metadata: { word: name },
-      },
+      name,
+      imageRef: ids.bootable,
+      flavorRef: '1',
+      networks: 'none',
+      metadata: { word: name },
     }),
     { settle: (ids) => `/compute/v2.1/servers/${ids.servers}` },
   ),
   thing(`${secret}/secrets`, '', ({ name }) => ({
-    ...{ name, payload: `${name} ${plantedSecret}`, payload_content_type: 'text/plain' },
+    name,
+    payload: `${name} ${plantedSecret}`,
+    payload_content_type: 'text/plain',
   })),
   thing(`${secret}/containers`, '', ({ name }) => ({ name, type: 'generic', secret_refs: [] })),
   thing(`${secret}/orders`, '', ({ name }) => ({
-    ...{ type: 'key', meta: { name, algorithm: 'aes', bit_length: 256, mode: 'cbc' } },
+    type: 'key',
+    meta: { name, algorithm: 'aes', bit_length: 256, mode: 'cbc' },
   })),
   thing('/metric/v1/metric', '', ({ name }) => ({ name, archive_policy_name: 'low' })),
   thing(
@@ -127,16 +143,25 @@ export const things: readonly Thing[] = [
     { key: 'resources' },
   ),
   thing('/alarming/v2/alarms', '', ({ name }) => ({
-    ...{ name, type: 'event', event_rule: {}, enabled: false },
+    name,
+    type: 'event',
+    event_rule: {},
+    enabled: false,
     alarm_actions: [`https://hooks.invalid/${plantedSecret}`],
   })),
   thing('/v3/credentials', 'credential', ({ name, userId, projectId }) => ({
-    ...{ type: 'cert', blob: `${name} ${plantedSecret}`, user_id: userId, project_id: projectId },
+    type: 'cert',
+    blob: `${name} ${plantedSecret}`,
+    user_id: userId,
+    project_id: projectId,
   })),
   thing('/v3/users/:users/credentials/OS-EC2', '', ({ projectId }) => ({ tenant_id: projectId })),
   thing('/v3/users/:users/application_credentials', 'application_credential'),
   thing('/v3/OS-TRUST/trusts', 'trust', ({ ids, userId, projectId }) => ({
-    ...{ trustor_user_id: userId, trustee_user_id: ids.trustee, project_id: projectId },
-    ...{ impersonation: false, roles: [{ name: 'member' }] },
+    trustor_user_id: userId,
+    trustee_user_id: ids.trustee,
+    project_id: projectId,
+    impersonation: false,
+    roles: [{ name: 'member' }],
   })),
 ];

@@ -99,7 +99,8 @@ export class World {
     const { username, password, project } = this.admin;
     this.root = await this.logIn(username, password, projectScope(project));
     const external = await this.make({
-      ...{ method: 'GET', path: '/network/v2.0/networks?router:external=true' },
+      method: 'GET',
+      path: '/network/v2.0/networks?router:external=true',
     });
     const [network] = external.json.networks as Json[];
     const [trustee] = (await this.make({ method: 'GET', path: `/v3/users?name=${username}` })).json
@@ -163,7 +164,9 @@ export class World {
     const auth = { identity, ...(scope === undefined ? {} : { scope }) };
     const path = '/v3/auth/tokens';
     const { status, text, headers } = await this.client.call({
-      ...{ method: 'POST', path, body: { auth } },
+      method: 'POST',
+      path,
+      body: { auth },
     });
     if (status !== 201) throw new Error(`log-in: ${status} ${text}`);
     return String(headers['x-subject-token']);
@@ -184,14 +187,15 @@ export class World {
     await this.grant(`projects/${projectId}`, userId, 'member');
     const token = await this.logIn(name, name, projectScope(name));
     const ids: Record<string, string> = {
-      ...{ projects: projectId, users: userId, 'quota-sets': projectId, quotas: projectId },
-      ...{
-        domains: 'default',
-        v3: projectId,
-        stores: 'pileus',
-        resource: 'generic',
-        ...this.shared,
-      },
+      projects: projectId,
+      users: userId,
+      'quota-sets': projectId,
+      quotas: projectId,
+      domains: 'default',
+      v3: projectId,
+      stores: 'pileus',
+      resource: 'generic',
+      ...this.shared,
     };
     for (const { path, member, key, fields, settle } of things) {
       const inner = fields({ ids, name: `${word}-${key}`, projectId, userId });

@@ -44,7 +44,9 @@ export function hostVerbs(of: Of): void {
     await admin.ok(`aggregate add host rack ${host}`);
     await admin.ok('aggregate set rack --property ssd=true');
     expect(await admin.json('aggregate show rack')).toMatchObject({
-      ...{ hosts: [host], availability_zone: 'here', properties: { ssd: 'true' } },
+      hosts: [host],
+      availability_zone: 'here',
+      properties: { ssd: 'true' },
     });
     const zones = await admin.json('availability zone list --compute');
     expect(column(zones, 'Zone Name')).toContain('here');

@@ -8,7 +8,8 @@ export function olderCalls(of: Of): void {
     const { id: token } = await admin.json('token issue');
     const call = async (method: string, path: string, body?: object) => {
       const response = await fetch(`${cloud.info.endpoints.api}/compute/v2.1${path}`, {
-        ...{ method, headers: { 'X-Auth-Token': token, 'Content-Type': 'application/json' } },
+        method,
+        headers: { 'X-Auth-Token': token, 'Content-Type': 'application/json' },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
       const said = await response.text();

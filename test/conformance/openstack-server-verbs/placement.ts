@@ -58,7 +58,8 @@ export function placementVerbs(of: Of): void {
     const usage = { resource_class: 'CUSTOM_CARD', usage: 2 };
     expect(await admin.json(`resource provider usage show ${uuid}`)).toEqual([usage]);
     expect(await admin.json(`resource usage show ${project}`)).toContainEqual({
-      ...{ resource_class: 'CARD', usage: { CUSTOM_CARD: 2, consumer_count: 1 } },
+      resource_class: 'CARD',
+      usage: { CUSTOM_CARD: 2, consumer_count: 1 },
     });
     await admin.ok(`${allocation} unset ${consumer} --provider ${uuid}`);
     expect(await admin.json(`${allocation} show ${consumer}`)).toEqual([]);

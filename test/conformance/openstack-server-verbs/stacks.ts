@@ -43,7 +43,9 @@ export function stackVerbs(of: Of): void {
     expect(await admin.ok(`stack create -t ${file} --dry-run all`)).toContain('OS::Cinder::Volume');
     await admin.run(`stack create -t ${file} --tags a,b --wait --poll 1 all`);
     expect(await admin.json('stack show all')).toMatchObject({
-      ...{ stack_status: 'CREATE_COMPLETE', description: 'all around a server', tags: ['a', 'b'] },
+      stack_status: 'CREATE_COMPLETE',
+      description: 'all around a server',
+      tags: ['a', 'b'],
       parameters: { 'OS::stack_name': 'all', size: '1' },
     });
     expect(column(await admin.json('stack list'), 'Stack Name')).toEqual(['all']);

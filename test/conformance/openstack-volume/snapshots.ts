@@ -39,7 +39,10 @@ export function snapshotVerbs(of: Of): void {
     const more = '--description d --property k=v --availability-zone nova --no-incremental';
     await admin.ok(`${create} --name full ${more}`);
     expect(await admin.until('volume backup show full', { status: 'available' })).toMatchObject({
-      ...{ container: 'boxes', description: 'd', metadata: { k: 'v' }, is_incremental: false },
+      container: 'boxes',
+      description: 'd',
+      metadata: { k: 'v' },
+      is_incremental: false,
     });
     await admin.ok('volume snapshot create s --volume disk');
     const snapshot = await admin.until('volume snapshot show s', { status: 'available' });

@@ -33,7 +33,8 @@ export function typeVerbs(of: Of): void {
     );
     const set = await admin.json('volume type show mine --encryption-type');
     expect(set).toMatchObject({
-      ...{ description: 'e', encryption: { provider: 'luks2', key_size: 512 } },
+      description: 'e',
+      encryption: { provider: 'luks2', key_size: 512 },
       properties: { b: '2', multiattach: '<is> True' },
     });
     expect(set.access_project_ids).toHaveLength(1);

@@ -12,8 +12,12 @@ export function volumeVerbs(of: Of): void {
       `volume create one --size 1 --description first --type __DEFAULT__ ${flags} --bootable --read-only`,
     );
     expect(made).toMatchObject({
-      ...{ name: 'one', size: 1, description: 'first', type: '__DEFAULT__' },
-      ...{ availability_zone: 'nova', properties: { colour: 'blue' } },
+      name: 'one',
+      size: 1,
+      description: 'first',
+      type: '__DEFAULT__',
+      availability_zone: 'nova',
+      properties: { colour: 'blue' },
     });
     const one = await admin.until('volume show one', { status: 'available', bootable: 'true' });
     expect(one.properties).toEqual({ colour: 'blue', readonly: 'True' });

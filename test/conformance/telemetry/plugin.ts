@@ -16,8 +16,11 @@ export async function runPlugin(packages: string): Promise<Outcome[]> {
     const { token } = await Keystone.open(cloud.info);
     const { api } = cloud.info.endpoints;
     const env = {
-      ...{ GNOCCHI_SERVICE_URL: `${api}/metric`, AODH_SERVICE_URL: `${api}/alarming` },
-      ...{ GNOCCHI_SERVICE_TOKEN: token, ADMIN_TOKEN: token, GNOCCHI_AUTHORIZATION: 'none' },
+      GNOCCHI_SERVICE_URL: `${api}/metric`,
+      AODH_SERVICE_URL: `${api}/alarming`,
+      GNOCCHI_SERVICE_TOKEN: token,
+      ADMIN_TOKEN: token,
+      GNOCCHI_AUTHORIZATION: 'none',
     };
     const outcomes = await ofTempest(cloud, packages);
     for (const [folder, names] of Object.entries(files)) {

@@ -107,7 +107,9 @@ export async function runTempest(
   const folder = scratchFolder('tempest');
   const workspace = join(folder, 'workspace');
   const env = {
-    ...{ HOME: folder, OS_TEST_TIMEOUT: String(testSecondsMax), PATH: '/usr/bin:/bin' },
+    HOME: folder,
+    OS_TEST_TIMEOUT: String(testSecondsMax),
+    PATH: '/usr/bin:/bin',
     ...(course.pythonPath === undefined ? {} : { PYTHONPATH: course.pythonPath }),
   };
   try {
@@ -121,8 +123,10 @@ export async function runTempest(
     const without = except.length === 0 ? [] : ['--exclude-list', excluded];
     const args = ['run', '--concurrency', String(concurrency), ...without, '--regex', regex];
     const ran = await run('tempest', args, {
-      ...{ env: { ...env, PYTHONUNBUFFERED: '1' }, cwd: workspace },
-      ...{ timeoutMs: secondsMax * 1_000, heard: byLines(course.ended) },
+      env: { ...env, PYTHONUNBUFFERED: '1' },
+      cwd: workspace,
+      timeoutMs: secondsMax * 1_000,
+      heard: byLines(course.ended),
     });
     return resultOf(ran.stdout, ran.stderr);
   } finally {

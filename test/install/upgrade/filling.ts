@@ -78,7 +78,10 @@ async function fillServices(admin: AdminClient): Promise<void> {
   await ask('compute', 'POST', '/os-keypairs', { keypair: { name: 'mine' } });
   const { flavors } = await ask('compute', 'GET', '/flavors');
   const server = {
-    ...{ name: 'web', imageRef: id, flavorRef: flavors[0].id, key_name: 'mine' },
+    name: 'web',
+    imageRef: id,
+    flavorRef: flavors[0].id,
+    key_name: 'mine',
     metadata: { purpose: 'upgrade' },
   };
   const { server: web } = await ask('compute', 'POST', '/servers', { server });

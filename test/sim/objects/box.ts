@@ -46,16 +46,24 @@ const names = ['a', 'b', '長い名前'.repeat(12)];
 
 export const boxPlans: readonly BoxPlan[] = [
   {
-    ...{ name: 'plain', mode: 'off', names: [...names, 'old/a', 'old/b'] },
+    name: 'plain',
+    mode: 'off',
+    names: [...names, 'old/a', 'old/b'],
     rules: rule('moves', 'a', move) + rule('expires', 'old/', expire),
   },
   {
-    ...{ name: 'kept', mode: 'on', names, isLocking: true },
+    name: 'kept',
+    mode: 'on',
+    names,
+    isLocking: true,
     rules: rule('moves', '', move + moveOlder),
   },
   { name: 'moody', mode: 'on', names, changes: 'now-and-then' },
   {
-    ...{ name: 'ruled', mode: 'on', names: ['a', 'b', 'old/a', 'old/b'], changes: 'now-and-then' },
+    name: 'ruled',
+    mode: 'on',
+    names: ['a', 'b', 'old/a', 'old/b'],
+    changes: 'now-and-then',
     rules: rule('tidies', '', expireOlder) + rule('expires', 'old/', expire),
   },
 ];

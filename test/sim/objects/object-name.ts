@@ -54,7 +54,10 @@ export class ObjectName {
   settle(atMs: number, entries: readonly Entry[], verdicts: Verdicts): string | undefined {
     const seen = { mode: this.box.mode, entries };
     const last: Operation = {
-      ...{ startMs: atMs, endMs: atMs, mayVanish: false, told: `in the end ${stateText(seen)}` },
+      startMs: atMs,
+      endMs: atMs,
+      mayVanish: false,
+      told: `in the end ${stateText(seen)}`,
       apply: shows(seen),
     };
     const all = [...this.history, last];

@@ -60,7 +60,9 @@ class World {
     const { time, random, contents, box, name, processes } = this;
     const [{ service }] = processes;
     const checks = new ObjectChecks({
-      ...{ time, contents, front: { ask: (look) => look(service) } },
+      time,
+      contents,
+      front: { ask: (look) => look(service) },
       report: (violation) => this.violations.push(violation),
     });
     await service.containers.create({ account, name: box.name });
@@ -102,14 +104,23 @@ class World {
       list: (...args) => around(args[0].table, () => plain.list(...args)),
     };
     const service = createObjectService({
-      ...{ tables, blobs: cluster.blobs, clock: time, random, log: silentLogger },
-      ...{ settings, deviceCount: () => 3 },
+      tables,
+      blobs: cluster.blobs,
+      clock: time,
+      random,
+      log: silentLogger,
+      settings,
+      deviceCount: () => 3,
     });
     const client = new ObjectClient({
-      ...{ time, random, contents: this.contents, names: () => [this.name] },
+      time,
+      random,
+      contents: this.contents,
+      names: () => [this.name],
       fronts: [{ name: 'front', ask: (run) => run(service) }],
       report: (violation) => this.violations.push(violation),
-      ...{ onDoubt: () => undefined, doubts: { await: () => () => undefined } },
+      onDoubt: () => undefined,
+      doubts: { await: () => () => undefined },
     });
     return { service, client, steps };
   }

@@ -17,9 +17,14 @@ const { storageClasses } = defaultsOf(s3Settings);
 export const settings = {
   ...defaultsOf(proxySettings),
   // Smaller blobs are never kept in fragments, and so would never move to another class.
-  ...{ inlineBytesMax: 200, blobBytesMax: 20_000, bodyBufferBytes: 9_000, partBytesMin: 1 },
-  ...{ bodyDurationMsMax: paces.bodyMs, bodyIdleMs: 600_000 },
-  ...{ erasurePolicies: 'cold=2+1', classPolicies: 'GLACIER_IR=cold' },
+  inlineBytesMax: 200,
+  blobBytesMax: 20_000,
+  bodyBufferBytes: 9_000,
+  partBytesMin: 1,
+  bodyDurationMsMax: paces.bodyMs,
+  bodyIdleMs: 600_000,
+  erasurePolicies: 'cold=2+1',
+  classPolicies: 'GLACIER_IR=cold',
 };
 
 export class ServiceFront {
@@ -63,8 +68,14 @@ export class ServiceFront {
     const devices = () =>
       this.front.membership.view.devices.filter((one) => one !== undefined && one.weight > 0);
     const service = createObjectService({
-      ...{ tables: cluster.tables, blobs: cluster.blobs, clock, random: this.random },
-      ...{ log: silentLogger, settings, secret, deviceCount: () => devices().length },
+      tables: cluster.tables,
+      blobs: cluster.blobs,
+      clock,
+      random: this.random,
+      log: silentLogger,
+      settings,
+      secret,
+      deviceCount: () => devices().length,
     });
     const remove: ObjectService['objects']['delete'] = (ref, options = {}) =>
       this.deletions.delete(ref, options, async () =>
@@ -75,7 +86,10 @@ export class ServiceFront {
       );
     const objects = { ...service, objects: { ...service.objects, delete: remove } };
     const lifecycle = lifecycleWork({
-      ...{ objects, clock, log: silentLogger, notifier: silentNotifier },
+      objects,
+      clock,
+      log: silentLogger,
+      notifier: silentNotifier,
       settings: { lifecycleDayS: lifecycleDayMs / 1000, lifecycleRestS: 60, storageClasses },
     });
     const { signal } = new AbortController();

@@ -94,7 +94,10 @@ class ObjectSimulation {
       }
     const { contents } = this;
     this.deletions = new LifecycleDeletions({
-      ...{ time, contents, random: random(), names: () => this.names },
+      time,
+      contents,
+      random: random(),
+      names: () => this.names,
       disturb: async (name) =>
         await this.ready[this.moments.below(this.ready.length)]?.disturb(name),
     });
@@ -125,8 +128,13 @@ class ObjectSimulation {
     this.modes = { time, random: random(), fronts, note };
     this.arranged = { time, random: random(), network, doubts, fronts, clients: this.ready };
     this.faults = new Faults({
-      ...{ time, random: random(), network, machines: [...machines.values()], note },
-      ...{ fronts: fronts.map(({ front }) => front), frontSkewMs: 1_000 },
+      time,
+      random: random(),
+      network,
+      machines: [...machines.values()],
+      note,
+      fronts: fronts.map(({ front }) => front),
+      frontSkewMs: 1_000,
     });
     const other = () => new ObjectClient({ ...parts, fronts, random: random() });
     this.others = [new Borrowers(other()), new BriefBoxes(other())];
@@ -159,10 +167,12 @@ class ObjectSimulation {
     while (time.monotonicMs() < endMs && this.violations.length === 0)
       await drive(time, network, this.episode());
     return {
-      ...{ seed: this.options.seed, violations: this.violations },
+      seed: this.options.seed,
+      violations: this.violations,
       days: time.monotonicMs() / dayMs,
       operations: clients.reduce((sum, client) => sum + client.operations, 0),
-      ...{ messages: network.messages, faults: this.faults.count },
+      messages: network.messages,
+      faults: this.faults.count,
       // What nothing refers to is looked at by the simulation of rows and blobs.
       reclaimedBlobs: 0,
       verdicts: this.checks.verdicts,

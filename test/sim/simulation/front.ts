@@ -151,13 +151,16 @@ export class Front {
       },
       local: new Map([...machines].map(([id, machine]) => [id, network.link(caller, machine)])),
       connect: noNodes,
-      ...{ clock, log: silentLogger },
+      clock,
+      log: silentLogger,
     });
     const { view: ring, devices } = membership;
     const common = { ring, devices, clock, log: silentLogger };
     const cluster = createCluster({
       ...common,
-      ...{ salt, random, coordinator: random.below(2 ** 32) },
+      salt,
+      random,
+      coordinator: random.below(2 ** 32),
       settings: defaultsOf(clusterSettings),
       metrics: createMetrics(),
     });
@@ -173,8 +176,13 @@ export class Front {
       },
       settings: {
         ...defaultsOf(replicatorSettings),
-        ...{ enabled: false, restRatio: 0, scrubRestRatio: 0, reclaimRestRatio: 0 },
-        ...{ orphanGraceMs, tombstoneAgeMs, tombstoneSettleMs },
+        enabled: false,
+        restRatio: 0,
+        scrubRestRatio: 0,
+        reclaimRestRatio: 0,
+        orphanGraceMs,
+        tombstoneAgeMs,
+        tombstoneSettleMs,
       },
       metrics: createMetrics(),
       referrers,

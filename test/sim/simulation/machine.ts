@@ -76,7 +76,11 @@ export class Machine implements Callee {
     try {
       await disk.makeDirectory(folder);
       const store = await openDevice({
-        ...{ folder, settings, disk, clock, random: this.random },
+        folder,
+        settings,
+        disk,
+        clock,
+        random: this.random,
         log: silentLogger,
         metrics: createMetrics(),
         replaced: this.isReplaced,

@@ -165,7 +165,11 @@ export class Network {
     this.takers.set(version, takers);
     const { losses } = to;
     return this.carry({
-      ...{ from, to, what: 'accept-row', again: againOf(write), row: write.key },
+      from,
+      to,
+      what: 'accept-row',
+      again: againOf(write),
+      row: write.key,
       run: (device) => {
         this.onRow(write.meta);
         return device.acceptRow(write);

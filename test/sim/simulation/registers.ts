@@ -55,7 +55,10 @@ export class Register {
     this.settled = found;
     if (this.isAvailable) return this.settleAvailable(history, settled, found);
     const last: Operation = {
-      ...{ startMs: atMs, endMs: atMs, mayVanish: false, told: `in the end ${found}` },
+      startMs: atMs,
+      endMs: atMs,
+      mayVanish: false,
+      told: `in the end ${found}`,
       apply: (state) => (state === found ? { next: state, isRead: true } : 'impossible'),
     };
     const order = findViolation([...history, last], settled, { stepsMax });

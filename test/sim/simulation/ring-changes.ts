@@ -176,7 +176,11 @@ export class RingChanges implements Told {
       },
     };
     const ring = new RingChange({
-      ...{ kept, membership, replicator, partitionsMax, log: silentLogger },
+      kept,
+      membership,
+      replicator,
+      partitionsMax,
+      log: silentLogger,
     });
     this.change = { ring, opened: new Undo() };
     if (this.isRunning()) this.start();

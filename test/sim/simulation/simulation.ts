@@ -59,7 +59,12 @@ const codes: readonly Code[] = [
 /** Three zones of two machines each, and one to spare. */
 export function smallRing(): Ring {
   const devices = [1, 1, 2, 2, 3, 3, 1].map((zone, id) => ({
-    ...{ id, region: 1, zone, ip: `10.0.0.${id + 1}`, port: 6200, device: 'd' },
+    id,
+    region: 1,
+    zone,
+    ip: `10.0.0.${id + 1}`,
+    port: 6200,
+    device: 'd',
     weight: id < 6 ? 100 : 0,
   }));
   const spec = { part_power: 4, replicas: 3, overload: 0, min_part_hours: 0, seed: 1, devices };
@@ -125,20 +130,33 @@ class Simulation {
     for (const [at, front] of [one, other].entries())
       this.lookers.push(new Client(`l${at}`, { ...parts, random: random(), front }));
     const rings = new RingChanges({
-      ...{ time, random: random(), controller: one, others: [other], machines, registers },
-      ...{ devicesMin: active.length, report, note: (what) => this.event(what) },
+      time,
+      random: random(),
+      controller: one,
+      others: [other],
+      machines,
+      registers,
+      devicesMin: active.length,
+      report,
+      note: (what) => this.event(what),
       mayForget: (machine) => this.faults.mayForget(machine),
     });
     this.rings = rings;
     this.faults = new Faults({
-      ...{ time, random: random(), network, machines: [...machines.values()] },
-      ...{ fronts: [one, other], note: (what) => this.event(what) },
+      time,
+      random: random(),
+      network,
+      machines: [...machines.values()],
+      fronts: [one, other],
+      note: (what) => this.event(what),
     });
     const now = {
       get ring() {
         return rings.view;
       },
-      ...{ machines, registers, report },
+      machines,
+      registers,
+      report,
       mayHaveForgotten: (machine: Machine) => this.faults.mayHaveForgotten(machine),
     };
     const refills = new RefillCheck(now);
@@ -189,10 +207,12 @@ class Simulation {
     while (this.time.monotonicMs() < endMs && this.violations.length === 0)
       await drive(this.time, network, this.episode());
     return {
-      ...{ seed: this.options.seed, violations: this.violations },
+      seed: this.options.seed,
+      violations: this.violations,
       days: this.time.monotonicMs() / dayMs,
       operations: clients.reduce((sum, client) => sum + client.operations, 0),
-      ...{ messages: network.messages, faults: this.faults.count },
+      messages: network.messages,
+      faults: this.faults.count,
       reclaimedBlobs: this.checks.reclaimed,
       verdicts: this.checks.verdicts,
       trace: this.hash.digest('hex').slice(0, 16),

@@ -37,18 +37,25 @@ export interface Tempo {
 }
 
 const usual: Tempo = {
-  ...{ paces, chaosMs: 15 * minuteMs, calmMs: 240 * minuteMs, thinkMs: 15_000 },
+  paces,
+  chaosMs: 15 * minuteMs,
+  calmMs: 240 * minuteMs,
+  thinkMs: 15_000,
   // Longer than tombstones are kept.
   stuckMsMax: 300 * minuteMs,
 };
 
 /** Reclaim is far ahead of repair, and rows stay as they are for longer: so it meets many of which not all copies agree. */
 const reclaimFirst: Tempo = {
-  ...{ chaosMs: 30 * minuteMs, calmMs: 60 * minuteMs, thinkMs: 60_000 },
+  chaosMs: 30 * minuteMs,
+  calmMs: 60 * minuteMs,
+  thinkMs: 60_000,
   paces: {
     ...paces,
-    ...{ orphanGraceMs: 8 * minuteMs, bodyMs: 3 * minuteMs },
-    ...{ repairEveryMs: 40 * minuteMs, reclaimEveryMs: 2 * minuteMs },
+    orphanGraceMs: 8 * minuteMs,
+    bodyMs: 3 * minuteMs,
+    repairEveryMs: 40 * minuteMs,
+    reclaimEveryMs: 2 * minuteMs,
   },
   // Before the grace of what it refers to is over.
   stuckMsMax: 2 * minuteMs,
@@ -56,8 +63,11 @@ const reclaimFirst: Tempo = {
 
 /** What was sent by an older ring is refused. Here the ring stays, and the writes of the chaos come once more between the end of their tombstones and the next check. */
 const lateWrites: Tempo = {
-  ...{ ...usual, keepsRing: true, availableNames: 3 },
-  ...{ writesAgainMs: 215 * minuteMs, stuckMsMax: 240 * minuteMs },
+  ...usual,
+  keepsRing: true,
+  availableNames: 3,
+  writesAgainMs: 215 * minuteMs,
+  stuckMsMax: 240 * minuteMs,
 };
 
 /** Seeds take turns with them. */

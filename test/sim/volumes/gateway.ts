@@ -95,9 +95,14 @@ export class Gateway {
       const volumes = await this.front.ask((cluster) =>
         createVolumes({
           memory: this.memory,
-          ...{ ...shared, disk, folder: '/gateway', metrics: createMetrics() },
-          ...{ tables: cluster.tables, blobs: checkingCheckpoints(cluster.blobs, fail) },
-          ...{ gateway: `cloud/${this.name}`, secret: Buffer.alloc(32, 5) },
+          ...shared,
+          disk,
+          folder: '/gateway',
+          metrics: createMetrics(),
+          tables: cluster.tables,
+          blobs: checkingCheckpoints(cluster.blobs, fail),
+          gateway: `cloud/${this.name}`,
+          secret: Buffer.alloc(32, 5),
           compress: async (line) => zstdCompressSync(line),
         }),
       );

@@ -121,7 +121,11 @@ export class Operations {
     }
     const outcome = await controllers.operate(`create volume ${number}`, { id, home }, (volumes) =>
       volumes.create({
-        ...{ id, name: `v${number}`, project, durability, retentionS },
+        id,
+        name: `v${number}`,
+        project,
+        durability,
+        retentionS,
         sizeBytes: sectors * sectorBytes,
         ...(isFilled ? { from: { stream: stream() } } : {}),
       }),
@@ -142,7 +146,11 @@ export class Operations {
     const home = more.home ?? this.one(gateways) ?? first;
     if (home === undefined) throw new Error('there are no gateways');
     return new KnownVolume({
-      ...{ id: randomUuid(random), number: ++this.numbers, moments, ...more, home },
+      id: randomUuid(random),
+      number: ++this.numbers,
+      moments,
+      ...more,
+      home,
       durability: random.below(4) === 0 ? 'replicated' : 'local',
       retentionS: random.below(4) === 0 ? 0 : 3600,
     });
@@ -234,7 +242,11 @@ export class Operations {
       { id: volume.id, home: volume.home },
       (volumes) =>
         volumes.backup({
-          ...{ id, volume: volume.id, snapshot: point.id, prefix: `v/${id}`, ...parent },
+          id,
+          volume: volume.id,
+          snapshot: point.id,
+          prefix: `v/${id}`,
+          ...parent,
           store: this.store,
         }),
     );
@@ -330,7 +342,12 @@ export class Operations {
       const what = `replace volume ${number} by ${point.id}`;
       const made = await controllers.operate(what, { id, home }, (service) =>
         service.create({
-          ...{ id, name: `v${number}`, project, durability, retentionS, replace },
+          id,
+          name: `v${number}`,
+          project,
+          durability,
+          retentionS,
+          replace,
           sizeBytes: sectors * sectorBytes,
           from: { volume: id, snapshot: point.id },
         }),

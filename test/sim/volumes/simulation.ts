@@ -27,7 +27,13 @@ const gatewayNames = ['f1', 'f2'];
 
 function ringOfThree(): Ring {
   const devices = [1, 2, 3].map((zone, id) => ({
-    ...{ id, region: 1, zone, ip: `10.0.0.${zone}`, port: 6200, device: `d${zone}`, weight: 100 },
+    id,
+    region: 1,
+    zone,
+    ip: `10.0.0.${zone}`,
+    port: 6200,
+    device: `d${zone}`,
+    weight: 100,
   }));
   const spec = { part_power: 3, replicas: 3, overload: 0, min_part_hours: 0, seed: 1, devices };
   return buildRing(parseRingSpec(spec)).ring;
@@ -96,7 +102,11 @@ class VolumeSimulation {
     });
     const { tenants } = this;
     this.troubles = new Troubles({
-      ...{ ...shared, random: random(), network, machines: this.machines, tenants },
+      ...shared,
+      random: random(),
+      network,
+      machines: this.machines,
+      tenants,
     });
   }
 
@@ -131,10 +141,13 @@ class VolumeSimulation {
       if (error !== stop) throw error;
     }
     return {
-      ...{ seed: this.options.seed, violations },
+      seed: this.options.seed,
+      violations,
       days: time.monotonicMs() / dayMs,
       operations: tenants.operations,
-      ...{ messages: network.messages, faults: troubles.count, reclaimedBlobs: 0 },
+      messages: network.messages,
+      faults: troubles.count,
+      reclaimedBlobs: 0,
       verdicts: new Verdicts(),
       trace: this.hash.digest('hex').slice(0, 16),
     };

@@ -58,11 +58,18 @@ export class Tenants {
     this.visits = new Visits(parts);
     const { visits, volumes } = this;
     this.all = new Operations({
-      ...{ ...parts, controllers, visits, volumes },
+      ...parts,
+      controllers,
+      visits,
+      volumes,
       leave: (volume) => this.leave(volume),
     });
     this.fullChecks = new FullChecks({
-      ...{ ...parts, controllers, visits, volumes, operations: this.all },
+      ...parts,
+      controllers,
+      visits,
+      volumes,
+      operations: this.all,
       ends: (what, work) => this.ends(what, work),
     });
   }

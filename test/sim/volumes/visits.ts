@@ -34,7 +34,10 @@ export class Visits {
   private async read({ volume, point, gateway }: Visit, sectors: number): Promise<void> {
     const { time, seeds, report } = this.parts;
     const disk = new NbdDisk({
-      ...{ time, random: seeds(), report, connect: gateway.connect.bind(gateway) },
+      time,
+      random: seeds(),
+      report,
+      connect: gateway.connect.bind(gateway),
       exportName: `${volume.id}@${point.id}`,
     });
     await disk.ready;

@@ -17,8 +17,14 @@ test('version 1 is read', async () => {
   await replaceWhole(disk, '/copy', read('identity-copy-1.bin'));
   await replaceWhole(disk, '/key', Buffer.from(golden.sealingKey, 'hex'));
   const follower = new IdentityFollower({
-    ...{ disk, path: '/copy', sealingKeyPath: '/key', verifiedMax: 0, isShared: false },
-    ...{ clock: new VirtualClock(golden.nowUs), random: systemRandom, log: silentLogger },
+    disk,
+    path: '/copy',
+    sealingKeyPath: '/key',
+    verifiedMax: 0,
+    isShared: false,
+    clock: new VirtualClock(golden.nowUs),
+    random: systemRandom,
+    log: silentLogger,
     source: () => expect.unreachable('the control plane is not needed'),
   });
   const request = { service: 'object-store', method: 'GET', path: '/v1/AUTH_p/c' };

@@ -135,8 +135,14 @@ describe('ec2tokens', () => {
     const signature = hmac(key, text).toString('hex');
     const Authorization = `AWS4-HMAC-SHA256 Credential=${keys.accessKeyId}/${today}, SignedHeaders=, Signature=${signature}`;
     const request = {
-      ...{ access: keys.accessKeyId, signature, host: 'ec2.local', verb: 'POST', path: '/' },
-      ...{ params, headers: { Authorization, 'X-Amz-Date': now }, body_hash: 'hash' },
+      access: keys.accessKeyId,
+      signature,
+      host: 'ec2.local',
+      verb: 'POST',
+      path: '/',
+      params,
+      headers: { Authorization, 'X-Amz-Date': now },
+      body_hash: 'hash',
     };
     expect((await ask('/v3/ec2tokens', request)).status).toBe(200);
     expect((await ask('/v3/ec2tokens', { ...request, path: '/other' })).status).toBe(401);

@@ -71,8 +71,10 @@ export class Regex extends Opaque {
 function translated(pattern: string): string {
   const word = '\\pL\\pN_';
   const outside: Readonly<Record<string, string>> = {
-    ...{ '\\w': `[${word}]`, '\\W': `[^${word}]` },
-    ...{ '\\Z': '\\z', '{,': '{0,' },
+    '\\w': `[${word}]`,
+    '\\W': `[^${word}]`,
+    '\\Z': '\\z',
+    '{,': '{0,',
   };
   return pattern.replace(/\[\^?\]?(?:\\.|[^\]\\])*\]|\\.|\{,(?=\d+\})/gs, (part) =>
     part.startsWith('[')

@@ -23,10 +23,15 @@ const common = {
   enabled: boolean({ ...inPlace, default: true }),
   severity: oneOf(['low', 'moderate', 'critical'], { ...inPlace, default: 'low' }),
   repeat_actions: boolean({ ...inPlace, default: true }),
-  ...{ alarm_actions: urls, ok_actions: urls, insufficient_data_actions: urls },
+  alarm_actions: urls,
+  ok_actions: urls,
+  insufficient_data_actions: urls,
   time_constraints: list(
     map({
-      ...{ name: text(needed), description: text(), start: text(needed), timezone: text() },
+      name: text(needed),
+      description: text(),
+      start: text(needed),
+      timezone: text(),
       duration: integer({ ...needed, constraints: [{ range: { min: 0 } }] }),
     }),
     { default: [] },
@@ -58,7 +63,9 @@ function bodyOf({ type, properties, rule }: Declared, thing: Thing): ValueMap {
   const isOwn = ([name]: readonly [string, unknown]) => Object.hasOwn(properties, name);
   const own = Object.fromEntries(entries.filter(isOwn));
   return {
-    ...{ name: thing.physicalName, type, [`${type}_rule`]: rule?.(own) ?? own },
+    name: thing.physicalName,
+    type,
+    [`${type}_rule`]: rule?.(own) ?? own,
     ...Object.fromEntries(entries.filter((entry) => !isOwn(entry))),
   };
 }
@@ -97,7 +104,8 @@ const alarmType = (declared: Declared): ResourceType => ({
 
 export const alarmTypes: readonly ResourceType[] = [
   alarmType({
-    ...{ name: 'OS::Aodh::GnocchiResourcesAlarm', type: 'gnocchi_resources_threshold' },
+    name: 'OS::Aodh::GnocchiResourcesAlarm',
+    type: 'gnocchi_resources_threshold',
     properties: { ...threshold, metric: wanted, resource_id: wanted, resource_type: wanted },
   }),
   alarmType({
@@ -111,12 +119,15 @@ export const alarmTypes: readonly ResourceType[] = [
     properties: { ...threshold, metric: wanted, query: wanted, resource_type: wanted },
   }),
   alarmType({
-    ...{ name: 'OS::Aodh::EventAlarm', type: 'event' },
+    name: 'OS::Aodh::EventAlarm',
+    type: 'event',
     properties: {
       event_type: text({ ...inPlace, default: '*' }),
       query: list(
         map({
-          ...{ field: text(), value: text(), op: operator },
+          field: text(),
+          value: text(),
+          op: operator,
           type: oneOf(['integer', 'float', 'string', 'boolean', 'datetime'], { default: 'string' }),
         }),
         inPlace,
@@ -124,7 +135,8 @@ export const alarmTypes: readonly ResourceType[] = [
     },
   }),
   alarmType({
-    ...{ name: 'OS::Aodh::CompositeAlarm', type: 'composite' },
+    name: 'OS::Aodh::CompositeAlarm',
+    type: 'composite',
     properties: {
       composite_rule: map(
         {

@@ -44,8 +44,11 @@ export function renamed({ of, told, ...declared }: Renamed): ResourceType {
     ...declared,
     create: (thing) => create(as(thing)),
     remove: (thing) => remove(as(thing)),
-    ...{ ...act(update, 'update'), ...act(suspend, 'suspend'), ...act(resume, 'resume') },
-    ...{ ...act(check, 'check'), ...act(reclaim, 'reclaim') },
+    ...act(update, 'update'),
+    ...act(suspend, 'suspend'),
+    ...act(resume, 'resume'),
+    ...act(check, 'check'),
+    ...act(reclaim, 'reclaim'),
     ...(link === undefined ? {} : { link }),
     ...(holds === undefined ? {} : { holds: { ...holds, what: (own) => holds.what(told(own)) } }),
     ...(snapshot === undefined ? {} : { snapshot: (thing, isLast) => snapshot(as(thing), isLast) }),
@@ -98,7 +101,9 @@ const snapshotDisks = (mappings: Value | undefined): ValueMap[] =>
   mapsIn(mappings).map(({ DeviceName: name, Ebs: ebs }) => {
     const { SnapshotId: id, VolumeSize: size, DeleteOnTermination: goes } = isMap(ebs) ? ebs : {};
     return given({
-      ...{ device_name: name, snapshot_id: id, delete_on_termination: goes },
+      device_name: name,
+      snapshot_id: id,
+      delete_on_termination: goes,
       volume_size: size === undefined ? undefined : Number(size),
       boot_index: /^(\/dev\/)?[a-z]+da$/.test(textOf(name ?? '')) ? 0 : -1,
     });
@@ -115,7 +120,8 @@ function hintsOf(pairs: Value | undefined): ValueMap | undefined {
 }
 
 export const ec2Instance = renamed({
-  ...{ name: 'AWS::EC2::Instance', of: server },
+  name: 'AWS::EC2::Instance',
+  of: server,
   properties: {
     AvailabilityZone: text(),
     BlockDeviceMappings: blockDeviceMappings,
@@ -149,19 +155,24 @@ export const ec2Instance = renamed({
     const disks = [
       ...snapshotDisks(properties.BlockDeviceMappings),
       ...mapsIn(volumes).map(({ Device: name = '', VolumeId: id = '' }) => ({
-        ...{ device_name: name, volume_id: id, boot_index: -1 },
+        device_name: name,
+        volume_id: id,
+        boot_index: -1,
       })),
     ];
     const networks = subnet === undefined ? plugged : [{ subnet }, ...plugged];
     return {
       ...given({
-        ...{ availability_zone: properties.AvailabilityZone, image: properties.ImageId },
-        ...{ flavor: properties.InstanceType, key_name: properties.KeyName },
+        availability_zone: properties.AvailabilityZone,
+        image: properties.ImageId,
+        flavor: properties.InstanceType,
+        key_name: properties.KeyName,
         user_data: mime([userPart, ...partsOf(textOf(properties.UserData ?? ''))]),
         networks: networks.length === 0 ? undefined : networks,
         scheduler_hints: hintsOf(properties.NovaSchedulerHints),
       }),
-      ...{ metadata: metadataOf(properties), security_groups: groups },
+      metadata: metadataOf(properties),
+      security_groups: groups,
       ...(disks.length === 0 ? {} : { block_device_mapping_v2: disks }),
     };
   },
@@ -179,7 +190,8 @@ export const ec2Instance = renamed({
 });
 
 export const ec2Volume = renamed({
-  ...{ name: 'AWS::EC2::Volume', of: volume },
+  name: 'AWS::EC2::Volume',
+  of: volume,
   properties: {
     AvailabilityZone: text(fixed),
     Size: integer({ ...fixed, constraints: [{ range: { min: 1 } }] }),
@@ -189,7 +201,8 @@ export const ec2Volume = renamed({
   attributes: {},
   told: (properties) => ({
     ...given({
-      ...{ availability_zone: properties.AvailabilityZone, size: properties.Size },
+      availability_zone: properties.AvailabilityZone,
+      size: properties.Size,
       snapshot_id: properties.SnapshotId,
     }),
     metadata: metadataOf(properties),
@@ -197,7 +210,8 @@ export const ec2Volume = renamed({
 });
 
 export const ec2VolumeAttachment = renamed({
-  ...{ name: 'AWS::EC2::VolumeAttachment', of: volumeAttachment },
+  name: 'AWS::EC2::VolumeAttachment',
+  of: volumeAttachment,
   properties: {
     Device: text({ ...needed, ...fixed }),
     InstanceId: text({ ...needed, ...fixed }),
@@ -214,7 +228,9 @@ const rules = (direction: string, all: Value | undefined): ValueMap[] =>
     const group = rule.SourceSecurityGroupId ?? rule.SourceSecurityGroupName;
     const isAny = protocol === undefined || textOf(protocol) === '-1';
     return given({
-      ...{ direction, ethertype: 'IPv4', protocol: isAny ? undefined : protocol },
+      direction,
+      ethertype: 'IPv4',
+      protocol: isAny ? undefined : protocol,
       port_range_min: isAny || Number(from) < 0 ? undefined : from,
       port_range_max: isAny || Number(to) < 0 ? undefined : to,
       ...(group === undefined
@@ -234,7 +250,8 @@ const groupRule = map({
 });
 
 export const ec2SecurityGroup = renamed({
-  ...{ name: 'AWS::EC2::SecurityGroup', of: securityGroup },
+  name: 'AWS::EC2::SecurityGroup',
+  of: securityGroup,
   properties: {
     GroupDescription: text(needed),
     SecurityGroupEgress: list(groupRule, inPlace),
@@ -270,7 +287,9 @@ async function lead(
       ? (await first(thing, 'ports', `device_id=${textOf(instance)}`))?.id
       : port;
   await thing.ask({
-    ...{ ...network, method: 'PUT', path: `/v2.0/floatingips/${id}` },
+    ...network,
+    method: 'PUT',
+    path: `/v2.0/floatingips/${id}`,
     body: { floatingip: { port_id: own ?? null } },
   });
 }
@@ -284,7 +303,9 @@ export const ec2Address: ResourceType = {
     if (outside === undefined)
       throw new Failure('missing', 'no-network', 'There is no external network', { worded: true });
     const answer = await thing.ask({
-      ...{ ...network, method: 'POST', path: '/v2.0/floatingips' },
+      ...network,
+      method: 'POST',
+      path: '/v2.0/floatingips',
       body: { floatingip: { floating_network_id: outside.id ?? null } },
     });
     const made = answer && at(answer, 'floatingip');
@@ -303,7 +324,9 @@ export const ec2Address: ResourceType = {
   remove: async (thing) => {
     if (thing.physicalId !== undefined)
       await thing.ask({
-        ...{ ...network, method: 'DELETE', path: `/v2.0/floatingips/${thing.physicalId}` },
+        ...network,
+        method: 'DELETE',
+        path: `/v2.0/floatingips/${thing.physicalId}`,
       });
     return done();
   },

@@ -50,7 +50,8 @@ function rollingOf(policy: Value | undefined): ValueMap | undefined {
   const pause = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
   if (pause > 3_600) throw problem('Maximum PauseTime is 1 hour.');
   return given({
-    ...{ max_batch_size: policy.MaxBatchSize, min_in_service: policy.MinInstancesInService },
+    max_batch_size: policy.MaxBatchSize,
+    min_in_service: policy.MinInstancesInService,
     pause_time: pause,
   });
 }
@@ -129,7 +130,8 @@ const groupType = (group: Group): ResourceType => ({
   ...stackActs((thing) => settleGroup(group, thing)),
   withinAfter: async (thing) =>
     (await autoScalingGroup.withinAfter?.(asScalingGroup(group, thing))) ?? {
-      ...{ template: {}, parameters: {} },
+      template: {},
+      parameters: {},
     },
   asScaling: (properties, { resource = {} }) => ({ ...group.sizes(properties), resource }),
   attribute: async (thing) => {
@@ -140,7 +142,9 @@ const groupType = (group: Group): ResourceType => ({
 });
 
 export const instanceGroup = groupType({
-  ...{ name: 'OS::Heat::InstanceGroup', policy: 'RollingUpdate', tags: [] },
+  name: 'OS::Heat::InstanceGroup',
+  policy: 'RollingUpdate',
+  tags: [],
   properties: {
     LaunchConfigurationName: text({ ...needed, ...inPlace }),
     Size: integer({ ...needed, ...size }),
@@ -150,12 +154,15 @@ export const instanceGroup = groupType({
 
 const scalingSizes = (properties: ValueMap): ValueMap =>
   given({
-    ...{ min_size: properties.MinSize, max_size: properties.MaxSize },
-    ...{ desired_capacity: properties.DesiredCapacity, cooldown: properties.Cooldown },
+    min_size: properties.MinSize,
+    max_size: properties.MaxSize,
+    desired_capacity: properties.DesiredCapacity,
+    cooldown: properties.Cooldown,
   });
 
 export const awsScalingGroup = groupType({
-  ...{ name: 'AWS::AutoScaling::AutoScalingGroup', policy: 'AutoScalingRollingUpdate' },
+  name: 'AWS::AutoScaling::AutoScalingGroup',
+  policy: 'AutoScalingRollingUpdate',
   tags: ['metering.AutoScalingGroupName'],
   properties: {
     Cooldown: integer(inPlace),

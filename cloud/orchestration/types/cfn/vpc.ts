@@ -64,7 +64,8 @@ function fits(block: string, { description = '' }: ValueMap): boolean {
 
 async function routerOfSubnet(thing: Thing, { id, network_id: network }: ValueMap): Promise<Id> {
   const ports = await listed(thing, 'port', {
-    ...{ network_id: textOf(network ?? ''), fixed_ips: `subnet_id=${textOf(id ?? '')}` },
+    network_id: textOf(network ?? ''),
+    fixed_ips: `subnet_id=${textOf(id ?? '')}`,
     device_owner: 'network:router_interface',
   });
   return ports[0]?.device_id;

@@ -5,7 +5,10 @@ import { inPlace, integer, needed, text } from '../schema.ts';
 import type { ResourceType, Thing } from '../type.ts';
 
 const names: Readonly<Record<string, string>> = {
-  ...{ Status: 'status', Reason: 'reason', Data: 'data', UniqueId: 'id' },
+  Status: 'status',
+  Reason: 'reason',
+  Data: 'data',
+  UniqueId: 'id',
 };
 
 const plainly = (details: Value): Value =>
@@ -16,7 +19,9 @@ const plainly = (details: Value): Value =>
     : details;
 
 const handle = (name: string): ResourceType => ({
-  ...{ name, properties: {}, attributes: {} },
+  name,
+  properties: {},
+  attributes: {},
   secret: { reference: true },
   create: waitConditionHandle.create,
   remove: waitConditionHandle.remove,

@@ -36,8 +36,11 @@ async function existing(thing: Thing): Promise<ValueMap> {
 
 async function act(thing: Thing, action: string, body: ValueMap): Promise<void> {
   await thing.ask({
-    ...{ ...compute, method: 'POST', path: `${pathOf(thing)}/action` },
-    ...{ step: `${action}-${textOf(body.host ?? '')}`, body: { [action]: body } },
+    ...compute,
+    method: 'POST',
+    path: `${pathOf(thing)}/action`,
+    step: `${action}-${textOf(body.host ?? '')}`,
+    body: { [action]: body },
   });
 }
 
@@ -81,12 +84,17 @@ const properties = {
 };
 
 export const hostAggregate: ResourceType = {
-  ...{ name: 'OS::Nova::HostAggregate', properties, attributes: {}, show },
+  name: 'OS::Nova::HostAggregate',
+  properties,
+  attributes: {},
+  show,
   create: async (thing) => {
     if (thing.physicalId !== undefined) return await converge(thing);
     const { name, availability_zone: zone } = thing.properties;
     const answer = await thing.ask({
-      ...{ ...compute, method: 'POST', path: '/os-aggregates' },
+      ...compute,
+      method: 'POST',
+      path: '/os-aggregates',
       body: { aggregate: { name, ...(zone ? { availability_zone: zone } : {}) } },
     });
     const { id = '', uuid = null } = mapIn(answer?.aggregate);

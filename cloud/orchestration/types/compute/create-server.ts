@@ -39,7 +39,11 @@ async function make(thing: Thing, tries: number): Promise<Progress> {
   if (!(await takeOverPorts(thing))) return waiting();
   const { body, version } = await serverRequest(thing);
   const answer = await thing.ask({
-    ...{ ...compute, method: 'POST', path: '/servers', version, body },
+    ...compute,
+    method: 'POST',
+    path: '/servers',
+    version,
+    body,
     ...(tries === 0 ? {} : { step: `again-${tries}` }),
   });
   const made: ValueMap[string] | undefined = answer && at(answer, 'server');

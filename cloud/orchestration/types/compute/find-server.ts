@@ -8,7 +8,10 @@ export const compute = { service: 'compute' } as const;
 export async function serverOf(thing: Thing, id = thing.physicalId): Promise<ValueMap | undefined> {
   if (id === undefined) return undefined;
   const answer = await thing.ask({
-    ...{ ...compute, method: 'GET', path: `/servers/${id}`, version: '2.36' },
+    ...compute,
+    method: 'GET',
+    path: `/servers/${id}`,
+    version: '2.36',
   });
   const server = answer && at(answer, 'server');
   return isMap(server) ? server : undefined;

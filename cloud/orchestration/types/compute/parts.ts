@@ -27,19 +27,16 @@ export const keyPair: ResourceType = {
     const { name = null, public_key: key, save_private_key: save, type, user } = thing.properties;
     // Later versions make no keys.
     const answer = await thing.ask({
-      ...{
-        ...compute,
-        method: 'POST',
-        path: '/os-keypairs',
-        version: user === undefined ? '2.2' : '2.10',
-      },
+      ...compute,
+      method: 'POST',
+      path: '/os-keypairs',
+      version: user === undefined ? '2.2' : '2.10',
       body: {
         keypair: {
-          ...{ name, ...(key === undefined ? {} : { public_key: key }) },
-          ...{
-            ...(type === undefined ? {} : { type }),
-            ...(user === undefined ? {} : { user_id: user }),
-          },
+          name,
+          ...(key === undefined ? {} : { public_key: key }),
+          ...(type === undefined ? {} : { type }),
+          ...(user === undefined ? {} : { user_id: user }),
         },
       },
     });
@@ -108,13 +105,14 @@ export const serverGroup: ResourceType = {
   create: async (thing) => {
     const { name, policies, rules } = thing.properties;
     const answer = await thing.ask({
-      ...{ ...compute, method: 'POST', path: '/os-server-groups', version: '2.64' },
+      ...compute,
+      method: 'POST',
+      path: '/os-server-groups',
+      version: '2.64',
       body: {
         server_group: {
-          ...{
-            name: name ?? thing.physicalName,
-            policy: (isList(policies) ? policies[0] : undefined) ?? null,
-          },
+          name: name ?? thing.physicalName,
+          policy: (isList(policies) ? policies[0] : undefined) ?? null,
           ...(rules === undefined ? {} : { rules }),
         },
       },

@@ -69,7 +69,10 @@ async function rebuild(thing: Thing): Promise<Progress> {
   const keep = at(properties, 'image_update_policy') === 'REBUILD_PRESERVE_EPHEMERAL';
   const imageRef = (await existing(thing, progress.from ?? null)) ?? properties.image ?? null;
   await thing.ask({
-    ...{ ...compute, method: 'POST', path: `/servers/${thing.physicalId}/action`, step: 'rebuild' },
+    ...compute,
+    method: 'POST',
+    path: `/servers/${thing.physicalId}/action`,
+    step: 'rebuild',
     version: Object.keys(data).length > 0 ? '2.57' : '2.36',
     body: { rebuild: { imageRef, ...data, ...(keep ? { preserve_ephemeral: true } : {}) } },
   });

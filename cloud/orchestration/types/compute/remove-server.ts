@@ -39,7 +39,9 @@ export async function spareVolumes(
   for (const { volumeId = '' } of isList(attached) ? attached.filter(isMap) : [])
     if (disks.some((disk) => disk.volume_id === volumeId))
       await thing.ask({
-        ...{ ...place, method: 'PUT', path: `${place.path}/${textOf(volumeId)}` },
+        ...place,
+        method: 'PUT',
+        path: `${place.path}/${textOf(volumeId)}`,
         body: { volumeAttachment: { volumeId, delete_on_termination: false } },
       });
 }

@@ -14,14 +14,20 @@ export async function imageServer(
   const known = at(progress, 'image');
   if (known === undefined) {
     const answer = await thing.ask({
-      ...{ service: 'compute', method: 'POST', path: `/servers/${id}/action`, version: '2.45' },
-      ...{ body: { createImage: { name } }, step: 'createImage' },
+      service: 'compute',
+      method: 'POST',
+      path: `/servers/${id}/action`,
+      version: '2.45',
+      body: { createImage: { name } },
+      step: 'createImage',
     });
     const image = textOf((answer && at(answer, 'image_id')) ?? '');
     return waiting({ progress: { image }, data: { kept: { image_id: image } } });
   }
   const image = await thing.ask({
-    ...{ service: 'image', method: 'GET', path: `/v2/images/${textOf(known)}` },
+    service: 'image',
+    method: 'GET',
+    path: `/v2/images/${textOf(known)}`,
   });
   const status = textOf((image && at(image, 'status')) ?? 'gone');
   if (status === 'active') return done();

@@ -48,10 +48,14 @@ async function ownPort(thing: Thing, wanted: ValueMap, index: number): Promise<s
   };
   const groups = await groupsOf(thing);
   const answer = await thing.ask({
-    ...{ ...network, method: 'POST', path: '/v2.0/ports', step: `port-${index}` },
+    ...network,
+    method: 'POST',
+    path: '/v2.0/ports',
+    step: `port-${index}`,
     body: {
       port: {
-        ...{ name: portName(thing, index), network_id: networkId },
+        name: portName(thing, index),
+        network_id: networkId,
         ...(Object.keys(ip).length === 0 ? {} : { fixed_ips: [ip] }),
         ...(groups.length === 0 ? {} : { security_groups: groups }),
         ...(isMap(extra) ? extra : {}),
@@ -148,7 +152,10 @@ export async function changeNetworks(thing: Thing): Promise<ValueMap | undefined
     ...(address === undefined ? {} : { fixed_ips: [{ ip_address: address }] }),
   };
   await thing.ask({
-    ...{ ...compute, method: 'POST', path, body: { interfaceAttachment } },
+    ...compute,
+    method: 'POST',
+    path,
+    body: { interfaceAttachment },
     step: `plug-${index}`,
   });
   return { [pluggedKey]: [...plugged, index] };

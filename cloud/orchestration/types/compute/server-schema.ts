@@ -46,7 +46,8 @@ export const serverProperties = {
   flavor_update_policy: oneOf(['RESIZE', 'REPLACE'], { ...inPlace, default: 'RESIZE' }),
   image: found('glance.image', inPlace),
   image_update_policy: oneOf(['REBUILD', 'REPLACE', 'REBUILD_PRESERVE_EPHEMERAL'], {
-    ...{ ...inPlace, default: 'REBUILD' },
+    ...inPlace,
+    default: 'REBUILD',
   }),
   key_name: found('nova.keypair'),
   metadata: map(undefined, { ...inPlace, default: {} }),

@@ -30,8 +30,12 @@ import { reclaimPorts } from './take-over-ports.ts';
 
 const act = async (thing: Thing, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
   await thing.ask({
-    ...{ ...compute, method: 'POST', path: `/servers/${thing.physicalId}/action` },
-    ...{ body, step: Object.keys(body)[0] ?? '', ...more },
+    ...compute,
+    method: 'POST',
+    path: `/servers/${thing.physicalId}/action`,
+    body,
+    step: Object.keys(body)[0] ?? '',
+    ...more,
   });
 
 /** Waits until it has one of these statuses. */
@@ -88,7 +92,10 @@ const changes: readonly (readonly [
 async function setTags(thing: Thing): Promise<void> {
   const tags = at(thing.properties, 'tags') ?? [];
   await thing.ask({
-    ...{ ...compute, method: 'PUT', path: `/servers/${thing.physicalId}/tags`, version: '2.26' },
+    ...compute,
+    method: 'PUT',
+    path: `/servers/${thing.physicalId}/tags`,
+    version: '2.26',
     body: { tags },
   });
 }
@@ -147,7 +154,9 @@ function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: 
 async function addresses(thing: Thing, server: ValueMap, onlyIps: boolean): Promise<Value> {
   const shown = at(server, 'addresses');
   const answer = await thing.ask({
-    ...{ ...compute, method: 'GET', path: `/servers/${thing.physicalId}/os-interface` },
+    ...compute,
+    method: 'GET',
+    path: `/servers/${thing.physicalId}/os-interface`,
   });
   const plugged = answer && at(answer, 'interfaceAttachments');
   const ports = isList(plugged) ? plugged.filter(isMap) : [];
@@ -256,16 +265,12 @@ export const server: ResourceType = {
 
 async function consoles(thing: Thing): Promise<Value> {
   const answer = await thing.ask({
-    ...{
-      ...compute,
-      method: 'POST',
-      path: `/servers/${thing.physicalId}/remote-consoles`,
-      version: '2.6',
-    },
-    ...{
-      body: { remote_console: { protocol: 'vnc', type: 'novnc' } },
-      step: `console-${thing.nowMs}`,
-    },
+    ...compute,
+    method: 'POST',
+    path: `/servers/${thing.physicalId}/remote-consoles`,
+    version: '2.6',
+    body: { remote_console: { protocol: 'vnc', type: 'novnc' } },
+    step: `console-${thing.nowMs}`,
   });
   const console = answer && at(answer, 'remote_console');
   return { novnc: (isMap(console) ? at(console, 'url') : undefined) ?? null };

@@ -7,7 +7,9 @@ const numbers = (count: number) => Array.from({ length: count }, (_, index) => S
 
 test.each(['by place', 'by age'])('members that follow %s', (kind) => {
   const sizes = fc.record({
-    ...{ before: fc.nat(8), size: fc.nat(8), batchMax: fc.integer({ min: 1, max: 4 }) },
+    before: fc.nat(8),
+    size: fc.nat(8),
+    batchMax: fc.integer({ min: 1, max: 4 }),
     inServiceMin: fc.nat(8),
   });
   fc.assert(

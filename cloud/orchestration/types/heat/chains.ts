@@ -20,7 +20,8 @@ const chain = groupOf({
       (isList(resources) ? resources : []).map((type, index) => [
         String(index),
         {
-          ...{ type, properties },
+          type,
+          properties,
           ...(index > 0 && concurrent !== true ? { depends_on: String(index - 1) } : {}),
         },
       ]),

@@ -49,7 +49,12 @@ const attributes = {
 };
 
 const nothing: Config = {
-  ...{ name: '', group: 'Heat::Ungrouped', config: '', inputs: [], outputs: [], options: {} },
+  name: '',
+  group: 'Heat::Ungrouped',
+  config: '',
+  inputs: [],
+  outputs: [],
+  options: {},
 };
 
 async function configFor(thing: Thing, action: string): Promise<Config | undefined> {
@@ -85,8 +90,10 @@ async function deploy(
       signal_transport: transport = '',
     } = thing.properties;
     await thing.deployments.ensure({
-      ...{ serverId: textOf(server), transport: textOf(transport) },
-      ...{ inputs: isMap(inputs) ? inputs : {}, config: await filled(config, thing) },
+      serverId: textOf(server),
+      transport: textOf(transport),
+      inputs: isMap(inputs) ? inputs : {},
+      config: await filled(config, thing),
     });
     return waiting({ physicalId, progress: { asked: true } });
   }
@@ -109,7 +116,8 @@ async function remove(thing: Thing, filled: Parameters<typeof deploy>[2]): Promi
   const answers =
     thing.physicalId !== undefined && isList(wanted) && wanted.includes('DELETE')
       ? await thing.ask({
-          ...{ service: 'compute', method: 'GET' },
+          service: 'compute',
+          method: 'GET',
           path: `/servers/${textOf(at(thing.properties, 'server') ?? '')}`,
         })
       : undefined;
@@ -155,7 +163,11 @@ function deploymentType(
   filled: (config: Config, thing: Thing) => Config | Promise<Config> = (config) => config,
 ): ResourceType {
   return {
-    ...{ name, attributes, anyAttribute: true, adopts: false, isDeployment: true },
+    name,
+    attributes,
+    anyAttribute: true,
+    adopts: false,
+    isDeployment: true,
     properties: { ...properties, server: text(needed) },
     secret: { attribute: (attribute) => attribute !== 'deploy_status_code' },
     create: (thing) => deploy(thing, 'CREATE', filled),
@@ -244,7 +256,9 @@ const groupAttributes = {
 
 const groupType = (name: string, member: ResourceType, properties: Schema): ResourceType =>
   groupOf({
-    ...{ name, attributes: groupAttributes, isPaced: true },
+    name,
+    attributes: groupAttributes,
+    isPaced: true,
     properties: { ...properties, servers: map(undefined, { ...needed, ...inPlace }) },
     members: ({ servers, ...rest }) =>
       Object.fromEntries(

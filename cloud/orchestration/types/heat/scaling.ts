@@ -128,7 +128,10 @@ async function settleScaling(thing: Thing): Promise<Progress> {
   const spare = Array.from({ length: pace.batchMax }, (_, index) => String(known.next + index));
   const by = isReturning ? byPlace([...members.names, ...spare], size) : byAge(known.next);
   const { last, ...news } = await settleInBatches(thing, {
-    ...{ size, pace, by, definition: () => resource },
+    size,
+    pace,
+    by,
+    definition: () => resource,
   });
   const next = Math.max(known.next, ...last.members.map((name) => Number(name) + 1));
   return { ...news, ...(news.done ? { data: membersData({ names: last.members, next }) } : {}) };
@@ -149,7 +152,8 @@ export const autoScalingGroup: ResourceType = {
     min_size: integer({ ...needed, ...inPlace, ...range(0) }),
     resource: map(undefined, { ...needed, ...inPlace }),
     rolling_updates: map(rolling, {
-      ...{ ...inPlace, default: { max_batch_size: 1, min_in_service: 0, pause_time: 0 } },
+      ...inPlace,
+      default: { max_batch_size: 1, min_in_service: 0, pause_time: 0 },
     }),
   },
   attributes: {

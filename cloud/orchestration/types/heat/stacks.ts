@@ -120,11 +120,14 @@ export function templateType(
   offered: TemplateInterface,
 ): ResourceType {
   const within = (properties: ValueMap): NestedStack => ({
-    ...{ template: source, parameters: properties },
+    template: source,
+    parameters: properties,
   });
   return {
-    ...{ name, ...offered },
-    ...{ ...stackActs((thing) => settle(thing, within(thing.properties))), within },
+    name,
+    ...offered,
+    ...stackActs((thing) => settle(thing, within(thing.properties))),
+    within,
     reference: ({ physicalId }) => physicalId ?? null,
     attribute: async (thing, attribute) => {
       try {
@@ -165,12 +168,16 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
     const by = byPlace(names, names.length);
     const definition = (name: string) => all[name] ?? {};
     const { last: _, ...news } = await settleInBatches(thing, {
-      ...{ size: names.length, pace, by, definition },
+      size: names.length,
+      pace,
+      by,
+      definition,
     });
     return news;
   };
   return {
-    ...{ ...declared, ...stackActs(settled) },
+    ...declared,
+    ...stackActs(settled),
     within: (properties) => templateWith(members(properties)),
     afford: (properties) => {
       for (const member of Object.values(members(properties))) spendOnMembers(member, 1);
@@ -281,7 +288,10 @@ async function inBatches(thing: Thing, { names, removed, pace, member }: Batched
   const size = names.length;
   const by = byPlace(memberNames({ count: size + pace.batchMax }, removed), size);
   const { last: _, ...news } = await settleInBatches(thing, {
-    ...{ size, pace, by, definition: member },
+    size,
+    pace,
+    by,
+    definition: member,
   });
   return news;
 }

@@ -61,7 +61,8 @@ export const none: ResourceType = {
   update: async () => done(),
   remove: async () => done(),
   attribute: async () => null,
-  ...{ anyAttribute: true, anyProperty: true },
+  anyAttribute: true,
+  anyProperty: true,
 };
 
 const letters = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';

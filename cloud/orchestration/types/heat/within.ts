@@ -67,7 +67,11 @@ async function visit(thing: Thing, action: string): Promise<Progress> {
 /** What all such types have in common. */
 export const stackActs = (settle_: (thing: Thing) => Promise<Progress>) =>
   ({
-    ...{ create: settle_, update: settle_, adopt: settle_, remove, visit },
+    create: settle_,
+    update: settle_,
+    adopt: settle_,
+    remove,
+    visit,
     // Its resources go back, each by itself.
     restored: { properties: (properties) => properties },
   }) satisfies Partial<ResourceType>;

@@ -16,9 +16,15 @@ const moved = (properties: ValueMap, names: Readonly<Record<string, string>>): V
   );
 
 export const project = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Project', entity: 'project', path: '/projects' },
+  ...identity,
+  name: 'OS::Keystone::Project',
+  entity: 'project',
+  path: '/projects',
   properties: {
-    ...{ ...described, domain, parent: text(), enabled: boolean({ ...inPlace, default: true }) },
+    ...described,
+    domain,
+    parent: text(),
+    enabled: boolean({ ...inPlace, default: true }),
     tags: list(text(), { ...inPlace, default: [] }),
   },
   attributes: {
@@ -32,7 +38,10 @@ export const project = entityType({
 });
 
 export const role = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Role', entity: 'role', path: '/roles' },
+  ...identity,
+  name: 'OS::Keystone::Role',
+  entity: 'role',
+  path: '/roles',
   properties: { name: text(inPlace), domain: text() },
   attributes: {},
   body: (properties) => moved(properties, { domain: 'domain_id' }),
@@ -92,7 +101,10 @@ export async function idOf(thing: Thing, many: string, named: Value): Promise<st
 }
 
 export const group = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Group', entity: 'group', path: '/groups' },
+  ...identity,
+  name: 'OS::Keystone::Group',
+  entity: 'group',
+  path: '/groups',
   properties: { ...described, domain, roles },
   attributes: {},
   body: ({ roles: _, ...rest }) => moved(rest, { domain: 'domain_id' }),
@@ -100,14 +112,19 @@ export const group = entityType({
 });
 
 export const user = entityType({
-  ...{ ...identity, name: 'OS::Keystone::User', entity: 'user', path: '/users' },
+  ...identity,
+  name: 'OS::Keystone::User',
+  entity: 'user',
+  path: '/users',
   properties: {
-    ...{ ...described, domain, roles, email: text(inPlace), password: text(inPlace) },
-    ...{
-      default_project: text(inPlace),
-      enabled: boolean({ ...inPlace, default: true }),
-      groups: list(text(), inPlace),
-    },
+    ...described,
+    domain,
+    roles,
+    email: text(inPlace),
+    password: text(inPlace),
+    default_project: text(inPlace),
+    enabled: boolean({ ...inPlace, default: true }),
+    groups: list(text(), inPlace),
   },
   attributes: {
     default_project_id: 'Default project id for user.',

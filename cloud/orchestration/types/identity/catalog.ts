@@ -9,21 +9,29 @@ const identity = { service: 'identity', change: 'PATCH' } as const;
 const enabled = boolean({ ...inPlace, default: true });
 
 export const domain = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Domain', entity: 'domain', path: '/domains' },
+  ...identity,
+  name: 'OS::Keystone::Domain',
+  entity: 'domain',
+  path: '/domains',
   properties: { description: text(inPlace), enabled, name: text(inPlace) },
   attributes: {},
   body: (properties) => properties,
   // One that is enabled cannot go.
   leave: async (thing) => {
     await thing.ask({
-      ...{ service: 'identity', method: 'PATCH', path: `/domains/${thing.physicalId}` },
+      service: 'identity',
+      method: 'PATCH',
+      path: `/domains/${thing.physicalId}`,
       body: { domain: { enabled: false } },
     });
   },
 });
 
 export const region = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Region', entity: 'region', path: '/regions' },
+  ...identity,
+  name: 'OS::Keystone::Region',
+  entity: 'region',
+  path: '/regions',
   named: false,
   properties: {
     description: text(inPlace),
@@ -40,7 +48,10 @@ export const region = entityType({
 });
 
 export const service = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Service', entity: 'service', path: '/services' },
+  ...identity,
+  name: 'OS::Keystone::Service',
+  entity: 'service',
+  path: '/services',
   properties: {
     description: text(inPlace),
     enabled,
@@ -52,16 +63,22 @@ export const service = entityType({
 });
 
 export const endpoint = entityType({
-  ...{ ...identity, name: 'OS::Keystone::Endpoint', entity: 'endpoint', path: '/endpoints' },
+  ...identity,
+  name: 'OS::Keystone::Endpoint',
+  entity: 'endpoint',
+  path: '/endpoints',
   properties: {
-    ...{ enabled, name: text(inPlace), region: text(inPlace) },
+    enabled,
+    name: text(inPlace),
+    region: text(inPlace),
     interface: oneOf(['public', 'internal', 'admin'], { ...inPlace, default: 'public' }),
     service: text({ ...needed, ...inPlace }),
     url: text({ ...needed, ...inPlace }),
   },
   attributes: {},
   body: ({ region: within, service: of = null, ...rest }) => ({
-    ...{ ...rest, service_id: of },
+    ...rest,
+    service_id: of,
     ...(within === undefined ? {} : { region_id: within }),
   }),
 });
@@ -72,7 +89,9 @@ function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
   const holderOf = (thing: Thing, from: ValueMap) =>
     idOf(thing, many, at(from, who) ?? at(thing.properties, who) ?? '');
   return {
-    ...{ name, attributes: {}, link: 'shared' },
+    name,
+    attributes: {},
+    link: 'shared',
     properties: {
       roles: list(map({ role: text(needed), project: text(), domain: text() }), inPlace),
       [who]: text({ ...needed, ...inPlace }),

@@ -50,7 +50,10 @@ async function create(thing: Thing): Promise<Progress> {
   }
   if (at(thing.progress, 'asked') === undefined) {
     await thing.ask({
-      ...{ ...image, method: 'POST', path: `/v2/images/${physicalId}/import`, step: 'import' },
+      ...image,
+      method: 'POST',
+      path: `/v2/images/${physicalId}/import`,
+      step: 'import',
       body: { method: { name: 'web-download', uri: at(properties, 'location') ?? '' } },
     });
     return waiting({ progress: { asked: true } });
@@ -79,7 +82,10 @@ async function update(thing: Thing): Promise<Progress> {
   });
   if (changes.length > 0)
     await thing.ask({
-      ...{ ...image, method: 'PATCH', path: `/v2/images/${thing.physicalId}`, body: changes },
+      ...image,
+      method: 'PATCH',
+      path: `/v2/images/${thing.physicalId}`,
+      body: changes,
       contentType: patchType,
     });
   return done();
@@ -93,7 +99,9 @@ async function remove(thing: Thing): Promise<Progress> {
   const isRemnant = thing.removal === 'discarded' || shown.status === 'queued';
   if (isRemnant && shown.protected === true)
     await thing.ask({
-      ...{ ...place, method: 'PATCH', contentType: patchType },
+      ...place,
+      method: 'PATCH',
+      contentType: patchType,
       body: [{ op: 'replace', path: '/protected', value: false }],
     });
   await thing.ask({ ...place, method: 'DELETE' });
@@ -122,7 +130,11 @@ const common: Schema = {
 };
 
 const imageType = (name: string, properties: Schema): ResourceType => ({
-  ...{ name, properties: { ...common, ...properties }, attributes: {}, create, update },
+  name,
+  properties: { ...common, ...properties },
+  attributes: {},
+  create,
+  update,
   holds: { what: () => 'the image' },
   remove,
   check: async (thing) => {

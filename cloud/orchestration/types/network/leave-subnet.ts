@@ -34,7 +34,9 @@ async function movePort(thing: Thing, port: ValueMap, old: string, next: string)
   for (const one of await listed(thing, 'floatingips', `port_id=${textOf(port.id ?? '')}`))
     if (fresh !== undefined && former.includes(one.fixed_ip_address ?? null))
       await thing.ask({
-        ...{ ...network, method: 'PUT', path: `/v2.0/floatingips/${textOf(one.id ?? '')}` },
+        ...network,
+        method: 'PUT',
+        path: `/v2.0/floatingips/${textOf(one.id ?? '')}`,
         body: { floatingip: { port_id: port.id ?? null, fixed_ip_address: fresh } },
       });
   await put(now.filter((ip) => ip.subnet_id !== old));

@@ -168,7 +168,9 @@ export const routerInterface: ResourceType = {
     const physicalId = `${id}:${kind}`;
     if (!(await isPlugged(thing)))
       await thing.ask({
-        ...{ service: 'network', method: 'PUT', path: `/v2.0/routers/${id}/add_router_interface` },
+        service: 'network',
+        method: 'PUT',
+        path: `/v2.0/routers/${id}/add_router_interface`,
         body: sideOf(thing),
       });
     return done({ physicalId });
@@ -178,11 +180,9 @@ export const routerInterface: ResourceType = {
     const { router: id } = thing.properties;
     try {
       await thing.ask({
-        ...{
-          service: 'network',
-          method: 'PUT',
-          path: `/v2.0/routers/${id}/remove_router_interface`,
-        },
+        service: 'network',
+        method: 'PUT',
+        path: `/v2.0/routers/${id}/remove_router_interface`,
         body: sideOf(thing),
       });
       return done();

@@ -7,7 +7,9 @@ import { floatingIp } from './ports.ts';
 
 const setGateway = async (thing: Thing, info: ValueMap | null) =>
   await thing.ask({
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/routers/${thing.properties.router_id}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/routers/${thing.properties.router_id}`,
     body: { router: { external_gateway_info: info } },
   });
 

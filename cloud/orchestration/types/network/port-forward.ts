@@ -7,7 +7,9 @@ import type { Act, ResourceType, Thing } from '../type.ts';
 const portNumber = { ...inPlace, constraints: [{ range: { min: 1, max: 65_535 } }] };
 
 const byId = entityType({
-  ...{ name: 'OS::Neutron::FloatingIPPortForward', entity: 'port_forwarding', named: false },
+  name: 'OS::Neutron::FloatingIPPortForward',
+  entity: 'port_forwarding',
+  named: false,
   path: ({ floating_ip: id = '' }) =>
     `/v2.0/floatingips/${encodeURIComponent(textOf(id))}/port_forwardings`,
   properties: {
@@ -21,7 +23,8 @@ const byId = entityType({
   attributes: {},
   body: ({ floating_ip: _, internal_port: port, internal_port_number: number, ...rest }) => ({
     ...rest,
-    ...{ internal_port_id: port ?? null, internal_port: number ?? rest.external_port ?? null },
+    internal_port_id: port ?? null,
+    internal_port: number ?? rest.external_port ?? null,
   }),
 });
 
@@ -49,7 +52,8 @@ const finished = { done: true };
 const remove: Act = async (thing) => byId.remove((await withId(thing)) ?? thing);
 
 export const portForward: ResourceType = {
-  ...{ ...byId, remove },
+  ...byId,
+  remove,
   create: existing(byId.create, finished),
   update: existing(byId.update, finished),
   check: existing(byId.check, finished),

@@ -102,7 +102,9 @@ const fixedIpOf = (ip: Value): Value => {
 
 async function portOf(thing: Thing): Promise<ValueMap> {
   const answer = await thing.ask({
-    ...{ service: 'network', method: 'GET', path: `/v2.0/ports/${thing.physicalId}` },
+    service: 'network',
+    method: 'GET',
+    path: `/v2.0/ports/${thing.physicalId}`,
   });
   const shown = answer && at(answer, 'port');
   return isMap(shown) ? shown : {};
@@ -135,11 +137,9 @@ const groupRule = map({
 /** Rules that somebody else has made, and those that are missing. */
 async function sortedRules(thing: Thing, id: string) {
   const answer = await thing.ask({
-    ...{
-      service: 'network',
-      method: 'GET',
-      path: `/v2.0/security-group-rules?security_group_id=${id}`,
-    },
+    service: 'network',
+    method: 'GET',
+    path: `/v2.0/security-group-rules?security_group_id=${id}`,
   });
   const there = answer && at(answer, 'security_group_rules');
   const given = at(thing.properties, 'rules');
@@ -174,8 +174,11 @@ async function setRules(thing: Thing, id: string): Promise<void> {
     });
   for (const rule of missing)
     await thing.ask({
-      ...{ service: 'network', method: 'POST', path: '/v2.0/security-group-rules' },
-      ...{ body: { security_group_rule: rule }, step: ruleKey(rule) },
+      service: 'network',
+      method: 'POST',
+      path: '/v2.0/security-group-rules',
+      body: { security_group_rule: rule },
+      step: ruleKey(rule),
     });
 }
 
@@ -272,14 +275,17 @@ export const floatingIp = entityType({
   },
   body: ({ floating_network: network, floating_subnet: subnet, port_id: to, ...rest }) => ({
     ...rest,
-    ...{ floating_network_id: network ?? null, port_id: to ?? null },
+    floating_network_id: network ?? null,
+    port_id: to ?? null,
     ...(subnet === undefined ? {} : { subnet_id: subnet }),
   }),
 });
 
 const associate = async (thing: Thing, floatingIpId: Value, portId: Value, address?: Value) =>
   await thing.ask({
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/floatingips/${floatingIpId}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/floatingips/${floatingIpId}`,
     body: {
       floatingip: {
         port_id: portId,

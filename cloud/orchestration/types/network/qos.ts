@@ -5,7 +5,9 @@ import { boolean, found, inPlace, integer, needed, oneOf, type Schema, text } fr
 import type { ResourceType } from '../type.ts';
 
 export const qosPolicy = entityType({
-  ...{ name: 'OS::Neutron::QoSPolicy', entity: 'policy', path: '/v2.0/qos/policies' },
+  name: 'OS::Neutron::QoSPolicy',
+  entity: 'policy',
+  path: '/v2.0/qos/policies',
   properties: {
     description: text(inPlace),
     name: text(inPlace),
@@ -20,7 +22,10 @@ const kbps = { constraints: [{ range: { min: 0 } }] };
 
 const ruleType = (name: string, kind: string, properties: Schema): ResourceType =>
   entityType({
-    ...{ name: `OS::Neutron::${name}`, entity: `${kind}_rule`, named: false, attributes: {} },
+    name: `OS::Neutron::${name}`,
+    entity: `${kind}_rule`,
+    named: false,
+    attributes: {},
     path: (given: ValueMap) =>
       `/v2.0/qos/policies/${textOf(at(given, 'policy') ?? '')}/${kind}_rules`,
     properties: { ...properties, policy: found('neutron.qos_policy', needed), tenant_id: text() },

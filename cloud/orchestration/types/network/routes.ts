@@ -11,7 +11,9 @@ const change = async (
 ): Promise<void> => {
   if (routes.length === 0) return;
   await thing.ask({
-    ...{ service: 'network', method: 'PUT', path: `/v2.0/routers/${textOf(router ?? '')}/${verb}` },
+    service: 'network',
+    method: 'PUT',
+    path: `/v2.0/routers/${textOf(router ?? '')}/${verb}`,
     body: { router: { routes } },
   });
 };

@@ -24,7 +24,9 @@ const outside: Readonly<Record<string, string>> = {
 };
 
 export const providerNet = entityType({
-  ...{ name: 'OS::Neutron::ProviderNet', entity: 'network', path: '/v2.0/networks' },
+  name: 'OS::Neutron::ProviderNet',
+  entity: 'network',
+  path: '/v2.0/networks',
   properties: {
     admin_state_up: boolean({ ...inPlace, default: true }),
     availability_zone_hints: list(undefined, inPlace),
@@ -53,7 +55,9 @@ export const providerNet = entityType({
 });
 
 export const addressScope = entityType({
-  ...{ name: 'OS::Neutron::AddressScope', entity: 'address_scope', path: '/v2.0/address-scopes' },
+  name: 'OS::Neutron::AddressScope',
+  entity: 'address_scope',
+  path: '/v2.0/address-scopes',
   properties: {
     ip_version: integer({ default: 4, constraints: [{ allowed_values: [4, 6] }] }),
     name: text(inPlace),
@@ -65,7 +69,9 @@ export const addressScope = entityType({
 });
 
 export const rbacPolicy = entityType({
-  ...{ name: 'OS::Neutron::RBACPolicy', entity: 'rbac_policy', path: '/v2.0/rbac-policies' },
+  name: 'OS::Neutron::RBACPolicy',
+  entity: 'rbac_policy',
+  path: '/v2.0/rbac-policies',
   named: false,
   properties: {
     action: text(needed),
@@ -92,7 +98,9 @@ const subPortsOf = (properties: ValueMap): ValueMap[] => {
 };
 
 export const trunk = entityType({
-  ...{ name: 'OS::Neutron::Trunk', entity: 'trunk', path: '/v2.0/trunks' },
+  name: 'OS::Neutron::Trunk',
+  entity: 'trunk',
+  path: '/v2.0/trunks',
   properties: {
     admin_state_up: boolean(inPlace),
     description: text(inPlace),
@@ -119,7 +127,9 @@ async function changeSubPorts(thing: Thing, id: string): Promise<void> {
   const put = async (verb: string, ports: readonly ValueMap[]) => {
     if (ports.length > 0)
       await thing.ask({
-        ...{ service: 'network', method: 'PUT', path: `/v2.0/trunks/${id}/${verb}` },
+        service: 'network',
+        method: 'PUT',
+        path: `/v2.0/trunks/${id}/${verb}`,
         body: { sub_ports: ports },
       });
   };

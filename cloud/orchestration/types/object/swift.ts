@@ -78,7 +78,9 @@ export async function purgeSome(thing: Thing, container: string, { headers }: Sw
   const entries = await listVersions(thing, container, purgedPerStep);
   const remove = (entry: ValueMap) =>
     askSwift(thing, {
-      ...{ method: 'DELETE', container, object: textOf(entry.name ?? '') },
+      method: 'DELETE',
+      container,
+      object: textOf(entry.name ?? ''),
       ...('x-versions-enabled' in headers ? { query: versionQuery(entry) } : {}),
     });
   const objects = [...Map.groupBy(entries, ({ name }) => name).values()];

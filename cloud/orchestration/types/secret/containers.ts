@@ -7,10 +7,12 @@ import { actsOf, get, service } from './references.ts';
 /** `private_key_ref` is the member `private_key`. */
 const membersOf = ({ name: _, secrets, ...references }: ValueMap): ValueMap[] => [
   ...(isList(secrets) ? secrets.filter(isMap) : []).map(({ name = '', ref = '' }) => ({
-    ...{ name, secret_ref: ref },
+    name,
+    secret_ref: ref,
   })),
   ...Object.entries(references).map(([name, ref]) => ({
-    ...{ name: name.replace(/_ref$/, ''), secret_ref: ref },
+    name: name.replace(/_ref$/, ''),
+    secret_ref: ref,
   })),
 ];
 
@@ -53,6 +55,8 @@ export const secretContainers: readonly ResourceType[] = [
   }),
   containerType('OS::Barbican::RSAContainer', 'rsa', { ...privateKey, public_key_ref: text() }),
   containerType('OS::Barbican::CertificateContainer', 'certificate', {
-    ...{ ...privateKey, certificate_ref: text(), intermediates_ref: text() },
+    ...privateKey,
+    certificate_ref: text(),
+    intermediates_ref: text(),
   }),
 ];

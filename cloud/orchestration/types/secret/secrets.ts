@@ -40,7 +40,9 @@ export const secret: ResourceType = {
     const said =
       payload === undefined ? {} : { payload, payload_content_type: type ?? 'text/plain' };
     const made = await thing.ask({
-      ...{ ...keys, method: 'POST', path: '/v1/secrets' },
+      ...keys,
+      method: 'POST',
+      path: '/v1/secrets',
       body: { name: thing.physicalName, ...rest, ...said },
     });
     return done({ physicalId: textOf((made && at(made, 'secret_ref')) ?? '') });

@@ -11,7 +11,10 @@ export async function backUpVolume(thing: Thing): Promise<Progress> {
   const known = at(progress, 'backup');
   if (known === undefined) {
     const answer = await thing.ask({
-      ...{ ...volumes, method: 'POST', path: '/backups', step: 'backup' },
+      ...volumes,
+      method: 'POST',
+      path: '/backups',
+      step: 'backup',
       body: { backup: { volume_id: physicalId, name, force: true } },
     });
     const made = answer && at(answer, 'backup');

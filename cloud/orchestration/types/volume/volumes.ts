@@ -61,7 +61,9 @@ async function create(thing: Thing): Promise<Progress> {
   } = properties;
   const from = image ?? imageRef;
   const answer = await thing.ask({
-    ...{ ...volumes, method: 'POST', path: '/volumes' },
+    ...volumes,
+    method: 'POST',
+    path: '/volumes',
     body: {
       volume: {
         ...Object.fromEntries(
@@ -120,7 +122,9 @@ async function update(thing: Thing): Promise<Progress> {
       changed('name') || changed('description'),
       () =>
         thing.ask({
-          ...{ ...volumes, method: 'PUT', path: `/volumes/${id}` },
+          ...volumes,
+          method: 'PUT',
+          path: `/volumes/${id}`,
           body: {
             volume: {
               name: at(properties, 'name') ?? thing.physicalName,
@@ -215,12 +219,10 @@ export const volume: ResourceType = {
     const made = await create(thing);
     if (made.done && at(thing.properties, 'read_only') === true)
       await thing.ask({
-        ...{
-          ...volumes,
-          method: 'POST',
-          path: `/volumes/${thing.physicalId}/action`,
-          step: 'read-only',
-        },
+        ...volumes,
+        method: 'POST',
+        path: `/volumes/${thing.physicalId}/action`,
+        step: 'read-only',
         body: { 'os-update_readonly_flag': { readonly: true } },
       });
     return made;
@@ -293,7 +295,9 @@ async function attach(thing: Thing): Promise<Progress> {
     return waiting();
   }
   await thing.ask({
-    ...{ service: 'compute', method: 'POST', path: `/servers/${server}/os-volume_attachments` },
+    service: 'compute',
+    method: 'POST',
+    path: `/servers/${server}/os-volume_attachments`,
     body: {
       volumeAttachment: {
         volumeId: id,

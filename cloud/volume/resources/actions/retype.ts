@@ -76,7 +76,10 @@ async function beginRetype(
       kind: 'volume.retype',
       workflow: converts ? 'volume.migrate' : 'volume.retype',
       input: {
-        ...{ volumeId, fromTypeId: before.id, toTypeId: type.id, multiattach },
+        volumeId,
+        fromTypeId: before.id,
+        toTypeId: type.id,
+        multiattach,
         ...(converts ? { toKeyId: encrypted ? core.newId() : null } : {}),
       },
       projectId: volume.project_id,

@@ -65,7 +65,10 @@ export async function createGroupSnapshot(
     }
     const kind = 'group_snapshot.create';
     const operationId = await begin(core, transaction, request, {
-      ...{ table: 'volume_group_snapshot', id: row.id, kind, workflow: kind },
+      table: 'volume_group_snapshot',
+      id: row.id,
+      kind,
+      workflow: kind,
       input: { groupSnapshotId: row.id, snapshots },
       projectId: row.project_id,
     });
@@ -83,7 +86,10 @@ export async function beginGroupSnapshotDelete(
 ): Promise<void> {
   const kind = 'group_snapshot.delete';
   await begin(core, transaction, request, {
-    ...{ table: 'volume_group_snapshot', id: row.id, kind, workflow: kind },
+    table: 'volume_group_snapshot',
+    id: row.id,
+    kind,
+    workflow: kind,
     input: { groupSnapshotId: row.id },
     projectId: row.project_id,
   });

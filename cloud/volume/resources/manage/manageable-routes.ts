@@ -27,16 +27,26 @@ export function manageableRoutes<const S extends TSchema>(
   });
   const at = (path: string, versions: { readonly versions?: { readonly from: string } }) => [
     ...scoped({
-      ...{ method: 'GET', path, policy: policies.list },
-      ...{ ...versions, handle: listed(false) },
+      method: 'GET',
+      path,
+      policy: policies.list,
+      ...versions,
+      handle: listed(false),
     }),
     ...scoped({
-      ...{ method: 'GET', path: `${path}/detail`, policy: policies.list },
-      ...{ ...versions, handle: listed(true) },
+      method: 'GET',
+      path: `${path}/detail`,
+      policy: policies.list,
+      ...versions,
+      handle: listed(true),
     }),
     ...scoped({
-      ...{ method: 'POST', path, policy: policies.manage, ...versions },
-      ...{ body, handle: manage },
+      method: 'POST',
+      path,
+      policy: policies.manage,
+      ...versions,
+      body,
+      handle: manage,
     }),
   ];
   return [
@@ -49,7 +59,11 @@ export function manageableRoutes<const S extends TSchema>(
 export function adopted(core: VolumeCore) {
   const now = core.clock.nowUs();
   return {
-    ...{ created_at_us: now, updated_at_us: now, made: 1 },
-    ...{ operation_id: null, operation_kind: null, failure: null },
+    created_at_us: now,
+    updated_at_us: now,
+    made: 1,
+    operation_id: null,
+    operation_kind: null,
+    failure: null,
   };
 }
