@@ -78,7 +78,7 @@ function folderFindings(folder: DataFolder): Finding[] {
 
 const folderAdvice: Readonly<Record<string, string>> = {
   'newer-data': 'install that version again, or a newer one',
-  'data-damaged': 'put back a backup: docs/backup.md',
+  'data-damaged': 'put back a backup: docs/operator/backup.md',
   'not-a-data-folder': 'name the right folder with --data',
 };
 
@@ -137,14 +137,17 @@ async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocum
 /** A problem that knows its remedy ends with it. */
 const remedyMark = '. Remedy: ';
 
-/** By the words of `status`; docs/troubleshooting.md has the long answers. */
+/** By the words of `status`; docs/operator/troubleshooting.md has the long answers. */
 const advices: readonly (readonly [RegExp, string])[] = [
-  [/ is full\b/, 'delete data, or add a disk: docs/disks.md'],
+  [/ is full\b/, 'delete data, or add a disk: docs/operator/disks.md'],
   [
     /Another disk has stood/,
     'when all other devices are well, empty its folder and start the cloud again: it is refilled',
   ],
-  [/ is (read-only|failed)|keeps failing/, 'dmesg | tail; then replace the disk: docs/disks.md'],
+  [
+    / is (read-only|failed)|keeps failing/,
+    'dmesg | tail; then replace the disk: docs/operator/disks.md',
+  ],
   [/^networks/, `${self} network status`],
 ];
 
@@ -155,7 +158,8 @@ function findingOf(problem: string): Finding {
 }
 
 const adviceOn = (problem: string): string =>
-  advices.find(([words]) => words.test(problem))?.[1] ?? `${self} status; docs/troubleshooting.md`;
+  advices.find(([words]) => words.test(problem))?.[1] ??
+  `${self} status; docs/operator/troubleshooting.md`;
 
 function sentenceOf(error: unknown): string {
   if (!isFailure(error)) throw error;

@@ -163,7 +163,10 @@ describe('money', () => {
   });
 
   it('has a price book to begin with', () => {
-    const page = fs.readFileSync(join(import.meta.dirname, '../../docs/billing.md'), 'utf8');
+    const page = fs.readFileSync(
+      join(import.meta.dirname, '../../docs/operator/billing.md'),
+      'utf8',
+    );
     const text = /```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? '';
     const first = { ...parsePriceBook(text), validFromUs: 0 };
     expect(first.lines.length).toBeGreaterThan(5);

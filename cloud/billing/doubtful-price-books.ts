@@ -16,7 +16,7 @@ export async function* doubtfulPriceBooks(
       yield {
         resource: `Price book ${row.version}`,
         cause: problems.join('. '),
-        remedy: 'add a corrected price book that begins on a later day: docs/billing.md',
+        remedy: 'add a corrected price book that begins on a later day: docs/operator/billing.md',
       };
     if (row.valid_from_us <= core.nowUs()) return;
     row = await books.where('version', '<', row.version).limit(1).executeTakeFirst();

@@ -502,7 +502,10 @@ test('a server has the ports of its own project, whoever names it in his', async
 });
 
 test('the page of attacks names each', () => {
-  const page = fs.readFileSync(new URL('../../docs/isolation.md', import.meta.url), 'utf8');
+  const page = fs.readFileSync(
+    new URL('../../docs/operator/isolation.md', import.meta.url),
+    'utf8',
+  );
   const names = [...kinds.map(([path]) => path), ...[...references, ...powers].map((a) => a.what)];
   expect(names.filter((name) => !page.includes(name))).toEqual([]);
 });

@@ -349,6 +349,9 @@ describe('a guest behind a router does not reach', () => {
 });
 
 test('the page of attacks names each', () => {
-  const page = fs.readFileSync(new URL('../../docs/isolation.md', import.meta.url), 'utf8');
+  const page = fs.readFileSync(
+    new URL('../../docs/operator/isolation.md', import.meta.url),
+    'utf8',
+  );
   expect([...names, ...Object.keys(attempts)].filter((name) => !page.includes(name))).toEqual([]);
 });

@@ -106,11 +106,12 @@ function remedyFor(error: unknown): string {
   const code = isFailure(error) ? error.code : '';
   const systemCode = systemCodeOf(error) ?? '';
   if (code.endsWith('-full') || ['ENOSPC', 'EDQUOT'].includes(systemCode))
-    return 'delete data or add a disk (docs/disks.md)';
+    return 'delete data or add a disk (docs/operator/disks.md)';
   if (isFailure(error) && error.facts.path !== undefined)
     return 'check that the path exists and is writable, and that its disk works';
   if (isFailure(error, 'unreachable') || isFailure(error, 'busy'))
     return 'bring back the device, node or database that the error names';
-  if (isFailure(error, 'corrupt')) return 'restore the damaged data (docs/troubleshooting.md)';
+  if (isFailure(error, 'corrupt'))
+    return 'restore the damaged data (docs/operator/troubleshooting.md)';
   return "see the node's log/pileus.log; if the cause is unclear, report it with `pileus doctor --bundle FILE`";
 }

@@ -73,7 +73,7 @@ function controlSection(): string[] {
   ]);
   return [
     '## Control (Pileus’s own)',
-    'Each under `/control`; [control-api.md](control-api.md) has bodies and answers.',
+    'Each under `/control`; [control-api.md](operator/control-api.md) has bodies and answers.',
     table(['Operation', 'Rule'], rows),
   ];
 }
@@ -110,7 +110,7 @@ export function renderCoverage(): string {
     '## Key manager (Barbican v1, microversions 1.0 to 1.1)',
     table(['Operation', 'State', 'Rule or note'], secretRows(secretApiRoutes(hollow()))),
     '## Orchestration (Heat v1)',
-    'Each under `/v1/{project_id}`; [stacks.md](stacks.md) tells how templates are written.',
+    'Each under `/v1/{project_id}`; [stacks.md](user/stacks.md) tells how templates are written.',
     table(['Operation', 'State', 'Rule or note'], stackRows(stackApiRoutes(hollow()))),
     '### Types of resources',
     table(['Type', 'Note'], typeRows()),
@@ -119,13 +119,13 @@ export function renderCoverage(): string {
     'A template that names one is refused. So are the other names in Heat’s default environment: `OS::Metering::Alarm`, `OS::Ceilometer::Alarm`, `OS::Ceilometer::CombinationAlarm` and `AWS::CloudWatch::Alarm`, which need retired alarm types, and `AWS::RDS::DBInstance`, a template that installs MySQL in a Fedora guest.',
     table(['Types', 'Reason'], absentTypeRows()),
     '## Measures (Gnocchi v1)',
-    '[metering.md](metering.md) tells how measures are kept and read.',
+    '[metering.md](user/metering.md) tells how measures are kept and read.',
     table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(hollow()))),
     '## Rating (CloudKitty v1 and v2)',
-    '[billing.md](billing.md) tells about prices and invoices.',
+    '[billing.md](operator/billing.md) tells about prices and invoices.',
     table(['Operation', 'State', 'Rule or note'], billingRows(billingApiRoutes(hollow()))),
     '## Alarms (Aodh v2)',
-    '[alarms.md](alarms.md) tells what alarms watch and whom they tell.',
+    '[alarms.md](user/alarms.md) tells what alarms watch and whom they tell.',
     table(['Operation', 'State', 'Rule or note'], alarmRows(alarmApiRoutes(hollow()))),
     ...controlSection(),
     '## Options of the `openstack` client',

@@ -1,5 +1,5 @@
 /**
- * Each way of installing, on a Debian that has nothing else, as docs/install.md has it: it ends with an object stored and read, a volume written, and a
+ * Each way of installing, on a Debian that has nothing else, as docs/operator/install.md has it: it ends with an object stored and read, a volume written, and a
  * server that answers by ssh. Says how long each took; the page has the figures of a quiet machine.
  */
 import * as fs from 'node:fs';

@@ -25,7 +25,7 @@ let account = '';
 
 /** The one line of a page that has these words, or a block of several that begins with it. */
 function printed(page: string, words: string): string {
-  const lines = fs.readFileSync(join(root, 'docs', page), 'utf8').split('\n');
+  const lines = fs.readFileSync(join(root, 'docs/operator', page), 'utf8').split('\n');
   const found = lines.filter((line) => line.startsWith('./pileus') && line.includes(words));
   if (found.length !== 1) throw new Error(`${page} has "${words}" ${found.length} times`);
   return found[0] ?? '';
@@ -158,7 +158,7 @@ test('a certificate that somebody else gave', async () => {
   const issued = await issueCertificate({ authority, name: 'x', hosts: ['localhost'], ...parts });
   fs.writeFileSync(cert, issued.certificate);
   fs.writeFileSync(key, issued.key);
-  const page = fs.readFileSync(join(root, 'docs/install.md'), 'utf8');
+  const page = fs.readFileSync(join(root, 'docs/operator/install.md'), 'utf8');
   const own = /```yaml\n(api:\n {2}tls: true\n {2}certificateFile: .*?)```/s.exec(page)?.[1] ?? '';
   const here = own
     .replace(/certificateFile: .*/, `certificateFile: ${cert}`)

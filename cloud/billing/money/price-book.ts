@@ -1,4 +1,4 @@
-/** Price books: what is charged for which usage, in YAML. docs/billing.md tells how they are written. */
+/** Price books: what is charged for which usage, in YAML. docs/operator/billing.md tells how they are written. */
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { parseDocument } from 'yaml';

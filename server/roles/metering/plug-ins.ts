@@ -1,4 +1,4 @@
-/** Monitors that operators add: a file each in `monitors/` of the data folder, as docs/metering.md shows. */
+/** Monitors that operators add: a file each in `monitors/` of the data folder, as docs/user/metering.md shows. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
