@@ -100,13 +100,9 @@ export class Qemu implements Hypervisor {
     this.program = options.program ?? qemuProgram;
     fs.mkdirSync(options.folder, { recursive: true, mode: 0o700 });
     this.trimming = this.trimLater();
-    this.agents = new Agents({
-      net: options.net,
-      clock: options.clock,
-      log: options.log,
-      folderOf: (id) => this.path(id),
-      find: (id) => this.find(id),
-    });
+    const { net, clock, log } = options;
+    const folderOf = (id: string): string => this.path(id);
+    this.agents = new Agents({ net, clock, log, folderOf, find: (id) => this.find(id) });
   }
 
   private path(id: string, ...rest: string[]): string {
