@@ -7,6 +7,7 @@ import { sizeOf } from '../promql/label-sets.ts';
 import { fits } from '../promql/matchers.ts';
 import { type Labels, nameLabel, type Series } from '../promql/series.ts';
 import type { Matcher } from '../promql/tree.ts';
+import { cachedParts } from '../store/cached-parts.ts';
 import { MeasureReader, type PartSource } from '../store/measure-reader.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
 import { costs } from '../work/costs.ts';
@@ -62,20 +63,21 @@ export const promName = (name: string): string =>
 
 const plainName = (name: string): string => promName(name).replaceAll(':', '_');
 
-/** Reads for one request. Its selectors share the names and resources that were read. */
+/** Reads for one request. Its selectors share the names, metrics, resources and parts that were read. */
 export class Finder {
   readonly reader: MeasureReader;
   private readonly scope: Scope;
   private readonly source: MetricSource;
   private readonly budget: Budget;
   private readonly names = new Map<string | undefined, readonly string[]>();
+  private readonly rows = new Map<string, readonly Metric[]>();
   private readonly resources = new Map<string, Common>();
 
   constructor(scope: Scope, { budget, host }: TaskContext<MetricSource>) {
     this.scope = scope;
     this.source = host;
     this.budget = budget;
-    this.reader = new MeasureReader(host, budget);
+    this.reader = new MeasureReader(cachedParts(host), budget);
   }
 
   async metrics(matchers: readonly Matcher[]): Promise<readonly LabelledMetric[]> {
@@ -120,7 +122,10 @@ export class Finder {
     const rows: Metric[] = [];
     for (const names of lists) {
       const limit = Math.min(rowsMax - rows.length + 1, this.affordable(costs.row));
-      const some = await this.source.metrics({ projectId, limit }, names);
+      // A list that `limit` has cut ends the request below, so it is never used again.
+      const key = JSON.stringify([projectId, names]);
+      const some = this.rows.get(key) ?? (await this.source.metrics({ projectId, limit }, names));
+      this.rows.set(key, some);
       this.budget.charge(some.length * costs.row);
       for (const row of some) if (rows.push(row) > rowsMax) throw this.tooMany();
     }

@@ -20,7 +20,7 @@ export function patternOf(text: string, budget: Budget): RE2JS {
   } catch (error) {
     throw invalid(`parse error: ${String(error).slice(0, 200)}`);
   }
-  budget.charge(pattern.programSize() * 30, pattern.programSize() * 100);
+  budget.charge(pattern.programSize() * costs.patternInstruction, pattern.programSize() * 100);
   return pattern;
 }
 

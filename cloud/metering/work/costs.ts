@@ -19,6 +19,8 @@ export const costs = {
   /** A character of a PromQL query, and of a regular expression. */
   queryCharacter: 80,
   patternCharacter: 100,
+  /** An instruction of a compiled regular expression. */
+  patternInstruction: 180,
   /** A point of an answer, as text. */
   promPoint: 10,
   measureRow: 30,
