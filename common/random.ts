@@ -11,7 +11,10 @@ export interface Random {
 
 /** `bytes` random bytes as lower-case hexadecimal. */
 export function randomHex(random: Random, bytes: number): string {
-  return random.bytes(bytes).toString('hex');
+  if (random !== systemRandom || bytes > pooledBytesMax) return random.bytes(bytes).toString('hex');
+  // Every request takes two ids, so these are read from the pool without a copy.
+  const start = reserve(bytes);
+  return pool.toString('hex', start, start + bytes);
 }
 
 /** A random version-4 UUID (RFC 9562 §5.4). */
@@ -31,19 +34,24 @@ export function randomUuid(random: Random): string {
 }
 
 const poolBytes = 8192;
+const pooledBytesMax = poolBytes / 4;
 let pool = Buffer.alloc(0);
 let poolUsed = 0;
 
 // One call to the kernel per few hundred ids: a 16-byte randomBytes costs more than the rest of an id.
-function fromPool(count: number): Buffer {
-  if (count > poolBytes / 4) return randomBytes(count);
+function reserve(count: number): number {
   if (poolUsed + count > pool.length) {
     pool = randomBytes(poolBytes);
     poolUsed = 0;
   }
-  const taken = Buffer.from(pool.subarray(poolUsed, poolUsed + count));
   poolUsed += count;
-  return taken;
+  return poolUsed - count;
+}
+
+function fromPool(count: number): Buffer {
+  if (count > pooledBytesMax) return randomBytes(count);
+  const start = reserve(count);
+  return Buffer.from(pool.subarray(start, start + count));
 }
 
 export const systemRandom: Random = {

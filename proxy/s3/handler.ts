@@ -8,7 +8,15 @@
  */
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { type Clock, Counter, type Logger, type Metrics, type Random } from '#common';
+import {
+  type Clock,
+  type Count,
+  Counts,
+  type Logger,
+  type Metrics,
+  type Random,
+  randomHex,
+} from '#common';
 import type { BodySource, ObjectService } from '#objects';
 import type { Authenticator, Owner } from '../authenticator.ts';
 import type { Exchange, Handler } from '../exchange.ts';
@@ -82,7 +90,7 @@ export function createS3Handler(options: S3Options): Handler {
   // Says which process answered, so it is the same for all that it answers.
   const hostId = random.bytes(24).toString('base64');
   return async (exchange) => {
-    const requestId = random.bytes(8).toString('hex').toUpperCase();
+    const requestId = randomHex(random, 8).toUpperCase();
     const nowMs = clock.nowUs() / 1000;
     const progress: Progress = { trace: { operation: 'unknown' } };
     let reply: S3Reply;
@@ -109,11 +117,15 @@ export function createS3Handler(options: S3Options): Handler {
     count(operation, reply.status);
     if (options.accessLog !== undefined)
       note(options.accessLog, exchange, { progress, reply, clock });
-    const ids = { 'x-amz-request-id': requestId, 'x-amz-id-2': hostId };
     const cors = asksAcross(exchange)
       ? await crossOrigin(exchange, progress.bucket, services)
       : undefined;
-    const headers = { ...reply.headers, ...cors, ...ids };
+    const headers = {
+      ...reply.headers,
+      ...cors,
+      'x-amz-request-id': requestId,
+      'x-amz-id-2': hostId,
+    };
     const { status, body } = reply;
     return body === undefined ? { status, headers } : { status, headers, body };
   };
@@ -318,21 +330,20 @@ function refuse(error: unknown, exchange: Exchange, ids: Identification): S3Repl
 }
 
 function countOperations({ metrics }: S3Options): (operation: string, status: number) => void {
-  const counter = new Counter({
+  const counter = new Counts({
     name: 'pileus_s3_requests_total',
     help: 'S3 requests by operation and status.',
-    labelNames: ['operation', 'status'],
-    registers: [metrics],
+    type: 'counter',
+    registry: metrics,
   });
   // At most one for each operation and status: looking a label set up each time costs more than counting.
-  const counted = new Map<string, { inc(): void }>();
+  const counted = new Map<string, Map<number, Count>>();
   return (operation, status) => {
-    const key = `${operation} ${status}`;
-    let labelled = counted.get(key);
-    if (labelled === undefined) {
-      labelled = counter.labels({ operation, status });
-      counted.set(key, labelled);
+    let line = counted.get(operation)?.get(status);
+    if (line === undefined) {
+      line = counter.line({ operation, status: String(status) });
+      counted.set(operation, new Map(counted.get(operation)).set(status, line));
     }
-    labelled.inc();
+    line.value++;
   };
 }

@@ -74,13 +74,11 @@ export async function openBody(
 /** Compared at its end, whether it is taken in pieces or in one. */
 function checkedBody(data: BodySource, checks: Checks): BodySource {
   const { whole, md5 } = data;
-  return {
-    [Symbol.asyncIterator]: () => checked(data, checks),
-    ...(md5 === undefined ? {} : { md5: () => md5.call(data) }),
-    ...(whole === undefined
-      ? {}
-      : { whole: async (maxBytes) => checkedWhole(await whole.call(data, maxBytes), checks) }),
-  };
+  const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
+  if (md5 !== undefined) body.md5 = () => md5.call(data);
+  if (whole !== undefined)
+    body.whole = async (maxBytes) => checkedWhole(await whole.call(data, maxBytes), checks);
+  return body;
 }
 
 function checkedWhole(body: Buffer, checks: Checks): Buffer {
