@@ -21,3 +21,27 @@ test('metrics want their token from other machines', async () => {
   expect(await ask('192.0.2.7', 'sesame')).toBe(200);
   await app.close();
 });
+
+test('health hides the cause of a restart from other machines', async () => {
+  const lastEnd = 'failed to start: /srv/pileus/policy.yaml is invalid';
+  const problems = [`the control plane is being restarted: it ${lastEnd}`];
+  const status = {
+    degraded: true,
+    problems,
+    failingWork: [],
+    services: [],
+    processes: [{ lastEnd }],
+  };
+  const app = adminRoutes({
+    metrics: createMetrics(),
+    metricsToken: 'sesame',
+    status: async () => status as never,
+  });
+  const ask = async (remoteAddress: string) =>
+    (await app.inject({ url: '/health', remoteAddress })).json().problems;
+  expect(await ask('127.0.0.1')).toEqual(problems);
+  expect(await ask('192.0.2.7')).toEqual([
+    'the control plane is being restarted: it ended (see `pileus status`)',
+  ]);
+  await app.close();
+});

@@ -51,14 +51,17 @@ export function adminRoutes({ metrics, status, metricsToken }: AdminParts): Fast
   return app;
 }
 
-/** Errors of background work can name users' buckets and objects, and the errors of services can name files. */
-function withoutDetails({ problems, failingWork, services }: CloudStatus): string[] {
+/** Errors of background work can name users' buckets and objects, and the errors of services and processes can name files. */
+function withoutDetails({ problems, failingWork, services, processes }: CloudStatus): string[] {
   const lastError = 'see `pileus status`';
   const hidden = new Map(
     failingWork.map((work) => [workProblem(work), workProblem({ ...work, lastError })]),
   );
   for (const line of downServices(services)) hidden.set(outageText(line), publicOutageText(line));
-  return problems.map((problem) => hidden.get(problem) ?? problem);
+  const ends = processes.flatMap(({ lastEnd }) => lastEnd ?? []);
+  const withoutEnds = (problem: string) =>
+    ends.reduce((text, end) => text.replace(end, `ended (${lastError})`), problem);
+  return problems.map((problem) => hidden.get(problem) ?? withoutEnds(problem));
 }
 
 /** From this machine, by whichever of its addresses. */
