@@ -56,7 +56,7 @@ export class ControlChild {
     const link = new Link(child.stdio[linkDescriptor] as Duplex, {
       peer: 'control plane',
       root: async () => undefined,
-      onError: (error) => log.warn({ err: error }, 'a stream of the control plane did not close'),
+      onError: (error) => log.warn({ err: error }, 'a background call to the control plane failed'),
     });
     this.root = link.root<ControlRoot>();
     this.heard(this.root);

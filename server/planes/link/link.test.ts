@@ -7,11 +7,13 @@ import { Failure, isFailure, systemCodeOf } from '#common';
 import { FrameReader, frameOf } from './frames.ts';
 import { Link } from './link.ts';
 
-async function linkTo<Root>(root: Root) {
+async function linkTo<Root>(
+  root: Root,
+  onError: (error: unknown) => void = (error) => expect.unreachable(String(error)),
+) {
   const [one, other] = duplexPair();
   one.once('close', () => other.destroy());
   other.once('close', () => one.destroy());
-  const onError = (error: unknown) => expect.unreachable(String(error));
   const server = new Link(one, { peer: 'client', root: async () => root, onError });
   const client = new Link(other, { peer: 'server', root: async () => undefined, onError });
   return { server, client, remote: await client.root<Root>() };
@@ -51,6 +53,15 @@ test('a failure keeps its kind, code, facts and cause, and comes back as itself'
   expect(systemCodeOf(copy)).toBe('ENOSPC');
   const own = new RangeError('mine');
   await expect(remote.call(() => Promise.reject(own))).rejects.toBe(own);
+});
+
+test('the failure of a call is reported only if no caller waits for it', async () => {
+  const reported: string[] = [];
+  const root = { fail: (message: string) => Promise.reject(new Error(message)) };
+  const { remote } = await linkTo(root, (error) => reported.push(String(error)));
+  void remote.fail('ignored');
+  await expect(remote.fail('awaited')).rejects.toThrow('awaited');
+  expect(reported).toEqual(['Error: ignored']);
 });
 
 test('an iterable is pulled item by item, and closed when its reader leaves', async () => {

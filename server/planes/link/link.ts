@@ -8,11 +8,12 @@
  * | an `AbortSignal` | one that follows it |
  * | an error | a copy |
  *
- * What is passed back to its own process arrives as the original. A reference is released when its stand-in is collected as garbage.
+ * What is passed back to its own process arrives as the original. A reference is released when its proxy is collected as garbage.
  * When the stream ends, calls fail `unreachable`, signals abort and open iterators are closed.
  */
 import type { Duplex } from 'node:stream';
 import { Failure } from '#common/failure';
+import { callResult } from './call-result.ts';
 import { type DescribedError, describeError, reviveError } from './errors.ts';
 import { FrameReader, frameOf } from './frames.ts';
 import { type Packed, pack, unpack } from './references.ts';
@@ -192,7 +193,11 @@ export class Link {
     if (reference.kind === 'error') return reviveError(reference.error);
     if (reference.kind === 'signal') return this.signalFor(id);
     if (reference.kind === 'iterable') return this.iterableFor(id);
-    return (...values: unknown[]) => iterableResult(this.ask('apply', id, values));
+    return (...values: unknown[]) =>
+      callResult(this.ask('apply', id, values), (error) => {
+        // The end of the other process is reported once, through `ended`.
+        if (this.isOpen) this.options.onError(error);
+      });
   }
 
   private iterableFor(id: number): AsyncIterableIterator<unknown> {
@@ -255,15 +260,4 @@ async function perform(action: Action, lent: Lent, values: unknown[]): Promise<u
   }
   await lent.iterator.return?.();
   return undefined;
-}
-
-/** The caller knows whether the function is async, returns an async iterable, or is a listener whose result nobody wants. */
-function iterableResult(result: Promise<unknown>): Promise<unknown> & AsyncIterable<unknown> {
-  // Whoever awaits or iterates the result still gets the failure.
-  result.catch(() => undefined);
-  return Object.assign(result, {
-    async *[Symbol.asyncIterator]() {
-      yield* (await result) as AsyncIterable<unknown>;
-    },
-  });
 }

@@ -1,0 +1,28 @@
+/** The result of a remote call. Only the caller knows whether the function is async, returns an async iterable, or is a listener. */
+
+type CallResult = Promise<unknown> & AsyncIterable<unknown>;
+
+/** `onIgnored` gets the failure of a call whose result is neither awaited nor iterated. */
+export function callResult(
+  result: Promise<unknown>,
+  onIgnored: (error: unknown) => void,
+): CallResult {
+  let isUsed = false;
+  const use = (): Promise<unknown> => {
+    isUsed = true;
+    return result;
+  };
+  result.catch((error: unknown) => {
+    if (!isUsed) onIgnored(error);
+  });
+  return {
+    // biome-ignore lint/suspicious/noThenProperty: `await` of a native promise cannot be observed
+    then: (fulfilled, rejected) => use().then(fulfilled, rejected),
+    catch: (rejected) => use().catch(rejected),
+    finally: (settled) => use().finally(settled),
+    [Symbol.toStringTag]: 'Promise',
+    async *[Symbol.asyncIterator]() {
+      yield* (await use()) as AsyncIterable<unknown>;
+    },
+  };
+}
