@@ -9,7 +9,6 @@ import {
   type Address,
   Forwarder,
   inConnectionOrder,
-  messageOf,
   type ServerTls,
   systemClock,
   systemNet,
@@ -24,10 +23,14 @@ export interface ApiListenerParts {
   readonly control: Pick<ControlProcess, 'find' | 'get'>;
   /** Where the control plane listens. */
   readonly socketPath: string;
+  /** How long requests in flight may take when the listener closes. */
+  readonly closeMs: number;
 }
 
 export const controlWaitMs = 30_000;
-const closeMsMax = 5_000;
+/** Without the cause, which can name files: the client is not authenticated yet. */
+const unavailable =
+  'The control plane is not available. Retry later; `pileus status` shows the cause';
 
 export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): Promise<void> }> {
   const { tls, control } = parts;
@@ -37,9 +40,11 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
     const lost = 'The control plane ended before it answered; the request may have taken effect';
     const forward = () => forwarder.request(request, response, () => refuse(response, 502, lost));
     if (control.find('listening') !== undefined) return forward();
-    control
-      .get('listening', controlWaitMs)
-      .then(forward, (error: unknown) => refuse(response, 503, messageOf(error)));
+    const hasLeft = () => request.socket.destroyed;
+    control.get('listening', controlWaitMs, hasLeft).then(
+      () => hasLeft() || forward(),
+      () => refuse(response, 503, unavailable),
+    );
   });
   const options = {
     maxHeaderSize: apiBounds.headerBytesMax,
@@ -58,7 +63,7 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
   server.maxConnections = apiBounds.connectionsMax;
   server.on('drop', () => server.closeIdleConnections());
   await systemNet.listen(server, parts.address);
-  return { close: () => closeServer(server) };
+  return { close: () => closeServer(server, parts.closeMs) };
 }
 
 /** False when the request is for another service. */
@@ -80,9 +85,9 @@ export function refuse(response: ServerResponse, code: 502 | 503, message: strin
   response.end(JSON.stringify({ error: { code, title, message } }));
 }
 
-export async function closeServer(server: Server): Promise<void> {
+export async function closeServer(server: Server, closeMs: number): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve));
-  const limit = systemClock.after(closeMsMax, () => server.closeAllConnections());
+  const limit = systemClock.after(closeMs, () => server.closeAllConnections());
   // A connection whose request ends later would stay open as an idle one.
   while ((await Promise.race([closed, systemClock.sleep(20).then(() => 'open')])) === 'open')
     server.closeIdleConnections();

@@ -5,6 +5,7 @@ import {
   createMetrics,
   dieWithParent,
   Forwarder,
+  type Logger,
   ServerTls,
   systemClock,
   systemRandom,
@@ -36,6 +37,8 @@ const sockets = socketsOf(folder);
 const opened = new Undo();
 /** The step of the start that is under way: a stop waits for it. */
 let step: Promise<unknown> = Promise.resolve();
+/** Opened with the handover, before the first call to the data plane. */
+let log: Logger | undefined;
 let isStopping = false;
 
 function inTurn<T>(work: () => Promise<T>): Promise<T> {
@@ -58,6 +61,7 @@ async function open(handover: Handover): Promise<ServedControlPlane> {
   const context = contextOf(handover);
   const data = remoteDataPlane(handover.data);
   const plane = await openControlPlane({ ...handover.parts, folder }, data, context, opened);
+  await handover.listenForObjects();
   await plane.openServices();
   const { takeHost, stored, ...control } = plane.control;
   const hosts = await receiveHosts(sockets.hosts, takeHost);
@@ -81,7 +85,7 @@ async function open(handover: Handover): Promise<ServedControlPlane> {
 
 function contextOf({ context }: Handover): RoleContext {
   const level = context.settings.cloud.logLevel;
-  const log = createLogger({ level, file: folder.path('log', 'pileus.log') });
+  log = createLogger({ level, file: folder.path('log', 'pileus.log') });
   const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
   return { ...context, log, metrics, random: systemRandom, work: new WorkHealth(log, systemClock) };
 }
@@ -110,7 +114,7 @@ const served: ControlRoot = { ping: async () => {}, open: (given) => inTurn(() =
 const link = new Link(new Socket({ fd: linkDescriptor }), {
   peer: 'data plane',
   root: async () => served,
-  onError: (error) => console.error(error),
+  onError: (error) => log?.warn({ err: error }, 'a background call to the data plane failed'),
 });
 // No step may take the data plane's death for a failure of its own, and undo its work.
 void link.ended.then(() => process.kill(process.pid, 'SIGKILL'));

@@ -51,15 +51,19 @@ export class ControlProcess {
     return isThere && !this.isUnresponsive ? this.served : undefined;
   }
 
-  /** Fails `busy`, with the cause, when it is not there within `waitMs`. */
-  async get(stage: Stage, waitMs: number): Promise<ServedControlPlane> {
+  /** Fails `busy`, with the cause, when it is not there within `waitMs` or the caller has left. */
+  async get(
+    stage: Stage,
+    waitMs: number,
+    isAbandoned?: () => boolean,
+  ): Promise<ServedControlPlane> {
     const { clock } = this.parts;
     const endMs = clock.monotonicMs() + waitMs;
     for (;;) {
       const served = this.find(stage);
       if (served !== undefined) return served;
       const leftMs = endMs - clock.monotonicMs();
-      if (leftMs <= 0 || this.closing.signal.aborted) throw this.unavailable();
+      if (leftMs <= 0 || this.closing.signal.aborted || isAbandoned?.()) throw this.unavailable();
       await this.nextChange(Math.min(leftMs, 1_000));
     }
   }

@@ -31,6 +31,8 @@ export interface ServedDataPlane
 }
 
 export interface Handover {
+  /** Called once identity and the first buckets are ready. */
+  listenForObjects(): Promise<void>;
   readonly data: ServedDataPlane;
   readonly parts: Omit<ControlPlaneParts, 'folder'>;
   /** With the settings that the data plane read: a restart of the control plane alone changes none. */

@@ -2,13 +2,14 @@
  * Opens the data plane in this process and the control plane in a child process.
  *
  *  1. The child starts, and loads its program while the devices open.
- *  2. The data plane listens on all its ports. It needs nothing of the control plane for that.
- *  3. The child gets the data plane's interface, opens the database and the services, and listens.
+ *  2. NBD listens. After a restart by the supervisor S3 and Swift do too: they need nothing of the control plane.
+ *  3. The child gets the data plane's interface, opens the database and the services, and listens. At `up`, S3 and
+ *     Swift listen as soon as it has checked the copy of identity and created the first buckets.
  *  4. The control socket listens: at a first start after the child does, so that a command finds everything ready.
  *
  * The child ends with this process, so it never has to reconnect. When it ends alone, steps 1 and 3 are repeated.
  */
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import { acceptForwarded, Gauge, listenPrivately, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { addressOf } from '../ports.ts';
@@ -46,22 +47,30 @@ export function startTwoProcesses(
     const { place, only, salt, pid, preparesMachine } = parts;
     const dataPlane = await openDataPlane(parts, () => control, context, opened);
     const { data } = dataPlane;
-    await dataPlane.listenForObjects();
     await dataPlane.listenForVolumes();
-    const api = await listenForApi({
-      address: addressOf(place, 'identity'),
-      tls: data.tls?.tls,
-      data,
-      control: child,
-      socketPath: sockets.api,
-    });
-    opened.add(() => api.close());
-    await listenForChild(sockets.objects, data, opened);
     data.tls?.tls.follow((pair) => void child.find('opened')?.replaceCertificate(pair));
-    // Again, so that it stops before what it uses.
-    opened.add(() => child.close());
+    const { closeMs } = settings.proxy;
+    const listen = async (): Promise<void> => {
+      await dataPlane.listenForObjects();
+      const api = await listenForApi({
+        address: addressOf(place, 'identity'),
+        tls: data.tls?.tls,
+        data,
+        control: child,
+        socketPath: sockets.api,
+        closeMs,
+      });
+      opened.add(() => api.close());
+      const forChild = await listenForChild(sockets.objects, data);
+      opened.add(() => closeServer(forChild, 0));
+      // Again, so that it stops before what it uses.
+      opened.add(() => child.close());
+    };
+    let listening = retriesFirstStart ? listen() : undefined;
+    await listening;
     child.hand(() => ({
       data: served(data),
+      listenForObjects: () => (listening ??= listen()),
       parts: { place, only, salt, pid, preparesMachine, apiSocket: sockets.api },
       context: { clusterId, name, settings },
     }));
@@ -79,14 +88,14 @@ function served({ tls, tables, swift: _swift, s3: _s3, ...rest }: DataPlane): Se
   };
 }
 
-async function listenForChild(path: string, data: DataPlane, opened: Undo): Promise<void> {
+async function listenForChild(path: string, data: DataPlane): Promise<Server> {
   const options = { requestTimeout: 0, maxHeaderSize: 65_536 };
   const server = createServer(options, (request, response) => {
     if (!serveObjects(data, request, response)) response.writeHead(404).end();
   });
   acceptForwarded(server);
   await listenPrivately(server, path);
-  opened.add(() => closeServer(server));
+  return server;
 }
 
 function meterControlPlane(child: ControlProcess, { metrics }: RoleContext): void {
