@@ -13,7 +13,8 @@ export function callResult(
     return result;
   };
   result.catch((error: unknown) => {
-    if (!isUsed) onIgnored(error);
+    // A call that cannot be sent fails before its caller has awaited it.
+    setImmediate(() => isUsed || onIgnored(error));
   });
   return {
     // biome-ignore lint/suspicious/noThenProperty: `await` of a native promise cannot be observed

@@ -61,6 +61,7 @@ test('the failure of a call is reported only if no caller waits for it', async (
   const { remote } = await linkTo(root, (error) => reported.push(String(error)));
   void remote.fail('ignored');
   await expect(remote.fail('awaited')).rejects.toThrow('awaited');
+  await nextTurn();
   expect(reported).toEqual(['Error: ignored']);
 });
 
