@@ -2,10 +2,12 @@
  * Choosing a host: filters say which can take a server at all, weights which of them is best. The choice and the claim on the host's
  * resources are made in the transaction that writes the server, so that what is given out and what is there cannot differ.
  */
+
 import { drop, type Takings, take } from './allocations.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import { type FlavorFacts, resourcesOf } from './guests/flavor-facts.ts';
-import { type HostView, hostViews, isUp } from './hosts/host-views.ts';
+import { type HostView, hostViews, isUp, reportedFacts } from './hosts/host-views.ts';
+import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
 import { flavorWishes } from './placement/candidates/flavor-wishes.ts';
 import { readWorld, type World } from './placement/world.ts';
@@ -24,6 +26,8 @@ export interface Placing {
   readonly hints: Readonly<Record<string, unknown>>;
   /** Of the image, which may ask for traits as flavors do. */
   readonly imageProperties?: Readonly<Record<string, unknown>>;
+  /** Set for a live migration. */
+  readonly check?: DestinationCheck | undefined;
 }
 
 /** The best host, claimed; or why there is none. */
@@ -46,10 +50,21 @@ export async function place(
     if (fitting.length === 0) return { why: whyOf(name, left.length) };
     left = fitting;
   }
-  const [best] = left.toSorted((a, b) => weightOf(b, context) - weightOf(a, context));
+  const { check } = placing;
+  const usable = left.filter(({ row }) => !(check ? check(row) : reportedFacts(row).problem));
+  if (check !== undefined && usable.length === 0) return { why: whyIncompatible(left, check) };
+  // If every host has a problem, the server fails on one of them with that host's explanation.
+  const [best] = (usable.length > 0 ? usable : left).toSorted(
+    (a, b) => weightOf(b, context) - weightOf(a, context),
+  );
   if (best === undefined) return { why: whyOf('hosts', 0) };
   await take(transaction, consumerOf(placing), takingsOn(best.row.id, context));
   return { host: best.row.name, zone: best.zone };
+}
+
+function whyIncompatible(hosts: readonly HostView[], check: DestinationCheck): string {
+  const reasons = hosts.slice(0, 3).map(({ row }) => `Host ${row.name}: ${check(row)}.`);
+  return `No valid host was found. No host is compatible with the running server. ${reasons.join(' ')} Use a cold migration.`;
 }
 
 const whyOf = (filter: string, asked: number) =>

@@ -32,6 +32,28 @@ export const computeSettings = declareSettings({
     about:
       'How QEMU runs guests: `auto` tries KVM by booting with it, and emulates where that fails.',
   },
+  cpuMode: {
+    type: 'choice',
+    default: 'host-model',
+    choices: ['host-model', 'host-passthrough', 'custom', 'none'],
+    about:
+      'CPU of the guests that boot on this host, as Nova’s `cpu_mode`. It decides which hosts they can be live migrated to.',
+  },
+  cpuModels: {
+    type: 'text',
+    default: '',
+    pattern: /^(\w[\w.-]*(,\w[\w.-]*)*)?$/,
+    example: 'Westmere,Haswell-noTSX',
+    about:
+      'QEMU CPU models for `cpuMode: custom`. A guest gets the first one that has the CPU traits that its flavor and image require.',
+  },
+  cpuModelExtraFlags: {
+    type: 'text',
+    default: '',
+    pattern: /^([+-]?\w[\w.-]*(,[+-]?\w[\w.-]*)*)?$/,
+    example: '+pcid,-vmx',
+    about: 'CPU features to enable (`+name` or `name`) or disable (`-name`) for guests.',
+  },
   zone: {
     type: 'text',
     default: 'nova',

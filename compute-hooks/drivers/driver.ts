@@ -4,6 +4,9 @@
  * Calls may be repeated: whoever was killed half-way calls again, and finds made what is made and gone what is gone.
  */
 import type { Duplex } from 'node:stream';
+import type { HostCapabilities, Places } from './compatibility.ts';
+
+export type { HostCapabilities, Places };
 
 export interface GuestDisk {
   /** The attachment's id: what it is unplugged by. */
@@ -48,12 +51,11 @@ export interface GuestSpec {
   readonly ports: readonly GuestPort[];
   /** An ISO 9660 image for the guest to read its configuration from. */
   readonly configDrive: Buffer | undefined;
-  /** Where a running guest has its devices, which must be the same where it goes on. */
+  /** CPU features that its flavor or image requires. */
+  readonly cpuFeatures?: readonly string[];
+  /** Set if the guest continues from memory state. */
   readonly places?: Places;
 }
-
-/** The hypervisor's name for a device → its word for the device's place; `machine` is its word for the kind of machine. */
-export type Places = Readonly<Record<string, string>>;
 
 export interface MoveProgress {
   readonly totalBytes: number;
@@ -86,6 +88,8 @@ export interface HostFacts {
     readonly model: string;
     readonly accelerator: string;
   };
+  /** Absent if the host has a `problem`, or runs an older release. */
+  readonly capabilities?: HostCapabilities;
   /** Why no guest can be started here now, and what to do about it. */
   readonly problem?: string;
   /** Why guests here may take more of the host than their flavors say. */

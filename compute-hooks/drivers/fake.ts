@@ -6,6 +6,7 @@ import type {
   GuestPower,
   GuestSpec,
   GuestState,
+  HostCapabilities,
   HostFacts,
   Hypervisor,
   Places,
@@ -42,6 +43,8 @@ export class FakeHypervisor implements Hypervisor {
   private readonly listeners = new Set<(state: GuestState) => void>();
   /** The next calls of this name fail so. */
   failing: { readonly call: string; readonly failure: Failure } | undefined;
+  /** Guests boot with its full CPU and its last machine type. */
+  capabilities: HostCapabilities | undefined;
 
   constructor(options: FakeOptions) {
     this.options = options;
@@ -59,6 +62,7 @@ export class FakeHypervisor implements Hypervisor {
       vcpus: this.options.vcpus ?? 1000,
       memoryMib: this.options.memoryMib ?? 8_000_000,
       cpu: { arch: 'x86_64', vendor: 'fake', model: 'fake', accelerator: 'none' },
+      ...(this.capabilities && { capabilities: this.capabilities }),
     };
   }
 
@@ -139,8 +143,10 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async places(id: string): Promise<Places> {
-    this.the(id);
-    return {};
+    const { places } = this.the(id).spec;
+    if (places !== undefined || this.capabilities === undefined) return places ?? {};
+    const { fullCpu, machineTypes } = this.capabilities;
+    return { machine: machineTypes.at(-1) ?? '', cpu: JSON.stringify(fullCpu) };
   }
 
   async receive(spec: GuestSpec): Promise<Duplex> {

@@ -1,7 +1,10 @@
 /** What a guest is started from: its server's disks made reachable, its ports plugged in, its configuration written down. */
+
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestDisk, GuestPort, GuestSpec } from '../drivers/driver.ts';
 import { guestUser } from '../drivers/guest-user.ts';
+import { parseMap } from '../fields.ts';
+import { requiredCpuFeatures } from '../hosts/cpu-traits.ts';
 import { configDriveOf } from '../metadata/documents.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { attachmentOf, disksOf, portsOf } from '../rows.ts';
@@ -24,6 +27,7 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),
+    cpuFeatures: requiredCpuFeatures({ ...parseMap(server.image_json), ...flavor.specs }),
     disks,
     ports,
     configDrive: server.config_drive === 1 ? await configDriveOf(core, server) : undefined,

@@ -2,6 +2,7 @@
  * Everything that a host has, brought to others: what runs moves while it runs, what is off is off elsewhere. The scheduler says where to, also in the
  * preview: it places one server after the other in a transaction that is taken back.
  */
+
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure } from '../failures.ts';
@@ -10,6 +11,7 @@ import type { Asker } from '../operations.ts';
 import { beginLive, beginRelocation, placeAgain } from '../resources/actions/moves.ts';
 import { serverStatus, vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
+import { type DestinationCheck, destinationCheck } from './live-compatibility.ts';
 
 export interface LeavingServer {
   readonly id: string;
@@ -35,11 +37,21 @@ const ways: Readonly<Record<string, 'live' | 'off'>> = {
 export async function planEmptying(core: ComputeCore, host: string): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const leaving = await serversAt(core, host);
+  const checks = new Map<string, Promise<DestinationCheck>>();
+  for (const server of leaving)
+    if (server.operation_id === null && ways[vmState(server)] === 'live')
+      checks.set(server.id, destinationCheck(core, server));
+  // The host is asked before the transaction begins. A failure becomes the reason of its server below.
+  await Promise.allSettled(checks.values());
   try {
     return await core.change(async (transaction) => {
       const planned: LeavingServer[] = [];
       for (const server of leaving)
-        planned.push(await moved(server, () => placed(core, transaction, server)));
+        planned.push(
+          await moved(server, async () =>
+            placed(core, transaction, server, await checks.get(server.id)),
+          ),
+        );
       throw new Rehearsed(planned);
     });
   } catch (error) {
@@ -87,10 +99,15 @@ async function moved(server: ServerRow, go: () => Promise<string>): Promise<Leav
   }
 }
 
-async function placed(core: ComputeCore, transaction: Tx, server: ServerRow): Promise<string> {
+async function placed(
+  core: ComputeCore,
+  transaction: Tx,
+  server: ServerRow,
+  check: DestinationCheck | undefined,
+): Promise<string> {
   const flavor = parseFlavor(server.flavor_json);
   const avoidHosts = server.host === null ? [] : [server.host];
-  return (await placeAgain(core, transaction, server, { flavor, avoidHosts })).host;
+  return (await placeAgain(core, transaction, server, { flavor, avoidHosts, check })).host;
 }
 
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {

@@ -1,5 +1,7 @@
 /** The hosts with what there is to give and what is given out. */
+
 import type { ComputeCore, Db, Tx } from '../core.ts';
+import type { HostFacts } from '../drivers/driver.ts';
 import type { AggregateRow, HostRow } from '../tables.ts';
 import { capacityIn, type Inventories, reportedInventories, withWritten } from './inventories.ts';
 
@@ -11,6 +13,13 @@ export interface HostView {
   readonly capacity: Readonly<Record<string, number>>;
   readonly aggregates: readonly AggregateRow[];
 }
+
+interface ReportedFacts extends Pick<HostFacts, 'cpu' | 'capabilities'> {
+  readonly problem?: string | null;
+}
+
+export const reportedFacts = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =>
+  JSON.parse(row.facts_json) as ReportedFacts;
 
 export function isUp(core: ComputeCore, row: HostRow): boolean {
   if (row.forced_down === 1) return false;

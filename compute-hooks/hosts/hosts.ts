@@ -190,6 +190,7 @@ async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
     disk_gib: Math.floor(space.totalBytes / 2 ** 30),
     facts_json: JSON.stringify({
       cpu: facts.cpu,
+      capabilities: facts.capabilities,
       problem: facts.problem ?? null,
       unlimited: facts.unlimited ?? null,
     }),

@@ -1,6 +1,8 @@
 /** Everything that Placement speaks of, as it is at this moment: hosts as providers, and what others made. */
+
 import type { ComputeCore, Db, Tx } from '../core.ts';
-import { type HostView, hostViews, usedAt } from '../hosts/host-views.ts';
+import { cpuTraits } from '../hosts/cpu-traits.ts';
+import { type HostView, hostViews, reportedFacts, usedAt } from '../hosts/host-views.ts';
 import { type Inventories, withWritten } from '../hosts/inventories.ts';
 import type { ProviderMarkRow } from '../tables.ts';
 import { standardClasses } from './standard-classes.ts';
@@ -78,6 +80,7 @@ const named = (marks: readonly ProviderMarkRow[]) => {
 const traitsOf = ({ row }: HostView): string[] => [
   'COMPUTE_NODE',
   'COMPUTE_NET_ATTACH_INTERFACE',
+  ...cpuTraits(reportedFacts(row).capabilities?.bootFeatures ?? []),
   ...(row.disabled === 1 ? ['COMPUTE_STATUS_DISABLED'] : []),
 ];
 

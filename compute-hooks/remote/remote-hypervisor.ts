@@ -72,12 +72,7 @@ export class RemoteHypervisor implements Hypervisor {
   }
 
   async facts(): Promise<HostFacts> {
-    const { problem, unlimited, ...facts } = read(FactsShape, await this.asking.call('facts', {}));
-    return {
-      ...facts,
-      ...(problem === undefined ? {} : { problem }),
-      ...(unlimited === undefined ? {} : { unlimited }),
-    };
+    return read(FactsShape, await this.asking.call('facts', {}));
   }
 
   async list(): Promise<readonly GuestState[]> {

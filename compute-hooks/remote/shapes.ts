@@ -1,7 +1,9 @@
 /** What the calls of a host's hypervisor carry, as JSON: bytes are base64, what is absent is left out. */
+
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
+import { HostCapabilities } from '../drivers/compatibility.ts';
 import type { GuestSpec } from '../drivers/driver.ts';
 
 const Count = Type.Number({ minimum: 0 });
@@ -44,6 +46,7 @@ export const SpecShape = Type.Object({
   disks: Type.Array(DiskShape, { maxItems: 64 }),
   ports: Type.Array(PortShape, { maxItems: 64 }),
   configDrive: Type.Optional(Type.String()),
+  cpuFeatures: Type.Optional(Type.Array(Id, { maxItems: 256 })),
   places: Type.Optional(PlacesShape),
 });
 
@@ -61,6 +64,7 @@ export const FactsShape = Type.Object({
   vcpus: Count,
   memoryMib: Count,
   cpu: Type.Object({ arch: Text, vendor: Text, model: Text, accelerator: Text }),
+  capabilities: Type.Optional(HostCapabilities),
   problem: Type.Optional(Text),
   unlimited: Type.Optional(Text),
 });

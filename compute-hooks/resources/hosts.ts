@@ -1,11 +1,12 @@
 /** Hosts as administrators see them: hypervisors, compute services, availability zones. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { type HostView, hostViews, isUp } from '../hosts/host-views.ts';
+import { type HostView, hostViews, isUp, reportedFacts } from '../hosts/host-views.ts';
 import { forget } from '../placement/providers.ts';
 import type { HostRow } from '../tables.ts';
 import { type Page, pageOf } from './pages.ts';
@@ -160,13 +161,13 @@ async function figures(core: ComputeCore, view: HostView) {
 
 async function detail(core: ComputeCore, request: Request, view: HostView): Promise<View> {
   const { row } = view;
-  const { cpu } = JSON.parse(row.facts_json) as { cpu: Record<string, string> };
+  const { cpu, capabilities } = reportedFacts(row);
   const info = {
     arch: cpu.arch,
     model: cpu.model,
     vendor: cpu.vendor,
     accelerator: cpu.accelerator,
-    features: [],
+    features: capabilities?.fullCpu.features ?? [],
     topology: { cores: row.vcpus, threads: 1, sockets: 1 },
   };
   return {

@@ -99,6 +99,7 @@ export async function openHypervisor(
   return new Qemu({
     folder,
     accelerator,
+    cpu: context.settings.compute,
     consoleBytesMax: consoleLogMib * 2 ** 20,
     net: systemNet,
     clock: systemClock,

@@ -12,7 +12,7 @@ const spec: GuestSpec = {
   configDrive: undefined,
 };
 const argument = (name: string, of: GuestSpec = spec) => {
-  const args = qemuArguments(of, 'tcg');
+  const args = qemuArguments(of, 'tcg', 'max');
   return args[args.indexOf(name) + 1];
 };
 

@@ -49,13 +49,13 @@ function machineOf({ places = {} }: GuestSpec): string {
 /** Free slots on the bus for what is plugged in later. */
 const slots = 16;
 
-export function qemuArguments(spec: GuestSpec, accelerator: Accelerator): string[] {
+export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: string): string[] {
   return [
     ...['-name', `guest=${spec.id},debug-threads=on`],
     ...['-uuid', spec.id],
     ...['-machine', `${machineOf(spec)},accel=${accelerator},usb=off,vmport=off`],
     ...['-smbios', productOf(spec.id)],
-    ...['-cpu', accelerator === 'kvm' ? 'host' : 'max'],
+    ...['-cpu', cpu],
     ...['-smp', String(spec.vcpus)],
     ...['-m', `size=${spec.memoryMib}M`],
     // Nothing but what is named here: no default disks, cards or drives.

@@ -90,5 +90,7 @@ test('what its disks are opened by is not for everybody to read', () => {
     socketPath: '/run/nbd.sock',
     exportName: 'a-secret',
   };
-  expect(qemuArguments({ ...spec, disks: [disk] }, 'tcg').join(' ')).not.toContain('a-secret');
+  expect(qemuArguments({ ...spec, disks: [disk] }, 'tcg', 'max').join(' ')).not.toContain(
+    'a-secret',
+  );
 });

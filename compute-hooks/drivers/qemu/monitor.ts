@@ -1,5 +1,7 @@
 /** QEMU's machine protocol (QMP): one connection, commands answered in order, events as they come. */
+
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { type Clock, Failure, type Net, systemCodeOf } from '#common';
 import { connectToGuest } from './confinement.ts';
 
@@ -17,7 +19,7 @@ const lineBytesMax = 1024 * 1024;
 const answerMs = 20_000;
 
 export class Monitor {
-  private readonly socket: Socket;
+  private readonly socket: Duplex;
   private readonly clock: Clock;
   private readonly waiting = new Map<number, Waiting>();
   private readonly listeners = new Set<(event: MonitorEvent) => void>();
@@ -27,7 +29,7 @@ export class Monitor {
   /** Resolves when the guest's process has gone or the connection was closed. */
   readonly ended: Promise<void>;
 
-  private constructor(socket: Socket, clock: Clock) {
+  private constructor(socket: Duplex, clock: Clock) {
     this.socket = socket;
     this.clock = clock;
     socket.setEncoding('utf8');
@@ -46,7 +48,11 @@ export class Monitor {
 
   /** Connects and leaves negotiation behind. QEMU speaks with one client at a time, so the connection is kept. */
   static async connect(path: string, parts: { net: Net; clock: Clock }): Promise<Monitor> {
-    const monitor = new Monitor(await reach(path, parts.net), parts.clock);
+    return Monitor.over(await reach(path, parts.net), parts.clock);
+  }
+
+  static async over(stream: Duplex, clock: Clock): Promise<Monitor> {
+    const monitor = new Monitor(stream, clock);
     await monitor.run('qmp_capabilities');
     return monitor;
   }

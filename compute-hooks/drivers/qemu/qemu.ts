@@ -5,11 +5,12 @@
  *  2. The process belongs to nobody: this program may end and start again, finds the folders, connects to the monitors and goes on.
  *  3. A monitor that ends means that the guest has ended. Whoever watches is told; the folder stays until the guest is removed.
  */
+
 import * as fs from 'node:fs';
-import { availableParallelism, cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { type Clock, Failure, isFailure, type Logger, messageOf, type Net } from '#common';
+import { Failure, isFailure, type Logger, messageOf, type Net } from '#common';
+import { cpuMismatch, incompatibleHost, recordedCpu } from '../compatibility.ts';
 import type {
   Diagnostics,
   GuestDisk,
@@ -24,7 +25,6 @@ import type {
 } from '../driver.ts';
 import { Agents } from './agent.ts';
 import {
-  type Accelerator,
   diskName,
   disksFile,
   files,
@@ -37,7 +37,8 @@ import {
 } from './arguments.ts';
 import { connectToGuest, launch, prepareFolder, writeForGuest } from './confinement.ts';
 import { readConsole, trimConsole } from './console-log.ts';
-import { dropLimits, lackOfLimits, limit } from './control-groups.ts';
+import { dropLimits, limit } from './control-groups.ts';
+import { readCpu } from './cpu.ts';
 import {
   checkPlace,
   hasDevice,
@@ -52,6 +53,7 @@ import {
 } from './devices.ts';
 import { diagnose } from './diagnostics.ts';
 import { goOnWithRoom } from './full-disks.ts';
+import { QemuHost, type QemuHostOptions } from './host.ts';
 import {
   awaitMemory,
   migrationOf,
@@ -62,42 +64,33 @@ import {
 } from './memory-stream.ts';
 import { currentNode, dropNodes, mirrorDisk, pivotDisk, unmirrorDisk } from './mirror.ts';
 import { Monitor } from './monitor.ts';
-import { findAccelerator } from './probe.ts';
-import { endProcess, guestsIn, isRunning, programVersion } from './processes.ts';
+import { endProcess, guestsIn, isRunning } from './processes.ts';
 
-export interface QemuOptions {
-  /** Holds a folder for each guest. */
-  readonly folder: string;
-  readonly program?: string;
-  readonly accelerator: 'auto' | Accelerator;
+export interface QemuOptions extends QemuHostOptions {
   readonly consoleBytesMax: number;
   readonly net: Net;
-  readonly clock: Clock;
   readonly log: Logger;
 }
 
 const startMs = 20_000;
 const pollMs = 10;
 const trimEveryMs = 30_000;
-export const qemuProgram = 'qemu-system-x86_64';
 /** Of a unix socket's path. */
 const pathBytesMax = 107;
 
 export class Qemu implements Hypervisor {
   private readonly options: QemuOptions;
-  private readonly program: string;
+  private readonly host: QemuHost;
   private readonly monitors = new Map<string, Monitor>();
   private readonly connecting = new Map<string, Promise<Monitor | undefined>>();
   private readonly listeners = new Set<(state: GuestState) => void>();
-  private accelerator: Promise<Accelerator> | undefined;
-  private version: Promise<number> | undefined;
   private readonly agents: Agents;
   private readonly trimming: { cancel(): void };
   private closed = false;
 
   constructor(options: QemuOptions) {
     this.options = options;
-    this.program = options.program ?? qemuProgram;
+    this.host = new QemuHost(options);
     fs.mkdirSync(options.folder, { recursive: true, mode: 0o700 });
     this.trimming = this.trimLater();
     const { net, clock, log } = options;
@@ -113,45 +106,8 @@ export class Qemu implements Hypervisor {
     return join(this.options.folder, id, ...rest);
   }
 
-  async facts(): Promise<HostFacts> {
-    const version = await this.versionOf();
-    const [cpu] = cpus();
-    const model = cpu?.model ?? 'unknown';
-    const unlimited = lackOfLimits();
-    const problem =
-      version === 0
-        ? 'QEMU is not installed; as root run: apt-get install -y --no-install-recommends qemu-system-x86'
-        : undefined;
-    return {
-      type: 'QEMU',
-      version,
-      vcpus: availableParallelism(),
-      memoryMib: Math.floor(totalmem() / 2 ** 20),
-      cpu: {
-        arch: 'x86_64',
-        vendor: /AMD/i.test(model) ? 'AMD' : 'Intel',
-        model,
-        accelerator: version === 0 ? 'none' : await this.acceleratorOf(),
-      },
-      ...(problem === undefined ? {} : { problem }),
-      ...(unlimited === undefined ? {} : { unlimited }),
-    };
-  }
-
-  /** 0 when there is no QEMU. */
-  private async versionOf(): Promise<number> {
-    this.version ??= programVersion(this.program);
-    const version = await this.version;
-    // It may be installed while this runs.
-    if (version === 0) this.version = undefined;
-    return version;
-  }
-
-  private acceleratorOf(): Promise<Accelerator> {
-    const { accelerator, folder, clock } = this.options;
-    if (accelerator !== 'auto') return Promise.resolve(accelerator);
-    this.accelerator ??= findAccelerator(this.program, folder, clock);
-    return this.accelerator;
+  facts(): Promise<HostFacts> {
+    return this.host.facts();
   }
 
   async list(): Promise<GuestState[]> {
@@ -174,6 +130,8 @@ export class Qemu implements Hypervisor {
   private async launch(spec: GuestSpec, signal: AbortSignal, more: readonly string[] = []) {
     const { problem } = await this.facts();
     if (problem !== undefined) throw new Failure('unreachable', 'no-hypervisor', problem);
+    const accelerator = await this.host.acceleratorOf();
+    const cpu = await this.host.cpuFor(spec, accelerator);
     const folder = this.path(spec.id);
     if (Buffer.byteLength(join(folder, files.stream)) > pathBytesMax)
       throw new Failure(
@@ -187,15 +145,14 @@ export class Qemu implements Hypervisor {
     if (spec.configDrive !== undefined)
       writeForGuest(join(folder, files.configDrive), spec.configDrive, spec.id);
     writeForGuest(join(folder, files.disks), disksFile(spec.disks), spec.id);
-    const accelerator = await this.acceleratorOf();
-    const args = withSlots(qemuArguments(spec, accelerator), spec.places);
+    const args = withSlots(qemuArguments(spec, accelerator, cpu), spec.places);
     const child = launch({
       guestId: spec.id,
       folder,
       accelerator,
       disks: spec.disks,
       enter: spec.ports[0]?.enter ?? [],
-      command: [this.program, ...args, ...more],
+      command: [this.host.program, ...args, ...more],
     });
     let over = false;
     child.once('error', () => {
@@ -211,10 +168,19 @@ export class Qemu implements Hypervisor {
       if (child.pid !== undefined) limit(spec, child.pid);
       await this.reach(spec.id, () => over, signal);
       fs.rmSync(join(folder, files.disks));
+      await this.verifyCpu(spec);
     } catch (error) {
       if (child.pid !== undefined) await endProcess(child.pid, this.options.clock);
       throw error;
     }
+  }
+
+  /** Compares the CPU that QEMU has built with the recorded one, before any memory is loaded. */
+  private async verifyCpu({ id, places }: GuestSpec): Promise<void> {
+    const recorded = recordedCpu(places);
+    if (recorded === undefined) return;
+    const reason = cpuMismatch(recorded, await readCpu(await this.get(id)));
+    if (reason !== undefined) throw incompatibleHost(id, reason);
   }
 
   private async endLeftover(id: string): Promise<void> {
@@ -326,7 +292,7 @@ export class Qemu implements Hypervisor {
     const monitor = await this.find(id);
     const kept = this.path(id, files.memory);
     if (monitor !== undefined) {
-      fs.writeFileSync(this.path(id, files.places), JSON.stringify(await placesOf(monitor)));
+      fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
       await saveMemory(monitor, kept, this.options, signal);
     } else if (!fs.existsSync(kept))
       throw new Failure('conflict', 'guest-off', 'The guest is off', { facts: { id } });
@@ -346,14 +312,15 @@ export class Qemu implements Hypervisor {
     fs.rmSync(kept, { force: true });
   }
 
-  /** Where its devices were when it was suspended. */
+  /** The virtual hardware of the guest when it was suspended. */
   private keptPlaces(id: string): Places {
     const path = this.path(id, files.places);
     return fs.existsSync(path) ? (JSON.parse(fs.readFileSync(path, 'utf8')) as Places) : {};
   }
 
   async places(id: string): Promise<Places> {
-    return placesOf(await this.get(id));
+    const monitor = await this.get(id);
+    return { ...(await placesOf(monitor)), cpu: JSON.stringify(await readCpu(monitor)) };
   }
 
   async receive(spec: GuestSpec, { console }: { readonly console: Buffer }): Promise<Duplex> {

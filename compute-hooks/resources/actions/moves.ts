@@ -1,4 +1,5 @@
 /** Another size, another host. */
+
 import Type from 'typebox';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
@@ -11,12 +12,14 @@ import {
   quotaAmounts,
 } from '../../guests/flavor-facts.ts';
 import { isUp } from '../../hosts/host-views.ts';
+import { destinationCheck } from '../../hosts/live-compatibility.ts';
 import { recordMove } from '../../moves.ts';
 import { type Asker, begin } from '../../operations.ts';
 import { hold } from '../../quotas.ts';
 import { findServer, serverMissing } from '../../rows.ts';
 import { claim, type Placing, place } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
+import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
 import { wantedFlavor } from '../flavors.ts';
 import { type Action, accepted, beginChange, checked, refuseState } from './action.ts';
@@ -84,7 +87,9 @@ export async function placeAgain(
   core: ComputeCore,
   transaction: Tx,
   row: ServerRow,
-  moving: Pick<Placing, 'flavor' | 'avoidHosts' | 'forcedHost'> & { readonly zone?: string | null },
+  moving: Pick<Placing, 'flavor' | 'avoidHosts' | 'forcedHost' | 'check'> & {
+    readonly zone?: string | null;
+  },
 ): Promise<{ readonly host: string; readonly zone: string }> {
   const group = await transaction
     .selectFrom('compute_group')
@@ -98,6 +103,7 @@ export async function placeAgain(
     flavor: moving.flavor,
     zone: moving.zone ?? null,
     group,
+    check: moving.check,
     hints: JSON.parse(row.hints_json) as Record<string, unknown>,
     imageProperties: JSON.parse(row.image_json) as Record<string, unknown>,
     ...(moving.avoidHosts === undefined ? {} : { avoidHosts: moving.avoidHosts }),
@@ -273,6 +279,9 @@ export async function beginLive(
   row: ServerRow,
   forcedHost?: string,
 ): Promise<string> {
+  // Any other server is refused below. Should its state change in between, the destination still checks.
+  const isIdle = row.operation_id === null && ['active', 'paused'].includes(vmState(row));
+  const check = isIdle ? await destinationCheck(core, row) : undefined;
   return await core.changeOf(row.project_id, async (transaction) => {
     const now = await findServer(transaction, row.id);
     if (now === undefined) throw serverMissing(row.id);
@@ -282,6 +291,7 @@ export async function beginLive(
     const flavor = parseFlavor(now.flavor_json);
     const { host } = await placeAgain(core, transaction, now, {
       flavor,
+      check,
       avoidHosts: now.host === null ? [] : [now.host],
       ...(forcedHost === undefined ? {} : { forcedHost }),
     });

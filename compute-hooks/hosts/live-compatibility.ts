@@ -1,0 +1,55 @@
+/** Which hosts can be the destination of a live migration. */
+import { isFailure } from '#common';
+import type { ComputeCore } from '../core.ts';
+import { incompatibility, recordedCpu } from '../drivers/compatibility.ts';
+import type { Places } from '../drivers/driver.ts';
+import { refused } from '../failures.ts';
+import type { HostRow, ServerRow } from '../tables.ts';
+import { reportedFacts } from './host-views.ts';
+
+/** Why the host cannot continue the guest; undefined if it can. */
+export type DestinationCheck = (destination: HostRow) => string | undefined;
+
+/** Asks the server's host for the guest's CPU and machine type, so it must be called outside a transaction. */
+export async function destinationCheck(
+  core: ComputeCore,
+  server: ServerRow,
+): Promise<DestinationCheck> {
+  const places = await hardwareOf(core, server);
+  const source = await core.db
+    .selectFrom('compute_host')
+    .selectAll()
+    .where('name', '=', server.host ?? '')
+    .executeTakeFirstOrThrow();
+  const cpu = recordedCpu(places);
+  const sourceCpu = reportedFacts(source).cpu;
+  return (destination) => {
+    const { capabilities, problem, cpu: its } = reportedFacts(destination);
+    if (problem) return problem;
+    if (destination.type !== source.type)
+      return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
+    if (cpu !== undefined && capabilities !== undefined)
+      return incompatibility(places, capabilities);
+    // During a rolling upgrade: the older release reports no features, and always passes its own CPU through.
+    const isPassedThrough = cpu === undefined || cpu.pmu;
+    if (
+      !isPassedThrough ||
+      its.model !== sourceCpu.model ||
+      its.accelerator !== sourceCpu.accelerator
+    )
+      return 'the CPUs cannot be compared until both hosts are upgraded';
+    return capabilities && incompatibility(places, capabilities);
+  };
+}
+
+async function hardwareOf(core: ComputeCore, { id, host }: ServerRow): Promise<Places> {
+  try {
+    return await core.host(host).hypervisor.places(id);
+  } catch (error) {
+    if (isFailure(error, 'unreachable'))
+      throw refused(`Compute service of ${host} is unavailable at this time.`);
+    if (isFailure(error, 'conflict') || isFailure(error, 'closed'))
+      throw refused(`Server ${id} is not running on host ${host}. Use a cold migration.`);
+    throw error;
+  }
+}
