@@ -20,6 +20,7 @@ export * from './resources/caller.ts';
 export * from './resources/collection.ts';
 export * from './resources/fields.ts';
 export * from './resources/listing.ts';
+export * from './resources/paging.ts';
 export * from './resources/properties.ts';
 export * from './resources/query-arguments.ts';
 export * from './retirement.ts';

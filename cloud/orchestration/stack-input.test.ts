@@ -166,12 +166,30 @@ describe('a request is refused', () => {
     for (const list of ['/stacks', `${path}/resources`, `${path}/events`, '/resource_types'])
       expect(await refusalOf('GET', `${list}?nme=x`)).toContain('Invalid filter parameters: nme');
     expect(await refusalOf('GET', '/stacks?sort_dir=down')).toContain('Unknown sort direction');
-    expect(await refusalOf('GET', '/stacks?sort_keys=age')).toContain('Invalid sort key "age"');
     const counts = ['tags-any=b,c', 'tags-any=c', 'tenant_id=other', 'disable_rollback=False'].map(
       async (query) => (await ask('GET', `/stacks?name=tagged&${query}`)).body.stacks.length,
     );
     expect(await Promise.all(counts)).toEqual([1, 0, 0, 0]);
   });
+});
+
+test('the listing continues after a marker whose stack was deleted', async () => {
+  const paths = [];
+  for (const name of ['p1', 'p2', 'p3'])
+    paths.push(await create(name, { template: head, tags: 'paged' }));
+  const list = async (query: string) => (await ask('GET', `/stacks?tags=paged&${query}`)).body;
+  const first = await list('limit=2');
+  expect(first.stacks).toMatchObject([{ stack_name: 'p3' }, { stack_name: 'p2' }]);
+  await ask('DELETE', paths[1] ?? '');
+  await expect.poll(async () => (await list('')).stacks.length, { timeout: 20_000 }).toBe(2);
+  const next = new URL(first.links[0].href).searchParams;
+  expect(await list(`${next}&with_count=true`)).toMatchObject({
+    stacks: [{ stack_name: 'p1' }],
+    count: 2,
+  });
+  expect((await list(`${next}&sort_keys=stack_name,stack_status`)).stacks).toMatchObject([
+    { stack_name: 'p3' },
+  ]);
 });
 
 test('environment files are merged by their strategies', async () => {

@@ -2,6 +2,7 @@
 import { type RawBuilder, type SelectQueryBuilder, sql } from 'kysely';
 import { type FailureTable, failureOf } from '../failures.ts';
 import { conditionOf, type FilterKind } from './filters.ts';
+import { nextQuery, type Page } from './paging.ts';
 
 export interface ListingRules {
   readonly table: string;
@@ -22,7 +23,7 @@ export interface ListingRules {
   readonly limitMax: number;
 }
 
-export interface Sort {
+interface Sort {
   /** The column. */
   readonly key: string;
   readonly descending: boolean;
@@ -155,12 +156,6 @@ export function rowsBehind(keys: readonly Behind[]): RawBuilder<boolean> {
   return sql<boolean>`(${sql.join(choices, sql` or `)})`;
 }
 
-export interface Page<R> {
-  readonly rows: readonly R[];
-  /** Query string of the next page. */
-  readonly next: string | undefined;
-}
-
 export function pageOf<R extends { readonly id: string }>(
   found: readonly R[],
   listing: Listing,
@@ -170,23 +165,6 @@ export function pageOf<R extends { readonly id: string }>(
   const last = rows.at(-1);
   if (found.length <= listing.limit || last === undefined) return { rows, next: undefined };
   return { rows, next: nextQuery(query, last.id) };
-}
-
-/** `servers_links` and its like beside a collection: where the next page is, by its query string. */
-export function nextLinks(
-  request: { readonly baseUrl: string; readonly url: string },
-  next: string | undefined,
-): readonly { readonly rel: 'next'; readonly href: string }[] {
-  if (next === undefined) return [];
-  return [{ rel: 'next', href: `${request.baseUrl}${request.url.split('?', 1)[0]}${next}` }];
-}
-
-/** The same query, going on behind `marker`. */
-export function nextQuery(query: URLSearchParams, marker: string): string {
-  const following = new URLSearchParams(query);
-  following.delete('offset');
-  following.set('marker', marker);
-  return `?${following}`;
 }
 
 /** `fields=id,name` or `fields=id&fields=name`: only these members of what would be answered; all when nothing is asked for. */

@@ -14,3 +14,16 @@ export function parseFlag(text: string): boolean | undefined {
   if (/^(1|true|t|yes|y|on)$/i.test(text)) return true;
   return /^(0|false|f|no|n|off)$/i.test(text) ? false : undefined;
 }
+
+/** OpenStack's tag filters, each a comma-separated list. */
+export const tagFilters = ['tags', 'tags-any', 'not-tags', 'not-tags-any'];
+
+/** The test of a resource's tags; `wanted` gives the tags that a filter names. */
+export function tagFilter(wanted: (filter: string) => readonly string[]) {
+  const [all = [], any = [], notAll = [], notAny = []] = tagFilters.map(wanted);
+  return (tags: readonly unknown[]): boolean => {
+    const has = (tag: string) => tags.includes(tag);
+    const isExcluded = notAny.some(has) || (notAll.length > 0 && notAll.every(has));
+    return !isExcluded && all.every(has) && (any.length === 0 || any.some(has));
+  };
+}

@@ -1,6 +1,6 @@
 /** Configurations of software, as texts with what goes in and comes out. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { type Route, readPage } from '#cloud/api';
 import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { checkQuota } from '../deployments/quota.ts';
@@ -92,15 +92,11 @@ async function listed(core: StackCore, request: Request) {
     .selectFrom('stack_config')
     .select(['id', 'name', 'group_name', 'created_at_us'])
     .where('project_id', '=', projectOf(request));
-  const id = request.query.get('marker');
-  const marker = id === null ? undefined : await mine.where('id', '=', id).executeTakeFirst();
-  const later =
-    marker === undefined
-      ? mine
-      : mine.where(({ eb, refTuple, tuple }) =>
-          eb(refTuple('created_at_us', 'id'), '>', tuple(marker.created_at_us, marker.id)),
-        );
-  const limit = countAsked(request, 'limit') ?? pageMax;
-  const rows = await later.orderBy('created_at_us').orderBy('id').limit(limit).execute();
+  const { rows } = await readPage(mine, {
+    query: request.query,
+    order: ['created_at_us', 'id'].map((column) => [column, 'asc']),
+    limit: countAsked(request, 'limit') ?? pageMax,
+    unknownMarker: 'first-page',
+  });
   return rows.map(configSummary);
 }

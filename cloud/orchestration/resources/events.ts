@@ -1,11 +1,13 @@
 /** What has happened to a stack: clients follow it to see when a change has ended. */
-import type { Route } from '#cloud/api';
+
+import { sql } from 'kysely';
+import { type Route, readPage } from '#cloud/api';
 import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { stackOf } from '../stacks/find.ts';
 import { numbered } from '../stacks/view.ts';
-import type { StackEventRow, StackRow } from '../tables.ts';
+import type { StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
 import { directionOf, refuseUnknownFilters } from './query.ts';
 import { Screen } from './screen.ts';
@@ -14,11 +16,15 @@ const own = '/stacks/:stack_name/:stack_id';
 
 const reason = ['resource_status_reason'] as const;
 
-/** Events are always in the order of their times. */
-const parameters = [
-  ...['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'nested_depth'],
-  ...['resource_name', 'resource_action', 'resource_status', 'resource_type'],
-];
+const filters = {
+  resource_name: 'resource_name',
+  resource_action: 'action',
+  resource_status: 'status',
+  resource_type: 'type',
+};
+
+/** Events are always sorted by time. */
+const parameters = ['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'nested_depth'];
 
 export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   return [
@@ -85,29 +91,22 @@ async function list(core: StackCore, request: Request, resource: string | undefi
   const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
   const stacks = new Map((await family(core, root, depth)).map((stack) => [stack.id, stack]));
   const { query } = request;
-  refuseUnknownFilters(query, parameters);
-  const descending = directionOf(query) === 'desc';
-  const rows = await core.db
-    .selectFrom('stack_event')
-    .selectAll()
-    .where('stack_id', 'in', [...stacks.keys()])
-    .orderBy('at_us', descending ? 'desc' : 'asc')
-    .orderBy('number', descending ? 'desc' : 'asc')
-    .execute();
-  const fits = (name: string, value: string) =>
-    query.getAll(name).length === 0 || query.getAll(name).includes(value);
-  const found = rows.filter(
-    (event: StackEventRow) =>
-      (resource === undefined || event.resource_name === resource) &&
-      fits('resource_name', event.resource_name) &&
-      fits('resource_action', event.action) &&
-      fits('resource_status', event.status) &&
-      fits('resource_type', event.type),
-  );
-  const marker = query.get('marker');
-  const from = marker === null ? 0 : found.findIndex(({ id }) => id === marker) + 1;
-  const limit = countAsked(request, 'limit');
-  const views = found.slice(from, limit === undefined ? undefined : from + limit).map((event) => {
+  refuseUnknownFilters(query, [...Object.keys(filters), ...parameters]);
+  const direction = directionOf(query) ?? 'asc';
+  const where = Object.entries(filters)
+    .filter(([name]) => query.has(name))
+    .map(([name, column]) => sql<boolean>`${sql.ref(column)} in (${sql.join(query.getAll(name))})`);
+  if (resource !== undefined) where.push(sql<boolean>`resource_name = ${resource}`);
+  const events = core.db.selectFrom('stack_event').selectAll();
+  const { rows } = await readPage(events.where('stack_id', 'in', [...stacks.keys()]), {
+    query,
+    where,
+    order: ['at_us', 'number', 'id'].map((column) => [column, direction]),
+    limit: countAsked(request, 'limit') ?? stacks.size * core.settings.eventsPerStack,
+    // A marker that was pruned is older than every remaining event of its stack.
+    unknownMarker: 'first-page',
+  });
+  const views = rows.map((event) => {
     const view = eventView(request, stacks.get(event.stack_id) ?? root, event);
     return depth === 0
       ? view

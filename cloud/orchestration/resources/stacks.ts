@@ -1,7 +1,17 @@
 /** Stacks of a project: listed, created, previewed, and found by their names. */
 
 import { setImmediate } from 'node:timers/promises';
-import type { Route } from '#cloud/api';
+import { sql } from 'kysely';
+import {
+  nextLinks,
+  parseList,
+  type Route,
+  readPage,
+  type Sort,
+  type SortColumn,
+  tagFilter,
+  tagFilters,
+} from '#cloud/api';
 import {
   callerOf,
   countAsked,
@@ -43,9 +53,9 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
       path: '/stacks/detail',
       policy: 'stacks:detail',
       handle: async (request) => {
-        const rows = await select(core, request, false);
+        const { rows } = await select(core, request, { limit: 100, marker: null });
         const stacks = [];
-        for (const row of rows.slice(0, 100))
+        for (const row of rows)
           stacks.push(
             forAnswer(core, await new Screen(core, request, row).detail(await wantedOf(core, row))),
           );
@@ -67,43 +77,46 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
 async function list(core: StackCore, request: Request) {
   const everywhere = isAsked(request, 'global_tenant');
   if (everywhere && !request.may('stacks:global_index')) throw notFound('Stack', 'global_tenant');
-  const rows = await select(core, request, everywhere);
   const { isAdmin } = callerOf(request);
-  const limit = countAsked(request, 'limit');
-  const marker = request.query.get('marker');
-  const from = marker === null ? 0 : rows.findIndex(({ id }) => id === marker) + 1;
-  const page = rows.slice(from, from + Math.min(limit || pageMax, pageMax));
-  const last = page.at(-1);
-  const next = new URLSearchParams(request.query);
-  next.set('marker', last?.id ?? '');
-  const path = request.url.split('?', 1)[0] ?? '';
+  const asked = countAsked(request, 'limit');
+  const limit = Math.min(asked || pageMax, pageMax);
+  const page = await select(core, request, { limit, linksFullPage: Boolean(asked) }, everywhere);
   const stacks = [];
-  for (const row of page) {
+  for (const row of page.rows) {
     stacks.push(await new Screen(core, request, row).summary(stackSummary(request, row, isAdmin)));
     // Masking a reason may have read the stack's templates.
     if (row.failure !== null || row.cause !== null) await setImmediate();
   }
-  return {
-    body: {
-      stacks,
-      ...(limit && page.length === limit
-        ? { links: [linkTo(request, `${path}?${next}`, 'next')] }
-        : {}),
-      ...(isAsked(request, 'with_count') ? { count: rows.length } : {}),
-    },
-  };
+  // Heat counts all matches, also those before the marker.
+  const all = isAsked(request, 'with_count')
+    ? await select(core, request, { limit: 0, marker: null, counted: true }, everywhere)
+    : undefined;
+  const links = page.next === undefined ? undefined : nextLinks(request, page.next);
+  return { body: { stacks, links, count: all?.count } };
 }
 
-/** Newest first, as upstream; filters may be given many times. */
-async function select(core: StackCore, request: Request, everywhere: boolean): Promise<StackRow[]> {
-  refuseUnknownFilters(request.query, [...Object.keys(fields), ...otherParameters]);
-  let query = core.db.selectFrom('stack').selectAll();
-  if (!everywhere) query = query.where('project_id', '=', projectOf(request));
-  if (!isAsked(request, 'show_deleted')) query = query.where('deleted_at_us', 'is', null);
-  if (!isAsked(request, 'show_nested')) query = query.where('parent_id', 'is', null);
-  const rows = (await query.orderBy('created_at_us', 'desc').orderBy('id').execute()).map(numbered);
-  const fits = filterOf(request.query);
-  return sorted(rows.filter(fits), request.query);
+/** A deleted stack keeps its row, so it still serves as a marker. Filters may be repeated. */
+function select(
+  core: StackCore,
+  request: Request,
+  page: { limit: number; marker?: null; counted?: boolean; linksFullPage?: boolean },
+  everywhere = false,
+) {
+  const { query } = request;
+  refuseUnknownFilters(query, [...Object.keys(fields), ...otherParameters]);
+  const all = core.db.selectFrom('stack').selectAll();
+  const where = [];
+  if (!isAsked(request, 'show_deleted')) where.push(sql<boolean>`deleted_at_us is null`);
+  if (!isAsked(request, 'show_nested')) where.push(sql<boolean>`parent_id is null`);
+  const fits = filterOf(query);
+  return readPage(everywhere ? all : all.where('project_id', '=', projectOf(request)), {
+    ...page,
+    query,
+    where,
+    order: orderOf(query),
+    unknownMarker: 'first-page',
+    keep: (batch) => batch.map(numbered).filter(fits),
+  });
 }
 
 const fields: Readonly<Record<string, (stack: StackRow) => string>> = {
@@ -125,14 +138,13 @@ const fields: Readonly<Record<string, (stack: StackRow) => string>> = {
   timeout_mins: (stack) => String(stack.timeout_mins ?? ''),
 };
 
-/** openstacksdk writes them with hyphens. */
-const tagFilters = ['tags', 'tags_any', 'not_tags', 'not_tags_any'];
-const hyphenated = (name: string) => name.replaceAll('_', '-');
+/** Heat writes the tag filters with underscores, openstacksdk with hyphens. */
+const underscored = (name: string) => name.replaceAll('-', '_');
 
 const otherParameters = [
   ...['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'with_count'],
   ...['global_tenant', 'show_deleted', 'show_nested', 'name~', 'stack_status', 'disable_rollback'],
-  ...[...tagFilters, ...tagFilters.map(hyphenated)],
+  ...[...tagFilters, ...tagFilters.map(underscored)],
 ];
 
 function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
@@ -158,50 +170,36 @@ function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
     const isDisabled = isAsked({ query }, 'disable_rollback');
     tests.push(({ rollback }) => isDisabled === (Number(rollback) === 0));
   }
-  const tags = (name: string) =>
-    [...query.getAll(name), ...query.getAll(hyphenated(name))]
-      .flatMap((text) => text.split(','))
-      .filter((tag) => tag !== '');
-  const has = (stack: StackRow, tag: string) =>
-    (JSON.parse(stack.tags_json) as string[]).includes(tag);
-  const [all, any, notAll, notAny] = tagFilters.map(tags);
-  return (stack) =>
-    tests.every((test) => test(stack)) &&
-    (all ?? []).every((tag) => has(stack, tag)) &&
-    (!any?.length || any.some((tag) => has(stack, tag))) &&
-    (!notAll?.length || !notAll.every((tag) => has(stack, tag))) &&
-    !(notAny ?? []).some((tag) => has(stack, tag));
+  const hasTags = tagFilter((name) => listIn(query, name, underscored(name)));
+  return (stack) => tests.every((test) => test(stack)) && hasTags(parseList(stack.tags_json));
 }
 
-function sorted(rows: StackRow[], query: URLSearchParams): StackRow[] {
-  const keys = [...query.getAll('sort_keys'), ...query.getAll('sort_key')].flatMap((key) =>
-    key.split(','),
-  );
+const listIn = (query: URLSearchParams, ...names: string[]): string[] =>
+  names.flatMap((name) => query.getAll(name).join(',').split(',')).filter((one) => one !== '');
+
+/** `statusOf` in SQL. */
+const status = sql`case when failure is not null then 'FAILED' when wanted = settled then 'COMPLETE' else 'IN_PROGRESS' end`;
+
+const sortColumns = new Map<string, SortColumn>([
+  ['id', 'id'],
+  ['stack_name', 'name'],
+  ['name', 'name'],
+  ['stack_status', sql`action || '_' || ${status}`],
+  ['status', status],
+  ['creation_time', 'created_at_us'],
+  ['created_at', 'created_at_us'],
+  ['updated_time', 'updated_at_us'],
+  ['updated_at', 'updated_at_us'],
+]);
+
+/** Newest first by default. Like Heat, it ignores unknown sort keys. */
+function orderOf(query: URLSearchParams): Sort[] {
   const direction = directionOf(query);
-  const sign = direction === 'desc' ? -1 : 1;
-  const reads: Readonly<Record<string, (stack: StackRow) => string | number>> = {
-    id: (stack) => stack.id,
-    stack_name: (stack) => stack.name,
-    name: (stack) => stack.name,
-    stack_status: (stack) => `${stack.action}_${statusOf(stack)}`,
-    status: statusOf,
-    creation_time: (stack) => Number(stack.created_at_us),
-    created_at: (stack) => Number(stack.created_at_us),
-    updated_time: (stack) => Number(stack.updated_at_us ?? 0),
-    updated_at: (stack) => Number(stack.updated_at_us ?? 0),
-  };
-  const odd = keys.find((key) => key !== '' && !Object.hasOwn(reads, key));
-  if (odd !== undefined)
-    throw badRequest(`Invalid sort key "${odd}", must be one of: ${Object.keys(reads).join(', ')}`);
-  const orders = keys.flatMap((key) => (key === '' ? [] : [reads[key]]));
-  if (orders.length === 0) return direction === 'asc' ? rows.reverse() : rows;
-  return rows.sort((one, other) => {
-    for (const read of orders) {
-      const [left, right] = [read?.(one) ?? '', read?.(other) ?? ''];
-      if (left !== right) return left < right ? -sign : sign;
-    }
-    return 0;
-  });
+  const asked = listIn(query, 'sort_keys', 'sort_key')
+    .flatMap((key) => sortColumns.get(key) ?? [])
+    .map((column): Sort => [column, direction ?? 'asc']);
+  const byAge = asked.length === 0 ? (direction ?? 'desc') : 'desc';
+  return [...asked, ['created_at_us', byAge], ['id', byAge === 'desc' ? 'asc' : 'desc']];
 }
 
 async function create(core: StackCore, request: Request<StackRequest>) {
