@@ -192,6 +192,14 @@ test('the listing continues after a marker whose stack was deleted', async () =>
   ]);
 });
 
+test('an update is answered with an object, which openstacksdk requires', async () => {
+  const path = await create('answered', { template: head });
+  for (const method of ['PUT', 'PATCH'])
+    expect((await ask(method, path, { template: head })).body).toMatchObject({
+      code: '202 Accepted',
+    });
+});
+
 test('environment files are merged by their strategies', async () => {
   const template = `${head}parameters: {map: {type: json}, deep: {type: json}, list: {type: comma_delimited_list}, text: {type: string}, kept: {type: number}}
 outputs: {all: {value: [{get_param: map}, {get_param: deep}, {get_param: list}, {get_param: text}, {get_param: kept}]}}`;

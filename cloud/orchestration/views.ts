@@ -191,3 +191,13 @@ export const environmentView = (environment: Environment) => ({
   resource_registry: { resources: {}, ...environment.resource_registry },
   event_sinks: environment.event_sinks,
 });
+
+/** Heat's answer to an asynchronous change. openstacksdk cannot read a body of `null`. */
+export const accepted = {
+  status: 202,
+  body: {
+    code: '202 Accepted',
+    title: 'Accepted',
+    message: 'The request is accepted for processing.',
+  },
+} as const;

@@ -22,7 +22,7 @@ import { statusOf } from '../stacks/status.ts';
 import { numbered } from '../stacks/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { authorOf } from '../things/rights.ts';
-import { timeOf } from '../views.ts';
+import { accepted, timeOf } from '../views.ts';
 import { Screen } from './screen.ts';
 import { reviseFor } from './stack.ts';
 
@@ -93,7 +93,7 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
       policy: 'stacks:restore_snapshot',
       handle: async (request) => {
         await restore(core, request);
-        return { status: 202, body: null };
+        return accepted;
       },
     }),
   ];

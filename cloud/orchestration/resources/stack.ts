@@ -19,7 +19,7 @@ import { numbered, type StackView, viewOf, type WantedStack } from '../stacks/vi
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
 import { authorOf, tokenFor } from '../things/rights.ts';
-import { outputOf } from '../views.ts';
+import { accepted, outputOf } from '../views.ts';
 import { Screen } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
@@ -135,7 +135,7 @@ async function update(core: StackCore, request: Request<StackRequest>, isPatch: 
         : { tags_json: JSON.stringify(tags) }),
     },
   }));
-  return { status: 202, body: null };
+  return accepted;
 }
 
 /** In one transaction with what the stack is by then. */

@@ -249,7 +249,9 @@ function lookupRoutes(core: StackCore): Route<StackCaller>[] {
     const stack = await lookUp(core, request, parameter(request, 'stack_name'));
     const query = request.query.size === 0 ? '' : `?${request.query}`;
     const location = `${request.baseUrl}${stackPath(stack)}${rest}${query}`;
-    return { status: 302, headers: { Location: location }, body: null };
+    const message = `The resource was found at ${location}`;
+    const body = { code: '302 Found', title: 'Found', message };
+    return { status: 302, headers: { Location: location }, body };
   };
   const methods = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'] as const;
   const below = ['resources', 'events', 'template', 'actions', 'environment', 'files'];
