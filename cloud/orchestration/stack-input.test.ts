@@ -135,15 +135,13 @@ describe('a request is refused', () => {
 
   test.each([
     [{ paramters: { a: 1 } }, 'Unknown field "paramters" (did you mean parameters?)'],
-    [{ resource_registry: {} }, 'belongs within "environment"'],
-    [{ files: { e: '' }, environment_files: ['e'] }, 'The environment file "e" is empty'],
+    [{ resource_registry: { A: 'B' } }, 'belongs within "environment"'],
     [
       {
         template: `${head}resources: {a: {type: OS::Heat::Stack, properties: {template: ${JSON.stringify(resource('metadata: a'))}}}}`,
       },
       'resources.a.properties.template: resources.a: Resource a metadata type must be object',
     ],
-    [{ converge: true }, 'only supported in stack update'],
     [{ template: value('{get_file: logo.png}'), files_container: 'c' }, 'logo.png is not UTF-8'],
     [
       {
@@ -161,10 +159,11 @@ describe('a request is refused', () => {
   test('for a parameter or filter that does not exist', async () => {
     const template = parameter('type: string, default: a');
     const path = await create('tagged', { template, tags: 'a,b', name: 'a field of the client' });
-    for (const body of [{ parameters: { q: 1 } }, { clear_parameters: ['q'] }])
-      expect(await refusalOf('PATCH', path, body)).toContain('The Parameter (q) was not defined');
-    for (const list of ['/stacks', `${path}/resources`, `${path}/events`, '/resource_types'])
+    for (const body of [{ parameters: { pp: 1 } }, { clear_parameters: ['pp'] }])
+      expect(await refusalOf('PATCH', path, body)).toContain('The Parameter (pp) was not defined');
+    for (const list of ['/stacks', `${path}/resources`, '/resource_types'])
       expect(await refusalOf('GET', `${list}?nme=x`)).toContain('Invalid filter parameters: nme');
+    expect(await refusalOf('GET', `${path}/events?resource_nme=x`)).toContain('resource_name?');
     expect(await refusalOf('GET', '/stacks?sort_dir=down')).toContain('Unknown sort direction');
     const counts = ['tags-any=b,c', 'tags-any=c', 'tenant_id=other', 'disable_rollback=False'].map(
       async (query) => (await ask('GET', `/stacks?name=tagged&${query}`)).body.stacks.length,
@@ -198,6 +197,31 @@ test('an update is answered with an object, which openstacksdk requires', async 
     expect((await ask(method, path, { template: head })).body).toMatchObject({
       code: '202 Accepted',
     });
+});
+
+test('harmless input that Heat or an earlier release takes is accepted', async () => {
+  const template = `${head}parameters: {pool: {type: string, default: '', constraints: [{custom_constraint: octavia.pool}]}}
+resources: {a: {type: OS::Heat::None, metadata: []}}
+outputs: {o: {value: {str_replace: {template: a, params: {a: b}, description: c}}}}`;
+  const path = await create('harmless', {
+    template,
+    files: { empty: '', blank: '\n' },
+    environment_files: ['empty', 'blank'],
+    parameter_defaults: {},
+    converge: true,
+    tags: ['x', 'y'],
+  });
+  expect(await outputsOf('harmless')).toEqual({ o: 'b' });
+  const patch = { template: head, parameters: { pool: 'a' }, clear_parameters: ['absent'] };
+  expect((await ask('PATCH', path, patch)).status).toBe(202);
+  expect(await cloud.settled('harmless')).toMatchObject({
+    stack_status: 'UPDATE_COMPLETE',
+    tags: ['x', 'y'],
+  });
+  for (const list of ['/stacks', `${path}/resources`, `${path}/events`, '/resource_types'])
+    expect((await ask('GET', `${list}?limit=9&page=1&_=2&version=3&sort_keys=age`)).status).toBe(
+      200,
+    );
 });
 
 test('environment files are merged by their strategies', async () => {

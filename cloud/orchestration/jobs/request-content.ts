@@ -6,6 +6,7 @@ import type { Content } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
 import { visitTemplates } from '../stacks/templates-within.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
+import { misspelling } from '../template/checks/misspelling.ts';
 import { type Edition, editionOf, newestEdition } from '../template/edition.ts';
 import {
   type Environment,
@@ -15,7 +16,7 @@ import {
 } from '../template/environment.ts';
 import { withPlainNumbers } from '../template/json.ts';
 import { mergeFiles } from '../template/merge-environments.ts';
-import { spendOn } from '../template/meter.ts';
+import { spend, spendOn } from '../template/meter.ts';
 import type { ParameterType } from '../template/parameters.ts';
 import { badRequest, inFile, problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
@@ -40,13 +41,17 @@ export function patched(body: StackRequest, former: Content): Content {
   const declared = readTemplate(sent.template, sent.edition).parameters;
   const cleared = new Set(body.clear_parameters);
   const before = readTemplate(former.template, editionOf(former.environment)).parameters;
+  // Clearing an undeclared parameter is harmless, and so is a value for one that this update removes.
+  const names = [...declared.keys()];
+  const undeclared = [...cleared].filter((name) => !declared.has(name));
+  spend(64 * undeclared.length * names.length);
   const unknown = [
     ...Object.keys(environment.parameters),
-    ...[...cleared].filter((name) => !before.has(name)),
-  ].find((name) => !declared.has(name));
+    ...undeclared.filter((name) => misspelling(name, names) !== ''),
+  ].find((name) => !declared.has(name) && !before.has(name));
   if (unknown !== undefined)
     throw problem(
-      `The Parameter (${unknown}) was not defined in template.${suggest(unknown, [...declared.keys()])}`,
+      `The Parameter (${unknown}) was not defined in template.${suggest(unknown, names)}`,
       'unknown-parameter',
       [],
     );
@@ -54,7 +59,9 @@ export function patched(body: StackRequest, former: Content): Content {
     ([name]) => declared.has(name) && !cleared.has(name),
   );
   const base = { ...former.environment, parameters: Object.fromEntries(kept) };
-  return checked({ ...sent, environment: mergeEnvironments(base, environment) }, sent.edition);
+  const given = Object.entries(environment.parameters).filter(([name]) => declared.has(name));
+  const merged = mergeEnvironments(base, { ...environment, parameters: Object.fromEntries(given) });
+  return checked({ ...sent, environment: merged }, sent.edition);
 }
 
 function templateFrom({ template }: StackRequest): Value | undefined {
@@ -141,9 +148,8 @@ function parameterTypes(content: Content): ReadonlyMap<string, ParameterType> {
 
 function fileOf(files: Files, name: string): string {
   const text = Object.hasOwn(files, name) ? files[name] : undefined;
-  if (text !== undefined && text.trim() !== '') return text;
-  const why = text === undefined ? 'is not among the files' : 'is empty';
-  throw badRequest(`The environment file "${name}" ${why}`);
+  if (text !== undefined) return text;
+  throw badRequest(`The environment file "${name}" is not among the files`);
 }
 
 /** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */

@@ -9,7 +9,7 @@ import { stackOf } from '../stacks/find.ts';
 import { numbered } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
-import { directionOf, refuseUnknownFilters } from './query.ts';
+import { directionOf, refuseMisspeltFilters } from './query.ts';
 import { Screen } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
@@ -91,7 +91,7 @@ async function list(core: StackCore, request: Request, resource: string | undefi
   const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
   const stacks = new Map((await family(core, root, depth)).map((stack) => [stack.id, stack]));
   const { query } = request;
-  refuseUnknownFilters(query, [...Object.keys(filters), ...parameters]);
+  refuseMisspeltFilters(query, [...Object.keys(filters), ...parameters]);
   const direction = directionOf(query) ?? 'asc';
   const where = Object.entries(filters)
     .filter(([name]) => query.has(name))

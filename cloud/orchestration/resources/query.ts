@@ -1,14 +1,13 @@
-/** The queries of listings. A filter that was dropped would list more than was asked for, so an unknown one is refused. */
-import { suggest } from '#common';
+/** Query strings of listings. */
 import { badRequest } from '../failures.ts';
+import { misspelling } from '../template/checks/misspelling.ts';
 
-/** What clients add to any listing, and that selects nothing here. */
-const harmless = ['_', 'format', 'all_tenants', 'all_projects', 'show_hidden'];
-
-export function refuseUnknownFilters(query: URLSearchParams, known: readonly string[]): void {
-  const odd = [...new Set(query.keys())].filter((name) => ![...known, ...harmless].includes(name));
-  if (odd[0] !== undefined)
-    throw badRequest(`Invalid filter parameters: ${odd.join(', ')}${suggest(odd[0], known)}`);
+/** Like Heat, listings ignore unknown parameters. A misspelt filter is refused: it would list more than was asked for. */
+export function refuseMisspeltFilters(query: URLSearchParams, known: readonly string[]): void {
+  for (const name of new Set(query.keys())) {
+    const hint = misspelling(name, known);
+    if (hint !== '') throw badRequest(`Invalid filter parameters: ${name}${hint}`);
+  }
 }
 
 /** Undefined when the query does not say. */

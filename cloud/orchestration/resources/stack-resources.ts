@@ -29,7 +29,7 @@ import { configForReader } from '../things/configs.ts';
 import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
 import { allOf, type StackValues } from '../things/values.ts';
 import { awaitedView, resourceView } from '../views.ts';
-import { refuseUnknownFilters } from './query.ts';
+import { refuseMisspeltFilters } from './query.ts';
 import { Screen, seesSecrets } from './screen.ts';
 
 const declare = routesFor<StackCaller>();
@@ -189,7 +189,7 @@ async function listed(
 }
 
 function filterOf(query: URLSearchParams) {
-  refuseUnknownFilters(query, [
+  refuseMisspeltFilters(query, [
     ...['type', 'name', 'physical_resource_id', 'action', 'status'],
     ...['nested_depth', 'with_detail'],
   ]);

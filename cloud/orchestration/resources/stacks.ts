@@ -22,7 +22,7 @@ import {
   type StackCaller,
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { badRequest, notFound } from '../failures.ts';
+import { notFound } from '../failures.ts';
 import { forAnswer } from '../jobs/compute.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { createStack } from '../stacks/change.ts';
@@ -35,7 +35,7 @@ import { numbered, wantedOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { linkTo, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
-import { directionOf, refuseUnknownFilters } from './query.ts';
+import { directionOf, refuseMisspeltFilters } from './query.ts';
 import { Screen } from './screen.ts';
 
 const pageMax = 1_000;
@@ -103,7 +103,7 @@ function select(
   everywhere = false,
 ) {
   const { query } = request;
-  refuseUnknownFilters(query, [...Object.keys(fields), ...otherParameters]);
+  refuseMisspeltFilters(query, [...Object.keys(fields), ...otherParameters]);
   const all = core.db.selectFrom('stack').selectAll();
   const where = [];
   if (!isAsked(request, 'show_deleted')) where.push(sql<boolean>`deleted_at_us is null`);
@@ -206,8 +206,6 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
   const name = nameFrom(request.body);
   const body = await fetched(core, request);
-  if (body.converge === true)
-    throw badRequest('converge flag only supported in stack update (or update preview) request.');
   const isAdopted = Boolean(body.adopt_stack_data);
   const { timeoutMins, rollback, tags } = termsFrom(request.body);
   const projectId = projectOf(request);

@@ -17,7 +17,7 @@ import { resourceTypes } from '../types/all.ts';
 import type { Property, Schema } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 import { environmentView } from '../views.ts';
-import { refuseUnknownFilters } from './query.ts';
+import { refuseMisspeltFilters } from './query.ts';
 
 const cfnVersions = Object.entries(cfnFormats).map(([name, date]) => `${name}.${date}`);
 
@@ -79,7 +79,7 @@ const supportStatuses = ['UNKNOWN', 'SUPPORTED', 'DEPRECATED', 'UNSUPPORTED', 'H
 
 async function listTypes(core: StackCore, request: Request) {
   const { query } = request;
-  refuseUnknownFilters(query, ['name', 'support_status', 'with_description']);
+  refuseMisspeltFilters(query, ['name', 'support_status', 'with_description']);
   const status = query.get('support_status') || 'SUPPORTED';
   if (!supportStatuses.includes(status))
     throw badRequest(`Invalid support status and should be one of ${supportStatuses.join(', ')}`);

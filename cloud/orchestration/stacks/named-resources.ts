@@ -26,11 +26,18 @@ const listings: ReadonlyMap<string, Listing> = new Map<string, Listing>([
   ['barbican.container', ['key_manager', '/v1/containers', 'containers']],
 ]);
 
-/** Fails for a constraint that nothing would check. */
+/** Heat's constraints that cannot be checked here, mostly of absent services. Portable templates have them on optional parameters. */
+const unchecked =
+  /^(?:(?:blazar|designate|ironic|magnum|manila|mistral|monasca|octavia|sahara|senlin|trove|zaqar)\.|neutron\.(?:lbaas\.|taas\.|flow_classifier$|port_pair)|nova\.host$)/;
+
+const isKnown = (name: string): boolean =>
+  isLookup(name) || isFormat(name) || listings.has(name) || unchecked.test(name);
+
+/** Fails for a constraint that Heat does not have either. */
 export function refuseUnknownConstraints({ parameters }: Template): void {
   for (const { name, constraints } of parameters.values())
     for (const { custom_constraint: named } of constraints)
-      if (named !== undefined && !isLookup(named) && !isFormat(named) && !listings.has(named))
+      if (named !== undefined && !isKnown(named))
         throw placed(
           problem(`The custom constraint "${named}" is not supported (constraint not found)`),
           ['parameters', name],

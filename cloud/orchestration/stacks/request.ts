@@ -1,7 +1,7 @@
 /** What people send to have a stack created or changed. */
 import Type, { type Static, type TSchema } from 'typebox';
-import { suggest } from '#common';
 import { badRequest } from '../failures.ts';
+import { misspelling } from '../template/checks/misspelling.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 
 const maybe = <const T extends TSchema>(type: T) => Type.Optional(Type.Union([type, Type.Null()]));
@@ -20,7 +20,7 @@ export const StackBody = Type.Object(
     parameters: maybe(map),
     timeout_mins: maybe(Type.Union([Type.Integer(), Type.String()])),
     disable_rollback: maybe(Type.Union([Type.Boolean(), Type.String()])),
-    tags: maybe(Type.String()),
+    tags: maybe(Type.Union([Type.String(), Type.Array(Type.String({ pattern: '^[^,]*$' }))])),
     clear_parameters: maybe(Type.Array(Type.String())),
     converge: maybe(Type.Boolean()),
     adopt_stack_data: maybe(textOrMap),
@@ -39,14 +39,10 @@ const misplaced = ['parameter_defaults', 'resource_registry'];
 export function refuseMistypedFields(body: StackRequest): void {
   const known = Object.keys(StackBody.properties);
   for (const [name, value] of Object.entries(body)) {
-    if (known.includes(name) || value === null) continue;
+    if (value === null || (typeof value === 'object' && Object.keys(value).length === 0)) continue;
     if (misplaced.includes(name))
       throw badRequest(`Unknown field "${name}": it belongs within "environment"`);
-    // Every short word is two letters away from `tags`.
-    const near = known.filter(
-      (one) => one.length > 5 || one.startsWith(name.slice(0, 3).toLowerCase()),
-    );
-    const hint = suggest(name, near);
+    const hint = misspelling(name, known);
     if (hint !== '') throw badRequest(`Unknown field "${name}"${hint}`);
   }
 }
@@ -86,9 +82,9 @@ function isTrue(given: string | boolean): boolean {
   );
 }
 
-function tagsFrom(text: string): string[] {
+function tagsFrom(given: string | string[]): string[] {
   // As Heat: Terraform gives no tags as an empty text, and wants to see them again, or it changes the stack each time.
-  const tags = text.split(',');
+  const tags = typeof given === 'string' ? given.split(',') : given;
   const long = tags.find((tag) => tag.length > 80);
   if (long !== undefined) throw badRequest(`Invalid tag, "${long}" is longer than 80 characters`);
   return tags;

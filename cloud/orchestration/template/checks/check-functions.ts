@@ -7,6 +7,7 @@ import { type Path, placed, problem } from '../problem.ts';
 import { at, isList, isMap, type Value } from '../value.ts';
 import type { LanguageVersion } from '../versions.ts';
 import { parseYaql } from '../yaql/parse.ts';
+import { misspelling } from './misspelling.ts';
 
 const depthMax = 64;
 
@@ -73,8 +74,14 @@ function checkArguments(name: string, given: Value, version: LanguageVersion): v
   }
 }
 
+/** An extra key is harmless, as in Heat, unless it is misspelt or is a placeholder of the template with the wrong indentation. */
 function checkKeys(name: string, given: Value, known: readonly string[]): void {
-  const odd = Object.keys(isMap(given) ? given : {}).find((key) => !known.includes(key));
+  const extra = Object.keys(isMap(given) ? given : {}).filter((key) => !known.includes(key));
+  if (!isMap(given) || extra.length === 0) return;
+  const template = at(given, 'template');
+  const text = typeof template === 'string' ? template : undefined;
+  spend(extra.length * (8 + (text?.length ?? 0) / 64));
+  const odd = extra.find((key) => (text?.includes(key) ?? true) || misspelling(key, known) !== '');
   if (odd !== undefined)
     throw problem(
       `Invalid arguments to "${name}": ${odd}${suggest(odd, known)}; it takes ${known.join(', ')}`,

@@ -5,7 +5,7 @@ import { functionIn } from '../language.ts';
 import { isTrue, type Parameter } from '../parameters.ts';
 import { hinted, lined, type Path, placed, problem } from '../problem.ts';
 import type { Template } from '../template.ts';
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
+import { at, isEqual, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
 import { checkCloudFormation } from './check-cloud-formation.ts';
 import { checkCalls, checkCondition } from './check-functions.ts';
 
@@ -70,8 +70,11 @@ function checkResource(name: string, given: Value, { version }: Template): void 
   const odd = Object.keys(given).filter((key) => !resourceKeys(version.date).includes(key));
   if (odd.length > 0)
     throw problem(`Invalid keyword(s) inside a resource definition: ${odd.join(', ')}`);
-  for (const key of ['properties', 'metadata', 'update_policy'])
-    if (!isMap(at(given, key) ?? {})) throw problem(`Resource ${name} ${key} type must be object`);
+  for (const key of ['properties', 'metadata', 'update_policy']) {
+    const value = at(given, key) || {};
+    if (!isMap(value) && !isEqual(value, []))
+      throw problem(`Resource ${name} ${key} type must be object`);
+  }
   const id = at(given, 'external_id');
   // Taken for no id, an empty one would create the resource instead of referring to it.
   if (id === null || isList(id) || (isMap(id) && functionIn(id, version) === undefined))

@@ -1,0 +1,10 @@
+/** Heat ignores unknown keys in many places. Ignoring a misspelt one would silently change a request's meaning. */
+import { suggest } from '#common';
+
+/** ` (did you mean …?)` if `name` looks like one of the known keys, otherwise ''. */
+export function misspelling(name: string, known: readonly string[]): string {
+  if (known.includes(name)) return '';
+  // Any two short words are within a few edits of each other.
+  const near = known.filter((one) => one.length > 5 || one[0] === name[0]?.toLowerCase());
+  return suggest(name, near);
+}
