@@ -72,6 +72,9 @@ export const invalid = statement('invalid');
 export const missing = statement('missing');
 export const conflict = statement('conflict');
 
+export const invalidPage = (detail: string): Failure =>
+  failureOf(usualFailures, 'page-invalid', { detail });
+
 /** Answers that every dialect may word in its own way, and need not. */
 const common = {
   'media-type-unsupported': {

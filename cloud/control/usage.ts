@@ -1,5 +1,5 @@
 /** Who had what, from when to when. */
-import { type Caller, type Route, routesFor } from '#cloud/api';
+import { type Caller, invalidPage, type Route, routesFor } from '#cloud/api';
 import type { Labelled, UsageQuery, UsageSpan } from '#cloud/usage';
 import { Failure } from '#common';
 import { limitIn, scopeOf, timeIn } from './views.ts';
@@ -32,7 +32,7 @@ export function usageRoutes(list: ListUsage): Route<Caller>[] {
         const limit = limitIn(query, pageMax, pageMax);
         const from = timeIn(query, 'start') ?? 0;
         const to = timeIn(query, 'end') ?? Number.MAX_SAFE_INTEGER;
-        if (from >= to) throw refused('start must be before end.');
+        if (from >= to) throw invalidPage('start must be before end.');
         const projectId = projectIn(request);
         const kind = kindIn(query);
         const marker = query.get('marker');
@@ -66,7 +66,7 @@ function kindIn(query: URLSearchParams) {
   const text = query.get('kind');
   const kind = kinds.find((one) => one === text);
   if (text === null || kind !== undefined) return kind;
-  throw refused(`kind must be one of ${kinds.join(', ')}.`);
+  throw invalidPage(`kind must be one of ${kinds.join(', ')}.`);
 }
 
 const markerOf = ({ kind, resourceId, fromUs }: UsageSpan) => `${kind}/${resourceId}/${fromUs}`;
@@ -74,7 +74,8 @@ const markerOf = ({ kind, resourceId, fromUs }: UsageSpan) => `${kind}/${resourc
 function placeOf(marker: string) {
   const [, kind, resourceId, from] =
     /^([a-z-]{1,32})\/([^/]{1,255})\/(\d{1,16})$/.exec(marker) ?? [];
-  if (kind === undefined || resourceId === undefined) throw refused('marker is not one of ours.');
+  if (kind === undefined || resourceId === undefined)
+    throw invalidPage('marker is not one of ours.');
   return { kind, resourceId, fromUs: Number(from) };
 }
 
@@ -92,6 +93,3 @@ function viewOf({ kind, resourceId, projectId, facts, labels, fromUs, toUs }: La
 
 const microTime = (us: number): string =>
   `${new Date(Math.floor(us / 1e6) * 1000).toISOString().slice(0, 19)}.${String(us % 1e6).padStart(6, '0')}Z`;
-
-const refused = (detail: string) =>
-  new Failure('invalid', 'page-invalid', detail, { facts: { detail } });

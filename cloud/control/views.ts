@@ -1,5 +1,5 @@
 /** What the control service's resources share. */
-import type { ApiRequest, Caller } from '#cloud/api';
+import { type ApiRequest, type Caller, invalidPage } from '#cloud/api';
 import { Failure } from '#common';
 
 export function timeOf(us: number | undefined): string | null {
@@ -12,15 +12,13 @@ export function timeIn(query: URLSearchParams, name: string): number | undefined
   if (text === null) return undefined;
   const ms = Date.parse(text);
   if (Number.isFinite(ms)) return ms * 1000;
-  const detail = `${name} must be a time such as 2026-01-31T12:00:00Z.`;
-  throw new Failure('invalid', 'page-invalid', detail, { facts: { detail } });
+  throw invalidPage(`${name} must be a time such as 2026-01-31T12:00:00Z.`);
 }
 
 export function limitIn(query: URLSearchParams, usual: number, max: number): number {
   const text = query.get('limit') ?? String(usual);
   if (/^\d{1,9}$/.test(text) && Number(text) > 0) return Math.min(Number(text), max);
-  const detail = 'limit must be a whole number.';
-  throw new Failure('invalid', 'page-invalid', detail, { facts: { detail } });
+  throw invalidPage('limit must be a whole number.');
 }
 
 /** The project whose things are listed: the caller's own, or with `all_projects` (and the right to it) everybody's. */

@@ -1,10 +1,9 @@
 /** Pages of operations by what a query string asks for. */
 import type { Kysely } from 'kysely';
-import { applyListing, type ListingRules, type Page, pageOf, parseListing } from '#cloud/api';
-import { Failure } from '#common';
+import { invalidPage, type ListingRules, type Page, parseListing, readPage } from '#cloud/api';
 import { holds, type Operation, type OperationTables, operationOf } from './record.ts';
 
-export const operationListing: ListingRules = {
+const operationListing: ListingRules = {
   table: 'operation',
   filters: {
     id: 'text',
@@ -20,7 +19,6 @@ export const operationListing: ListingRules = {
   operators: true,
   sortKeys: ['id', 'workflow', 'state', 'created_at', 'updated_at'],
   columns: { created_at: 'created_at_us', updated_at: 'updated_at_us' },
-  numericKeys: ['created_at', 'updated_at'],
   defaultSort: 'created_at',
   defaultDescending: true,
   limitMax: 1_000,
@@ -31,15 +29,10 @@ export async function listOperations(
   query: URLSearchParams,
   { projectId, held }: { readonly projectId: string | undefined; readonly held?: boolean },
 ): Promise<Page<Operation>> {
-  const listing = parseListing(
-    query,
-    operationListing,
-    (detail) => new Failure('invalid', 'page-invalid', detail, { facts: { detail } }),
-  );
   let rows = db.selectFrom('operation').selectAll();
   if (projectId !== undefined) rows = rows.where('project_id', '=', projectId);
   if (held === true) rows = rows.where('held', '=', holds.held).where('ended_at_us', 'is', null);
-  const found = await applyListing(rows, listing, 'operation').execute();
-  const page = pageOf(found, listing, query);
+  const listing = parseListing(query, operationListing, invalidPage);
+  const page = await readPage(rows, { ...listing, markerAmong: db.selectFrom('operation') });
   return { rows: page.rows.map(operationOf), next: page.next };
 }

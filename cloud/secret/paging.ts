@@ -1,5 +1,7 @@
 /** Pages by offset and limit, as upstream has them: what is no number counts as not given. */
-import type { ApiReply } from '#cloud/api';
+
+import type { SelectQueryBuilder } from 'kysely';
+import { type ApiReply, readPage, type Sort } from '#cloud/api';
 import type { Request } from './caller.ts';
 import type { SecretCore } from './core.ts';
 
@@ -43,4 +45,19 @@ export function pageReply(
       total,
     },
   };
+}
+
+/** The requested page of a collection, oldest first among rows that are equal in `order`. */
+export async function listReply<DB, TB extends keyof DB, R extends object>(
+  core: SecretCore,
+  request: Request,
+  rows: SelectQueryBuilder<DB, TB, R>,
+  of: { readonly name: string; readonly order?: readonly Sort[]; view(row: R): unknown },
+): Promise<ApiReply> {
+  const paging = { ...pagingOf(core, request), query: request.query, marker: null, counted: true };
+  const order: Sort[] = [...(of.order ?? []), ['created_at_us', 'asc'], ['id', 'asc']];
+  const page = await readPage(rows, { ...paging, order });
+  const entries = [];
+  for (const row of page.rows) entries.push(await of.view(row));
+  return pageReply(request, of.name, of.name, { ...paging, total: page.count ?? 0, entries });
 }

@@ -1,193 +1,101 @@
-/**
- * Listings: filters, order and pages over one table.
- *
- * What SQL knows (columns) is asked of SQL; what is computed (status, attachments) is looked at row by row, batch after batch, until the
- * page is full. Pages follow the sort keys and the id, so they neither repeat nor skip while rows come and go.
- */
-import { type RawBuilder, type SelectQueryBuilder, sql } from 'kysely';
-import { nextQuery, rowsBehind } from '../api/index.ts';
+/** Cinder's listings: its filters, sort parameters, limits and errors. */
+import { type RawBuilder, sql } from 'kysely';
+import { type Page, readPage, type Sort, wholeNumber } from '#cloud/api';
 import { callerOf, flagOf, type Request } from './caller.ts';
-import type { Db } from './core.ts';
+import type { VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import type { VolumeTables } from './tables.ts';
 import { atLeast } from './versions.ts';
 
-type TableName = keyof VolumeTables & string;
+export type { Page };
 
-export interface ListingRules<T extends TableName> {
-  readonly table: T;
-  /** Query parameter → column, compared exactly, or as a part of it with `~` behind the name. */
-  readonly filters: Readonly<Record<string, string>>;
-  readonly sortKeys: Readonly<Record<string, string>>;
-  /** Sort keys when the request names none. */
-  readonly defaultSort: string;
-  readonly pageMax: number;
-  /** Whether the table's rows belong to projects, of which only an administrator may list another's. */
-  readonly owned: boolean;
+interface ListingRules {
+  /** Compared exactly, or as a substring with `~` after the name. */
+  readonly filters?: readonly string[];
+  /** Besides `id` and `created_at`. */
+  readonly sortKeys: readonly string[];
+  /** The table has no creation time, and sorts by name instead. */
+  readonly undated?: true;
+  /** The rows belong to no project. */
+  readonly global?: true;
+  readonly where?: readonly RawBuilder<boolean>[];
 }
 
-export interface Page<R> {
-  readonly rows: readonly R[];
-  /** Query string of the next page, when there is one. */
-  readonly next: string | undefined;
-  /** How many match in all, when that was asked for. */
-  readonly count: number | undefined;
-}
+/** The parameters whose columns have other names. */
+const columns: Readonly<Record<string, string>> = {
+  availability_zone: 'zone',
+  consistencygroup_id: 'group_id',
+  created_at: 'created_at_us',
+  data_timestamp: 'data_at_us',
+  display_name: 'name',
+  group_type: 'group_type_id',
+  instance_id: 'server_id',
+  message_level: 'level',
+  resource_uuid: 'resource_id',
+  size: 'size_gib',
+  updated_at: 'updated_at_us',
+  volume_size: 'size_gib',
+};
 
-interface Order {
-  readonly column: string;
-  readonly descending: boolean;
-}
+const refuse = (why: string) => volumeFailure('invalid-input', { why });
 
-const batchRows = 500;
-/** Of rows looked at for one page: a filter that matches nothing must not hold up others for long. */
-const scannedRowsMax = 200_000;
-
-export async function readPage<T extends TableName, R extends VolumeTables[T] & { id: string }>(
-  db: Db,
+export function listRows<T extends keyof VolumeTables, R extends object = VolumeTables[T]>(
+  { db, settings: { pageMax } }: VolumeCore,
   request: Request,
-  rules: ListingRules<T>,
-  options: {
-    readonly where?: readonly RawBuilder<boolean>[];
-    /** Completes a batch and keeps what matches. */
-    readonly keep?: (batch: readonly R[]) => Promise<readonly R[]>;
-  } = {},
+  table: T,
+  rules: ListingRules & {
+    readonly keep?: (batch: readonly VolumeTables[T][]) => readonly R[] | Promise<readonly R[]>;
+  },
 ): Promise<Page<R>> {
   const { query } = request;
-  const conditions = [...(options.where ?? []), ...conditionsOf(request, rules)];
-  const orders = ordersOf(query, rules);
-  const limit = Math.min(numberOf(query, 'limit') ?? rules.pageMax, rules.pageMax);
-  const offset = numberOf(query, 'offset') ?? 0;
-  const counted = atLeast(request, 'countedList') && flagOf(query.get('with_count'), 'with_count');
-  const narrowed = (by: readonly RawBuilder<boolean>[]) => {
-    const all = db.selectFrom(rules.table).selectAll() as unknown as SelectQueryBuilder<
-      VolumeTables,
-      T,
-      R
-    >;
-    return by.reduce((query, condition) => query.where(condition), all);
-  };
-  const select = () => narrowed(conditions);
-  const visible = () => narrowed(ownership(request, rules));
-  let after: R | undefined;
-  const marker = query.get('marker');
-  if (marker !== null && marker !== '') {
-    // It need not match the filters: it only says where to go on.
-    after = await visible()
-      .where(sql<boolean>`${sql.ref(`${rules.table}.id`)} = ${marker}`)
-      .executeTakeFirst();
-    if (after === undefined)
-      throw volumeFailure('not-found', { what: 'Marker', id: marker.slice(0, 255) });
-  }
-  const rows: R[] = [];
-  let skipped = 0;
-  let count = 0;
-  const wanted = limit + 1;
-  for (let scanned = 0; scanned < scannedRowsMax && (rows.length < wanted || counted); ) {
-    const batch = await ordered(select(), rules.table, orders, after).limit(batchRows).execute();
-    scanned += batch.length;
-    for (const row of (await options.keep?.(batch)) ?? batch) {
-      count++;
-      if (skipped < offset) skipped++;
-      else if (rows.length < wanted) rows.push(row);
-    }
-    after = batch.at(-1);
-    if (batch.length < batchRows) break;
-  }
-  const page = rows.slice(0, limit);
-  const last = page.at(-1);
-  return {
-    rows: page,
-    // As upstream: a full page has a next one, if only to find it empty.
-    next: last !== undefined && page.length === limit ? nextQuery(query, last.id) : undefined,
-    count: counted ? count : undefined,
-  };
-}
-
-/** Rows in order, those behind `after` only; nulls come first, as everywhere in this listing. */
-function ordered<O>(
-  query: SelectQueryBuilder<VolumeTables, TableName, O>,
-  table: string,
-  orders: readonly Order[],
-  after: object | undefined,
-): SelectQueryBuilder<VolumeTables, TableName, O> {
-  const keys = [...orders, { column: 'id', descending: orders.at(-1)?.descending ?? false }];
-  const value = (column: string) =>
-    sql`coalesce(${sql.ref(`${table}.${column}`)}, ${zeroOf(column)})`;
-  let result = query;
-  for (const key of keys)
-    result = result.orderBy(value(key.column), key.descending ? 'desc' : 'asc');
-  if (after === undefined) return result;
-  return result.where(
-    rowsBehind(
-      keys.map(({ column, descending }) => ({
-        key: value(column),
-        descending,
-        at: Reflect.get(after, column) ?? zeroOf(column),
-      })),
-    ),
-  );
-}
-
-const zeroOf = (column: string) => (/_us$|_gib$|^made$|^bootable$/.test(column) ? 0 : '');
-
-/** Rows of the caller's project; of all, or of a named one, where an administrator asks for them. */
-function ownership<T extends TableName>(
-  request: Request,
-  rules: ListingRules<T>,
-): RawBuilder<boolean>[] {
-  if (!rules.owned) return [];
-  const { query } = request;
-  const caller = callerOf(request);
-  const column = sql.ref(`${rules.table}.project_id`);
-  const every = caller.isAdmin && flagOf(query.get('all_tenants'), 'all_tenants');
-  if (!every) return [sql<boolean>`${column} = ${caller.projectId ?? ''}`];
-  const project = query.get('project_id');
-  return project === null ? [] : [sql<boolean>`${column} = ${project}`];
-}
-
-function conditionsOf<T extends TableName>(
-  request: Request,
-  rules: ListingRules<T>,
-): RawBuilder<boolean>[] {
-  const { query } = request;
-  const found = ownership(request, rules);
-  const ref = (column: string) => sql.ref(`${rules.table}.${column}`);
-  for (const [parameter, value] of query) {
-    const like = parameter.endsWith('~');
-    const name = like ? parameter.slice(0, -1) : parameter;
-    const column = Object.hasOwn(rules.filters, name) ? rules.filters[name] : undefined;
-    if (column === undefined || (like && !atLeast(request, 'likeFilter'))) continue;
-    if (like) {
-      const part = `%${value.replace(/[\\%_]/g, (special) => `\\${special}`)}%`;
-      found.push(sql<boolean>`${ref(column)} like ${part} escape '\\'`);
-    } else found.push(sql<boolean>`${ref(column)} = ${value}`);
-  }
-  return found;
-}
-
-function ordersOf<T extends TableName>(query: URLSearchParams, rules: ListingRules<T>): Order[] {
-  const sort = query.get('sort');
-  const legacy = query.get('sort_key');
-  const text =
-    sort ?? (legacy === null ? rules.defaultSort : `${legacy}:${query.get('sort_dir') ?? 'desc'}`);
-  return text.split(',').map((part) => {
-    const [key = '', direction = 'desc'] = part.trim().split(':');
-    const column = Object.hasOwn(rules.sortKeys, key) ? rules.sortKeys[key] : undefined;
-    if (column === undefined)
-      throw volumeFailure('invalid-input', {
-        why: `Sort key supplied was not valid: ${key.slice(0, 64)}`,
-      });
-    if (direction !== 'asc' && direction !== 'desc')
-      throw volumeFailure('invalid-input', { why: 'Unknown sort direction, must be asc or desc' });
-    return { column, descending: direction === 'desc' };
+  const number = (name: string) =>
+    wholeNumber(query.get(name) || null, () => refuse(`${name} must be an integer and at least 0`));
+  const all = db.selectFrom(sql.table(table).as('listed')).selectAll().$castTo<VolumeTables[T]>();
+  const project = rules.global ? null : projectIn(request);
+  return readPage(project === null ? all : all.where(sql<boolean>`project_id = ${project}`), {
+    query,
+    where: [...(rules.where ?? []), ...conditionsOf(request, rules)],
+    order: orderOf(query, rules),
+    limit: Math.min(number('limit') ?? pageMax, pageMax),
+    offset: number('offset'),
+    counted: atLeast(request, 'countedList') && flagOf(query.get('with_count'), 'with_count'),
+    marker: query.get('marker') || null,
+    unknownMarker: (id) => volumeFailure('not-found', { what: 'Marker', id: id.slice(0, 255) }),
+    linksFullPage: true,
+    keep: rules.keep,
   });
 }
 
-function numberOf(query: URLSearchParams, name: string): number | undefined {
-  const text = query.get(name);
-  if (text === null || text === '') return undefined;
-  if (!/^\d{1,9}$/.test(text))
-    throw volumeFailure('invalid-input', { why: `${name} must be an integer and at least 0` });
-  return Number(text);
+/** The caller's project. An administrator may ask for another one, or for all (null). */
+function projectIn(request: Request): string | null {
+  const { isAdmin, projectId = '' } = callerOf(request);
+  const every = isAdmin && flagOf(request.query.get('all_tenants'), 'all_tenants');
+  return every ? request.query.get('project_id') : projectId;
+}
+
+function conditionsOf(request: Request, { filters = [] }: ListingRules): RawBuilder<boolean>[] {
+  return [...request.query].flatMap(([parameter, value]) => {
+    const like = parameter.endsWith('~');
+    const name = like ? parameter.slice(0, -1) : parameter;
+    if (!filters.includes(name) || (like && !atLeast(request, 'likeFilter'))) return [];
+    const column = sql.ref(columns[name] ?? name);
+    if (!like) return sql<boolean>`${column} = ${value}`;
+    const part = `%${value.replace(/[\\%_]/g, (special) => `\\${special}`)}%`;
+    return sql<boolean>`${column} like ${part} escape '\\'`;
+  });
+}
+
+function orderOf(query: URLSearchParams, { sortKeys, undated }: ListingRules): Sort[] {
+  const legacy =
+    query.has('sort_key') && `${query.get('sort_key')}:${query.get('sort_dir') ?? 'desc'}`;
+  const text = query.get('sort') ?? (legacy || (undated ? 'name:asc' : 'created_at'));
+  const sorts = text.split(',').map((part): Sort => {
+    const [key = '', direction = 'desc'] = part.trim().split(':');
+    if (!['id', 'created_at', ...sortKeys].includes(key))
+      throw refuse(`Sort key supplied was not valid: ${key.slice(0, 64)}`);
+    if (direction !== 'asc' && direction !== 'desc')
+      throw refuse('Unknown sort direction, must be asc or desc');
+    return [undated && key === 'created_at' ? 'name' : (columns[key] ?? key), direction];
+  });
+  return [...sorts, ['id', sorts.at(-1)?.[1] ?? 'asc']];
 }

@@ -1,6 +1,6 @@
 /** Flavors: sizes of servers, their extra specs, and who may use those that are not public. */
 import Type from 'typebox';
-import { propertyRoutes, type Route } from '#cloud/api';
+import { propertyRoutes, type Route, type Sort } from '#cloud/api';
 import { isFailure } from '#common';
 import {
   type ComputeCaller,
@@ -294,15 +294,10 @@ async function listFlavors(core: ComputeCore, request: Request) {
     if (!/^\d{1,9}$/.test(least)) throw refused(`Invalid ${name} filter [${least.slice(0, 32)}]`);
     select = select.where(column, '>=', Number(least));
   }
-  const rows = await sorted(select, query).execute();
-  const max = core.settings.pageMax;
-  return pageOf(request, { rows, keyOf: ({ id }) => id, max, links: 'flavors_links' });
+  return await pageOf(core, request, select, { order: orderOf(query), links: 'flavors_links' });
 }
 
-function sorted<Q extends { orderBy(column: 'id', direction: 'asc' | 'desc'): Q }>(
-  select: Q,
-  query: URLSearchParams,
-): Q {
+function orderOf(query: URLSearchParams): Sort[] {
   const keys: Readonly<Record<string, string>> = {
     flavorid: 'id',
     id: 'id',
@@ -322,7 +317,7 @@ function sorted<Q extends { orderBy(column: 'id', direction: 'asc' | 'desc'): Q 
   const column = Object.hasOwn(keys, key) ? keys[key] : undefined;
   if (column === undefined) throw refused(`Sort key ${key.slice(0, 64)} is not valid`);
   const direction = query.get('sort_dir') === 'desc' ? 'desc' : 'asc';
-  return select.orderBy(column as 'id', direction).orderBy('id', direction);
+  return [column, 'id'].map((one) => [one, direction]);
 }
 
 type TheFlavor = (request: Request) => Promise<FlavorRow>;

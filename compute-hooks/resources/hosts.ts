@@ -1,7 +1,7 @@
 /** Hosts as administrators see them: hypervisors, compute services, availability zones. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { nextLinks, nextQuery, type Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
@@ -9,7 +9,7 @@ import * as fields from '../fields.ts';
 import { type HostView, hostViews, isUp, reportedFacts } from '../hosts/host-views.ts';
 import { forget } from '../placement/providers.ts';
 import type { HostRow } from '../tables.ts';
-import { type Page, pageOf } from './pages.ts';
+import { limitOf, unknownMarker } from './pages.ts';
 import type { View } from './servers/server-views.ts';
 
 export function hostRoutes(core: ComputeCore): Route<ComputeCaller>[] {
@@ -22,16 +22,23 @@ const idOf = (request: Request, id: string) => (request.minor >= 53 ? id : numbe
 
 function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const policy = (name: string) => `os_compute_api:os-hypervisors:${name}`;
-  const { pageMax } = core.settings;
-  const list = async (request: Request): Promise<Page<HostView>> => {
+  const list = async (request: Request) => {
     const { minor, query } = request;
     const pattern = minor >= 53 ? query.get('hypervisor_hostname_pattern') : null;
     const views = await hostViews(core, core.db);
+    if (minor < 33) return { rows: views, links: {} };
     if (pattern === null) {
-      const [keyOf, max] = [({ row }: HostView) => String(idOf(request, row.id)), pageMax];
-      return minor >= 33
-        ? pageOf(request, { rows: views, keyOf, max, links: 'hypervisors_links' })
-        : { rows: views, links: {} };
+      // Paged in memory: before 2.53 a marker is a number computed from the id.
+      const ids = views.map(({ row }) => String(idOf(request, row.id)));
+      const marker = query.get('marker');
+      const start = marker === null ? 0 : ids.indexOf(marker) + 1;
+      if (marker !== null && start === 0) throw unknownMarker(marker);
+      const end = start + limitOf(core, request);
+      const hypervisors_links = nextLinks(request, nextQuery(query, ids[end - 1] ?? ''));
+      return {
+        rows: views.slice(start, end),
+        links: end < ids.length ? { hypervisors_links } : {},
+      };
     }
     if (query.has('limit') || query.has('marker'))
       throw refused('Hypervisors that are looked for by a pattern have no pages.');

@@ -121,16 +121,10 @@ function keyView(request: Request, row: KeypairRow): View {
   };
 }
 
-async function listKeys(core: ComputeCore, request: Request, userId: string) {
-  const rows = await core.db
-    .selectFrom('compute_keypair')
-    .selectAll()
-    .where('user_id', '=', userId)
-    .orderBy('name')
-    .execute();
-  if (request.minor < 35) return { rows, links: {} };
-  const max = core.settings.pageMax;
-  return pageOf(request, { rows, keyOf: ({ name }) => name, max, links: 'keypairs_links' });
+function listKeys(core: ComputeCore, request: Request, userId: string) {
+  const own = core.db.selectFrom('compute_keypair').selectAll().where('user_id', '=', userId);
+  const paging = { markerColumn: 'name', links: 'keypairs_links', since: 35 };
+  return pageOf(core, request, own, { ...paging, order: [['name', 'asc']] });
 }
 
 async function createKey(

@@ -10,7 +10,7 @@ import { stampOf } from '../fields.ts';
 import { record } from '../operations.ts';
 import { serverTarget, theServer } from '../rows.ts';
 import type { MigrationRow } from '../tables.ts';
-import { type Page, pageOf } from './pages.ts';
+import { pageOf } from './pages.ts';
 import type { View } from './servers/server-views.ts';
 import { changesIn } from './time-filter.ts';
 
@@ -129,9 +129,9 @@ const filters = {
   user_id: 'user_id',
 } as const;
 
-async function list(core: ComputeCore, request: Request): Promise<Page<MigrationRow>> {
+async function list(core: ComputeCore, request: Request) {
   callerOf(request);
-  let query = core.db.selectFrom('compute_migration').selectAll().orderBy('number', 'desc');
+  let query = core.db.selectFrom('compute_migration').selectAll();
   for (const [name, column] of Object.entries(filters)) {
     const value = request.query.get(name);
     if (value === null) continue;
@@ -142,12 +142,11 @@ async function list(core: ComputeCore, request: Request): Promise<Page<Migration
           )
         : query.where(column, '=', value);
   }
-  if (request.minor < 59) return { rows: await query.execute(), links: {} };
-  const { since, before } = changesIn(request);
+  const { since, before } = request.minor >= 59 ? changesIn(request) : {};
   if (since !== undefined) query = query.where('updated_at_us', '>=', since);
   if (before !== undefined) query = query.where('updated_at_us', '<=', before);
-  const [rows, max] = [await query.execute(), core.settings.pageMax];
-  return pageOf(request, { rows, keyOf: ({ id }) => id, max, links: 'migrations_links' });
+  const paging = { links: 'migrations_links', since: 59 };
+  return await pageOf(core, request, query, { ...paging, order: [['number', 'desc']] });
 }
 
 function summary({ minor }: Request, row: MigrationRow): View {

@@ -1,35 +1,30 @@
-/** Pages of lists that are read whole: `limit`, `marker`, and the link to the next one. */
-import { nextLinks, nextQuery } from '#cloud/api';
+/** Nova's paging: its limits, its errors, and the link to the next page. */
+import type { SelectQueryBuilder } from 'kysely';
+import { nextLinks, type Paging, readPage, wholeNumber } from '#cloud/api';
 import type { Request } from '../caller.ts';
+import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
-import type { View } from './servers/server-views.ts';
 
-export interface Page<R> {
-  readonly rows: readonly R[];
-  /** What the answer has beside the rows. */
-  readonly links: View;
+export const unknownMarker = (marker: string): Error =>
+  refused(`marker [${marker.slice(0, 64)}] not found`);
+
+export function limitOf({ settings: { pageMax } }: ComputeCore, { query }: Request): number {
+  const asked = wholeNumber(query.get('limit'), () => refused('limit must be a whole number'));
+  return Math.min(asked || pageMax, pageMax);
 }
 
-export function pageOf<R>(
+/** A page, and its link under the name `links`. Before the microversion `since`, a listing has all rows. */
+export async function pageOf<DB, TB extends keyof DB, R extends object>(
+  core: ComputeCore,
   request: Request,
-  list: {
-    readonly rows: readonly R[];
-    /** What markers name. */
-    readonly keyOf: (row: R) => string;
-    readonly max: number;
-    readonly links: string;
-  },
-): Page<R> {
-  const { rows, keyOf, max, links } = list;
-  const { query } = request;
-  const marker = query.get('marker');
-  const start = marker === null ? 0 : rows.findIndex((row) => keyOf(row) === marker) + 1;
-  if (marker !== null && start === 0) throw refused(`marker [${marker.slice(0, 64)}] not found`);
-  const asked = query.get('limit');
-  if (asked !== null && !/^\d{1,9}$/.test(asked)) throw refused('limit must be a whole number');
-  const limit = Math.min(Number(asked ?? 0) || max, max);
-  const page = rows.slice(start, start + limit);
-  const last = page.at(-1);
-  if (start + limit >= rows.length || last === undefined) return { rows: page, links: {} };
-  return { rows: page, links: { [links]: nextLinks(request, nextQuery(query, keyOf(last))) } };
+  listed: SelectQueryBuilder<DB, TB, R>,
+  paging: Omit<Paging<DB, TB, R>, 'query' | 'limit'> & { links: string; since?: number },
+) {
+  const { query, minor } = request;
+  const part =
+    minor < (paging.since ?? 0)
+      ? { limit: 2 ** 30, marker: null }
+      : { limit: limitOf(core, request) };
+  const { rows, next } = await readPage(listed, { ...paging, ...part, query, unknownMarker });
+  return { rows, links: next === undefined ? {} : { [paging.links]: nextLinks(request, next) } };
 }

@@ -1,5 +1,5 @@
 /** How much was used how long. */
-import { nextLinks, nextQuery, type Route } from '#cloud/api';
+import { type Route, wholeNumber } from '#cloud/api';
 import type { UsageSpan } from '#cloud/usage';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
@@ -8,6 +8,7 @@ import * as fields from '../fields.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
 import { vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
+import { pageOf } from './pages.ts';
 import type { View } from './servers/server-views.ts';
 
 interface Period {
@@ -25,13 +26,13 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: policy('list'),
       handle: async (request) => {
         const period = periodIn(core, request);
-        const { rows, links } = await pageOf(core, request, period);
+        const { rows, links } = await serversIn(core, request, period);
         const detailed = request.query.get('detailed') === '1';
         const spans = await core.usageOf(rows.map(({ id }) => id));
         const tenant_usages = [...Map.groupBy(rows, (row) => row.project_id)].map(
           ([project, list]) => projectUsage(project, list, spans, { ...period, detailed }),
         );
-        return { body: { tenant_usages, ...links('tenant_usages_links') } };
+        return { body: { tenant_usages, ...links } };
       },
     }),
     compute({
@@ -42,13 +43,13 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const period = periodIn(core, request);
         const project = parameter(request, 'project_id');
-        const { rows, links } = await pageOf(core, request, period, project);
+        const { rows, links } = await serversIn(core, request, period, project);
         const spans = await core.usageOf(rows.map(({ id }) => id));
         const tenant_usage =
           rows.length === 0
             ? {}
             : projectUsage(project, rows, spans, { ...period, detailed: true });
-        return { body: { tenant_usage, ...links('tenant_usage_links') } };
+        return { body: { tenant_usage, ...links } };
       },
     }),
   ];
@@ -73,7 +74,7 @@ function periodIn(core: ComputeCore, request: Request): Period {
  * The servers there were, in pages since 2.40. Ordered by project first: clients go on after the last server of the last project, until
  * nothing comes.
  */
-async function pageOf(core: ComputeCore, request: Request, { from, to }: Period, project?: string) {
+function serversIn(core: ComputeCore, request: Request, { from, to }: Period, project?: string) {
   let select = core.db
     .selectFrom('compute_server')
     .selectAll()
@@ -81,43 +82,17 @@ async function pageOf(core: ComputeCore, request: Request, { from, to }: Period,
     .where('launched_at_us', '<=', to)
     .where((where) =>
       where.or([where('deleted_at_us', 'is', null), where('deleted_at_us', '>=', from)]),
-    )
-    .orderBy('project_id')
-    .orderBy('id');
-  if (project !== undefined) select = select.where('project_id', '=', project);
-  if (request.minor < 40) return { rows: await select.execute(), links: () => ({}) };
-  const marker = request.query.get('marker');
-  if (marker !== null) {
-    const last = await markedBy(core, marker);
-    select = select.where((where) =>
-      where.or([
-        where('project_id', '>', last.project_id),
-        where.and([where('project_id', '=', last.project_id), where('id', '>', last.id)]),
-      ]),
     );
-  }
-  const limit = limitIn(request, core.settings.pageMax);
-  const rows = await select.limit(limit).execute();
-  const next = rows.length === limit ? rows.at(-1)?.id : undefined;
-  const links = (name: string) =>
-    next === undefined ? {} : { [name]: nextLinks(request, nextQuery(request.query, next)) };
-  return { rows, links };
-}
-
-function limitIn({ query }: Request, max: number): number {
-  const text = query.get('limit') ?? String(max);
-  if (!/^\d{1,10}$/.test(text)) throw refused(`limit must be an integer: ${text.slice(0, 64)}`);
-  return Math.min(Number(text) || max, max);
-}
-
-async function markedBy(core: ComputeCore, id: string) {
-  const row = await core.db
-    .selectFrom('compute_server')
-    .select(['id', 'project_id'])
-    .where('id', '=', id)
-    .executeTakeFirst();
-  if (row === undefined) throw refused(`marker [${id.slice(0, 64)}] not found`);
-  return row;
+  if (project !== undefined) select = select.where('project_id', '=', project);
+  if (request.minor >= 40)
+    wholeNumber(request.query.get('limit'), (text) => refused(`limit must be an integer: ${text}`));
+  return pageOf(core, request, select, {
+    order: ['project_id', 'id'].map((column) => [column, 'asc']),
+    markerAmong: core.db.selectFrom('compute_server'),
+    linksFullPage: true,
+    links: project === undefined ? 'tenant_usages_links' : 'tenant_usage_links',
+    since: 40,
+  });
 }
 
 const hourUs = 3_600_000_000;

@@ -1,6 +1,6 @@
 /** Alarms: made, listed, changed, deleted, and set into a state by hand. */
 
-import { applyListing, type Route } from '#cloud/api';
+import { type Route, readPage } from '#cloud/api';
 import {
   type AlarmCaller,
   askerOf,
@@ -226,10 +226,8 @@ async function found(
 ): Promise<readonly AlarmRow[]> {
   const { limitMax } = core.settings;
   const listing = pageIn(query, { table: 'alarm', fields: alarmFields, limitMax });
-  let all = core.db.selectFrom('alarm').selectAll();
-  for (const condition of conditions) all = all.where(condition);
-  const rows = await applyListing(all, listing, 'alarm').execute();
-  return rows.slice(0, listing.limit);
+  const all = core.db.selectFrom('alarm').selectAll();
+  return (await readPage(all, { ...listing, where: conditions })).rows;
 }
 
 /** Whoever is no administrator makes alarms for his own project only. */

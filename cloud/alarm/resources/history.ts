@@ -1,6 +1,6 @@
 /** What has become of alarms: of one, or of all that a query finds. */
 
-import { applyListing, type Route } from '#cloud/api';
+import { type Route, readPage } from '#cloud/api';
 import { type AlarmCaller, askerOf, isAdmin, json, type Request, route } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmChangeRow } from '../tables.ts';
@@ -102,8 +102,7 @@ async function changes(
 ) {
   const { limitMax } = core.settings;
   const listing = pageIn(query, { table: 'alarm_change', fields: fieldsFor(request), limitMax });
-  let all = core.db.selectFrom('alarm_change').selectAll();
-  for (const condition of conditions) all = all.where(condition);
-  const rows = await applyListing(all, listing, 'alarm_change').execute();
-  return rows.slice(0, listing.limit).map((row) => view(request, row));
+  const all = core.db.selectFrom('alarm_change').selectAll();
+  const { rows } = await readPage(all, { ...listing, where: conditions });
+  return rows.map((row) => view(request, row));
 }

@@ -1,13 +1,7 @@
 /** Filters, order and pages of alarms and their changes: as `q.field=…&q.op=eq&q.value=…`, or as an expression in JSON. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import {
-  type Listing,
-  type ListingRules,
-  parseFlag,
-  parseListing,
-  refuseUnknownArguments,
-} from '#cloud/api';
+import { type ListingRules, parseFlag, parseListing, refuseUnknownArguments } from '#cloud/api';
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import { invalid, notImplemented } from '../failures.ts';
@@ -168,7 +162,7 @@ interface Paged {
 }
 
 /** `sort=name:asc&sort=…`, `limit` and `marker`; the newest first unless asked otherwise. */
-export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Paged): Listing {
+export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Paged) {
   const sorts = query.getAll('sort').filter((one) => one !== '');
   const rules: ListingRules = {
     table,
@@ -178,7 +172,6 @@ export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Page
     defaultDescending: true,
     sortKeys: Object.keys(fields),
     columns: Object.fromEntries(Object.entries(fields).map(([name, [column]]) => [name, column])),
-    numericKeys: Object.keys(fields).filter((name) => fields[name]?.[1] !== 'text'),
   };
   const ascending = sorts.map((one) => (one.includes(':') ? one : `${one}:asc`));
   const asked = new URLSearchParams(sorts.length === 0 ? {} : { sort: ascending.join(',') });

@@ -2,8 +2,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RoomMigrations, State } from '#cloud/state';
 import { isFailure } from '#common';
 import { engines, TestDatabase } from '../../state/testing/engines.ts';
-import { testFailures } from '../testing/service.ts';
-import { applyListing, type ListingRules, pageOf, parseListing, pickFields } from './listing.ts';
+import { invalidPage } from '../failures.ts';
+import { type ListingRules, parseListing, pickFields } from './listing.ts';
+import { type Paging, readPage } from './paging.ts';
 
 type Tables = {
   thing: {
@@ -45,7 +46,6 @@ const rules: ListingRules = {
   filters: { name: 'text', size: 'number', enabled: 'flag', owner: 'text:project_id' },
   operators: true,
   sortKeys: ['id', 'name', 'size'],
-  numericKeys: ['size'],
   defaultSort: 'id',
   limitMax: 100,
 };
@@ -60,11 +60,11 @@ describe.each(engines)('listings on %s', (engine) => {
   });
   afterAll(() => database.remove());
 
-  async function list(text: string) {
+  async function list(text: string, more: Partial<Paging<Tables, 'thing', Tables['thing']>> = {}) {
     const query = new URLSearchParams(text);
-    const listing = parseListing(query, rules, testFailures);
+    const listing = parseListing(query, rules, invalidPage);
     const base = state.db.$extendTables<Tables>().selectFrom('thing').selectAll();
-    return pageOf(await applyListing(base, listing, 'thing').execute(), listing, query);
+    return await readPage(base, { ...listing, ...more });
   }
   const ids = async (text: string) => (await list(text)).rows.map((row) => row.id).join('');
 
@@ -109,6 +109,41 @@ describe.each(engines)('listings on %s', (engine) => {
         expect([sort, limit, seen]).toEqual([sort, limit, all]);
       }
     }
+  });
+
+  it('continue after a marker that the filters exclude, and treat an unknown one as the API says', async () => {
+    expect(await ids('enabled=true&marker=2')).toBe('34');
+    expect(await ids('marker=gone')).toBe('');
+    expect((await list('marker=gone', { unknownMarker: 'first-page' })).rows).toEqual(rows);
+    await expect(list('marker=gone', { unknownMarker: invalidPage })).rejects.toThrow('gone');
+    expect(await list('limit=1', { offset: 2, counted: true })).toEqual({
+      rows: [rows[2]],
+      next: '?limit=1&marker=3',
+      count: 5,
+    });
+  });
+
+  it('fill a page from several batches when a filter is computed', async () => {
+    const db = state.db.$extendTables<Tables>();
+    const many = Array.from({ length: 700 }, (_, at) => ({
+      id: String(1_000 + at),
+      name: null,
+      size: at < 350 ? null : at,
+      enabled: at % 90 === 0 ? 1 : 0,
+      project_id: 'many',
+    }));
+    await db.insertInto('thing').values(many).execute();
+    const keep = (batch: readonly Tables['thing'][]) => batch.filter((row) => row.enabled === 1);
+    for (const direction of ['asc', 'desc']) {
+      const expected = direction === 'asc' ? keep(many) : keep(many).reverse();
+      const page = await list(`owner=many&sort=size:${direction}&limit=6`, {
+        keep,
+        offset: 1,
+        counted: true,
+      });
+      expect([page.rows, page.count]).toEqual([expected.slice(1, 7), 8]);
+    }
+    await db.deleteFrom('thing').where('project_id', '=', 'many').execute();
   });
 
   it('refuse what they cannot do', async () => {

@@ -27,3 +27,10 @@ export function tagFilter(wanted: (filter: string) => readonly string[]) {
     return !isExcluded && all.every(has) && (any.length === 0 || any.some(has));
   };
 }
+
+/** The value of `limit`, `offset` and the like; undefined if the argument is absent. */
+export function wholeNumber(text: string | null, refuse: (text: string) => Error) {
+  if (text === null) return undefined;
+  if (/^\d{1,10}$/.test(text)) return Number(text);
+  throw refuse(text.slice(0, 64));
+}

@@ -15,7 +15,7 @@ import { type IdentityCaller, parameter, type Request, route } from '../caller.t
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import type { Identified, Rows } from './rows.ts';
-import { linked, listLinks, readPage, type View } from './views.ts';
+import { linked, listLinks, listRows, type View } from './views.ts';
 
 /** How a row came to be written: from what to what, by which body, with what was prepared for it. */
 export interface Written<R, G, P> {
@@ -141,7 +141,7 @@ export function collectionRoutes<
     list: async (request) => {
       await of.beforeList?.(request);
       const rules = { ...of.listing, table: rows.table, limitMax: core.settings.listMax };
-      const page = await readPage<R>(request, db, rules, of.where?.(request));
+      const page = await listRows<R>(request, db, rules, of.where?.(request));
       return { rows: page.rows, links: listLinks(request, page.next) };
     },
     create: {

@@ -1,11 +1,18 @@
 /** Rows as the API shows them. */
 
 import { type RawBuilder, sql } from 'kysely';
-import type { ApiReply, Listing, ListingRules, Page } from '../../api/index.ts';
-import { applyListing, nextLinks, pageOf, parseListing } from '../../api/index.ts';
+import {
+  type ApiReply,
+  invalidPage,
+  type ListingRules,
+  nextLinks,
+  type Page,
+  parseListing,
+  readPage,
+} from '#cloud/api';
 import type { Request } from '../caller.ts';
 import type { Db } from '../core.ts';
-import { identityFailure, identityFailures, notFound } from '../failures.ts';
+import { notFound } from '../failures.ts';
 import type { Identified } from './rows.ts';
 
 export type View = Record<string, unknown>;
@@ -33,28 +40,18 @@ export function listReply(
 }
 
 /** Reads one page of a table. The marker must be there: after a row that is gone comes nothing in particular. */
-export async function readPage<R extends Identified>(
+export async function listRows<R extends Identified>(
   request: Request,
   db: Db,
   rules: ListingRules,
   where: readonly RawBuilder<boolean>[] = [],
 ): Promise<Page<R>> {
-  const listing: Listing = parseListing(
-    request.query,
-    { ...rules, table: 'row' },
-    identityFailures,
-  );
-  const { table } = rules;
-  let query = db.selectFrom(sql<Identified>`${sql.table(table)}`.as('row')).selectAll('row');
-  for (const condition of where) query = query.where(condition);
-  if (listing.marker !== undefined) {
-    const marker = sql<boolean>`${sql.ref('row.id')} = ${listing.marker}`;
-    if ((await query.where(marker).executeTakeFirst()) === undefined)
-      throw identityFailure('page-invalid', { detail: 'The marker could not be found.' });
-  }
-  // The builder knows the table by its name only; whoever names it knows the type of its rows.
-  const found = await db.executeQuery<R>(applyListing(query, listing, table, 'row').compile());
-  return pageOf(found.rows, listing, request.query);
+  const all = db.selectFrom(sql<Identified>`${sql.table(rules.table)}`.as('row')).selectAll('row');
+  const visible = where.reduce((rows, condition) => rows.where(condition), all);
+  return await readPage(visible.$castTo<R>(), {
+    ...parseListing(request.query, { ...rules, table: 'row' }, invalidPage),
+    unknownMarker: () => invalidPage('The marker could not be found.'),
+  });
 }
 
 /** The row, or Keystone's 404. */

@@ -1,45 +1,34 @@
 /** A page of the images that a caller may see. */
 import { type RawBuilder, sql } from 'kysely';
+import { type Page, readPage } from '#cloud/api';
 import { callerOf, isAdmin, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';
+import { limitOf, orderOf, unknownMarker } from '../paging.ts';
 import { filtersOf } from './filters.ts';
-import { findImage, type ImageRecord, selectImages, withParts } from './records.ts';
-import { afterMarker, type SortKey, sortColumn, sortingOf } from './sorting.ts';
+import { findImage, type ImageRecord, selectImages, statusOf, withParts } from './records.ts';
 
-export interface ImagePage {
-  readonly images: readonly ImageRecord[];
-  /** Where the next page starts; nothing when there is none. */
-  readonly next: string | undefined;
-}
-
-export async function listImages(core: ImageCore, request: Request): Promise<ImagePage> {
+export async function listImages(core: ImageCore, request: Request): Promise<Page<ImageRecord>> {
   const { query } = request;
   const nowUs = core.nowUs();
-  const sorting = sortingOf(query);
-  const limit = limitOf(core, query);
-  const conditions = [...visibleTo(request), ...filtersOf(query, nowUs)];
-  const marker = query.get('marker');
-  if (marker !== null) {
-    const values = await markerValues(core, request, marker, sorting);
-    conditions.push(afterMarker(sorting, values, nowUs));
-  }
-  let found = selectImages(core, core.db, callerOf(request).projectId).limit(limit + 1);
-  for (const condition of conditions) found = found.where(condition);
-  for (const { key, descending } of sorting)
-    found = found.orderBy(sortColumn(key, nowUs), descending ? 'desc' : 'asc');
-  const rows = limit === 0 ? [] : await found.execute();
-  const images = await withParts(core.db, rows.slice(0, limit));
-  return { images, next: rows.length > limit ? images.at(-1)?.id : undefined };
-}
-
-function limitOf(core: ImageCore, query: URLSearchParams): number {
-  const text = query.get('limit');
-  if (text === null) return core.settings.limitDefault;
-  if (!/^[-+]?\d{1,15}$/.test(text.trim())) throw invalid('limit param must be an integer');
-  const limit = Number(text);
-  if (limit < 0) throw invalid('limit param must be positive');
-  return Math.min(limit, core.settings.limitMax);
+  const page = await readPage(selectImages(core, core.db, callerOf(request).projectId), {
+    query,
+    order: orderOf(query, {
+      name: 'name',
+      status: statusOf(nowUs),
+      container_format: 'container_format',
+      disk_format: 'disk_format',
+      size: 'size',
+      id: 'id',
+      created_at: 'created_at_us',
+      updated_at: 'updated_at_us',
+    }),
+    limit: limitOf(core, query),
+    where: [...visibleTo(request), ...filtersOf(query, nowUs)],
+    marker: await visibleMarker(core, request),
+    unknownMarker,
+  });
+  return { ...page, rows: await withParts(core.db, page.rows) };
 }
 
 /**
@@ -66,12 +55,9 @@ function visibleTo(request: Request): RawBuilder<boolean>[] {
   return conditions;
 }
 
-async function markerValues(
-  core: ImageCore,
-  request: Request,
-  marker: string,
-  sorting: readonly SortKey[],
-): Promise<unknown[]> {
+async function visibleMarker(core: ImageCore, request: Request): Promise<string | null> {
+  const marker = request.query.get('marker');
+  if (marker === null) return null;
   const { projectId } = callerOf(request);
   const image = await findImage(core, marker, { projectId });
   const unseen =
@@ -81,16 +67,6 @@ async function markerValues(
       visibility: image.visibility,
       member_id: image.isMember ? projectId : undefined,
     });
-  if (unseen) throw invalid(`Marker ${marker.slice(0, 64)} could not be found.`);
-  const values: Readonly<Record<string, unknown>> = {
-    name: image.name ?? '',
-    status: image.status,
-    container_format: image.container_format ?? '',
-    disk_format: image.disk_format ?? '',
-    size: image.size ?? 0,
-    id: image.id,
-    created_at: image.created_at_us,
-    updated_at: image.updated_at_us,
-  };
-  return sorting.map(({ key }) => values[key]);
+  if (unseen) throw unknownMarker(marker);
+  return image.id;
 }

@@ -3,6 +3,7 @@ import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden } from '../failures.ts';
+import { pageLinks } from '../paging.ts';
 import {
   type Body,
   getNamespace,
@@ -25,21 +26,9 @@ export function namespaceRoutes(core: ImageCore): Route<ImageCaller>[] {
       policy: 'get_metadef_namespaces',
       target: (request) => ({ project_id: callerOf(request).projectId }),
       handle: async (request) => {
-        const { rows, more } = await listNamespaces(core, request);
-        const query = new URLSearchParams(request.query);
-        query.delete('marker');
-        const linkTo = (text: string) => `/v2/metadefs/namespaces${text === '' ? '' : `?${text}`}`;
-        const first = linkTo(query.toString());
-        const last = rows.at(-1);
-        if (last !== undefined) query.set('marker', last.namespace);
-        return {
-          body: {
-            namespaces: rows.map((row) => namespaceView(row)),
-            first,
-            schema: '/v2/schemas/metadefs/namespaces',
-            ...(more ? { next: linkTo(query.toString()) } : {}),
-          },
-        };
+        const { rows, next } = await listNamespaces(core, request);
+        const links = pageLinks('metadefs/namespaces', request.query, next);
+        return { body: { namespaces: rows.map((row) => namespaceView(row)), ...links } };
       },
     }),
     route({

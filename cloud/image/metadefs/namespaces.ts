@@ -1,8 +1,10 @@
 /** Namespaces of metadata definitions: found for a caller, shown, made, changed. */
 import { sql } from 'kysely';
+import { readPage } from '#cloud/api';
 import { callerOf, isAdmin, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';
+import { directionOf, limitOf } from '../paging.ts';
 import type { MetadefKind, MetadefRow, NamespaceRow } from '../tables.ts';
 import { isoTime } from '../times.ts';
 
@@ -105,12 +107,7 @@ export function namespaceView(
 export async function listNamespaces(core: ImageCore, request: Request) {
   const { query } = request;
   const { projectId = '' } = callerOf(request);
-  const limitText = query.get('limit') ?? String(core.settings.limitDefault);
-  if (!/^\d{1,9}$/.test(limitText)) throw invalid('limit param must be an integer');
-  const limit = Math.min(Number(limitText), core.settings.limitMax);
-  const direction = query.get('sort_dir') ?? 'desc';
-  if (direction !== 'asc' && direction !== 'desc')
-    throw invalid(`Invalid sort direction: ${direction.slice(0, 64)}`);
+  const direction = directionOf(query.get('sort_dir') ?? 'desc');
   const visibility = query.get('visibility');
   if (visibility !== null && visibility !== 'public' && visibility !== 'private')
     throw invalid(`Invalid visibility value: ${visibility.slice(0, 64)}`);
@@ -126,18 +123,13 @@ export async function listNamespaces(core: ImageCore, request: Request) {
       sql<boolean>`exists (select 1 from image_metadef_item where namespace_id = image_metadef_namespace.id
         and kind = 'resource_type' and image_metadef_item.name in (${sql.join(types)}))`,
     );
-  const marker = query.get('marker');
-  if (marker !== null) {
-    const beyond = sql.raw(direction === 'asc' ? '>' : '<');
-    const last = sql`(select created_at_us, namespace from image_metadef_namespace where namespace = ${marker})`;
-    found = found.where(sql<boolean>`(created_at_us, namespace) ${beyond} ${last}`);
-  }
-  const rows = await found
-    .orderBy('created_at_us', direction)
-    .orderBy('namespace', direction)
-    .limit(limit + 1)
-    .execute();
-  return { rows: rows.slice(0, limit), more: rows.length > limit };
+  return await readPage(found, {
+    query,
+    order: ['created_at_us', 'namespace'].map((column) => [column, direction]),
+    limit: limitOf(core, query),
+    markerColumn: 'namespace',
+    markerAmong: core.db.selectFrom('image_metadef_namespace'),
+  });
 }
 
 export function rowOf(core: ImageCore, body: Body, owner: string): NamespaceRow {

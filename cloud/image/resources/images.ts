@@ -20,6 +20,7 @@ import { reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
 import { baseNames, checkImage, reserved } from '../images/schema.ts';
 import { imageView, storeId } from '../images/view.ts';
+import { pageLinks } from '../paging.ts';
 import { importMethods } from '../tasks/methods.ts';
 import { follow } from '../usage.ts';
 
@@ -43,8 +44,9 @@ export function imageRoutes(core: ImageCore): Route<ImageCaller>[] {
       target: (request) => ({ project_id: callerOf(request).projectId }),
       handle: async (request) => {
         refuseNoId(request);
-        const { images, next } = await listImages(core, request);
-        return { body: listBody(request, images, next) };
+        const { rows, next } = await listImages(core, request);
+        const links = pageLinks('images', request.query, next);
+        return { body: { images: rows.map(imageView), ...links } };
       },
     }),
     route({
@@ -87,23 +89,6 @@ export function imageRoutes(core: ImageCore): Route<ImageCaller>[] {
 /** The router takes `/v2/images/` for `/v2/images`; to this API the first is an image whose id is empty. */
 function refuseNoId(request: Request): void {
   if (request.url.split('?', 1)[0]?.endsWith('/') === true) throw imageMissing('');
-}
-
-function listBody(request: Request, images: readonly ImageRecord[], next: string | undefined) {
-  const query = new URLSearchParams(request.query);
-  query.delete('marker');
-  const linkTo = (parameters: URLSearchParams) => {
-    const text = parameters.toString();
-    return text === '' ? '/v2/images' : `/v2/images?${text}`;
-  };
-  const first = linkTo(query);
-  if (next !== undefined) query.set('marker', next);
-  return {
-    images: images.map(imageView),
-    first,
-    schema: '/v2/schemas/images',
-    ...(next === undefined ? {} : { next: linkTo(query) }),
-  };
 }
 
 async function createImage(core: ImageCore, request: Request<Document>) {

@@ -1,6 +1,6 @@
 /** The tasks API, for administrators: what imports ran, and imports by task as older clients make them. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { type Route, readPage } from '#cloud/api';
 import {
   callerOf,
   type ImageCaller,
@@ -16,6 +16,7 @@ import { conflict, imageFailure, invalid, missing } from '../failures.ts';
 import { columnsOf, insertImage, writeParts } from '../images/changing.ts';
 import { reserve } from '../images/quotas.ts';
 import { baseNames, checkImage, readOnlyNames, reserved } from '../images/schema.ts';
+import { limitOf, pageLinks, unknownMarker } from '../paging.ts';
 import type { TaskRow } from '../tables.ts';
 import { startTask } from '../tasks/task-rows.ts';
 import { isoTime } from '../times.ts';
@@ -99,53 +100,22 @@ export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
 
 async function listTasks(core: ImageCore, request: Request) {
   const { query } = request;
-  const limitText = query.get('limit') ?? String(core.settings.limitDefault);
-  if (!/^\d{1,9}$/.test(limitText)) throw invalid('limit param must be an integer');
-  const limit = Math.min(Number(limitText), core.settings.limitMax);
   let found = core.db.selectFrom('image_task').selectAll();
   for (const name of ['status', 'type', 'owner'] as const) {
     const value = query.get(name);
     if (value !== null) found = found.where(name, '=', value as never);
   }
-  const ascending = query.get('sort_dir') === 'asc';
-  const marker = query.get('marker');
-  if (marker !== null) {
-    const after = await core.db
-      .selectFrom('image_task')
-      .select('created_at_us')
-      .where('id', '=', marker)
-      .executeTakeFirst();
-    if (after === undefined) throw invalid(`Marker ${marker.slice(0, 64)} could not be found.`);
-    const beyond = ascending ? '>' : '<';
-    found = found.where((where) =>
-      where.or([
-        where('created_at_us', beyond, after.created_at_us),
-        where.and([where('created_at_us', '=', after.created_at_us), where('id', beyond, marker)]),
-      ]),
-    );
-  }
-  const direction = ascending ? 'asc' : 'desc';
-  const rows = await found
-    .orderBy('created_at_us', direction)
-    .orderBy('id', direction)
-    .limit(limit + 1)
-    .execute();
-  const page = rows.slice(0, limit);
-  const last = page.at(-1);
-  const next = new URLSearchParams(query);
-  if (last !== undefined) next.set('marker', last.id);
-  return {
-    body: {
-      // A listing leaves out what may be long.
-      tasks: page.map((row) => {
-        const { input, result, message, ...rest } = taskView(row);
-        return rest;
-      }),
-      first: '/v2/tasks',
-      schema: '/v2/schemas/tasks',
-      ...(rows.length > limit ? { next: `/v2/tasks?${next}` } : {}),
-    },
-  };
+  const direction = query.get('sort_dir') === 'asc' ? 'asc' : 'desc';
+  const { rows, next } = await readPage(found, {
+    query,
+    order: ['created_at_us', 'id'].map((column) => [column, direction]),
+    limit: limitOf(core, query),
+    markerAmong: core.db.selectFrom('image_task'),
+    unknownMarker,
+  });
+  // A listing omits the fields that may be long.
+  const tasks = rows.map(taskView).map(({ input, result, message, ...rest }) => rest);
+  return { body: { tasks, ...pageLinks('tasks', new URLSearchParams(), next) } };
 }
 
 /** `import` makes an image of what it is given and downloads its data. */

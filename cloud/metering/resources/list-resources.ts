@@ -1,11 +1,11 @@
 /** Finding resources: what a caller may see, narrowed by filters, in pages. */
-import { type RawBuilder, sql } from 'kysely';
+import { sql } from 'kysely';
+import { readPage } from '#cloud/api';
 import { type Asking, creatorOf, flagOf, type Request } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
-import { invalid } from '../failures.ts';
 import { ResourceFields } from '../search/fields.ts';
 import { type Condition, filterOf } from '../search/filter.ts';
-import { behind, nextLink, orderOf, pagingOf } from '../search/pages.ts';
+import { nextLink, pagingOf } from '../search/pages.ts';
 import { parseQuery } from '../search/query-text.ts';
 import { type ResourceType, resourceTypeOf } from '../search/resource-types.ts';
 import type { ResourceRow } from '../tables.ts';
@@ -61,12 +61,6 @@ export function searched(core: MeteringCore, request: Asking, search: Search): C
 export const fieldsOf = (core: MeteringCore, type: ResourceType) =>
   new ResourceFields(type, core.onPostgres);
 
-const column = (name: string) => (from: string) => sql`${sql.ref(`${from}.${name}`)}`;
-const unique = [
-  { of: column('id'), descending: false },
-  { of: column('revision'), descending: false },
-];
-
 export interface ResourcePage {
   readonly rows: readonly ResourceRow[];
   readonly headers: Readonly<Record<string, string>>;
@@ -83,46 +77,22 @@ export async function pageOfResources(
     limitMax: core.settings.limitMax,
     usual: ['revision_start:asc', 'started_at:asc'],
     find: (name) => fields.find(name),
-    unique,
+    alias,
+    unique: ['id', 'revision'],
   });
-  const after: RawBuilder<boolean> =
-    paging.marker === undefined ? all : await afterMarker(core, paging.marker, paging.keys);
-  const rows = await core.db
-    .selectFrom('metering_resource as resource')
-    .selectAll()
-    .where(searched(core, request, search))
-    .where(within)
-    .where(after)
-    .orderBy(orderOf(paging.keys, alias) as never)
-    .limit(paging.limit + 1)
-    .execute();
-  const last = rows[paging.limit - 1];
-  if (rows.length <= paging.limit || last === undefined) return { rows, headers: {} };
+  const [id = null, revision] = request.query.get('marker')?.split('@') ?? [];
+  const resources = core.db.selectFrom('metering_resource as resource').selectAll();
+  const { rows, next } = await readPage(resources, {
+    ...paging,
+    where: [searched(core, request, search), within],
+    marker: id,
+    markerAmong: resources.where('revision', '=', Math.max(0, Number(revision) || 0)),
+  });
+  const last = rows.at(-1);
+  if (next === undefined || last === undefined) return { rows, headers: {} };
   // The present revision is the last one, which clients know by -1.
   const marker = search.history ? `${last.id}@${last.revision || -1}` : last.id;
-  return { rows: rows.slice(0, paging.limit), headers: nextLink(request, paging, marker) };
-}
-
-async function afterMarker(
-  core: MeteringCore,
-  marker: string,
-  keys: Parameters<typeof behind>[0],
-): Promise<Condition> {
-  const [id = '', named = ''] = marker.split('@');
-  const revision = Math.max(0, Number(named) || 0);
-  const there = await core.db
-    .selectFrom('metering_resource')
-    .select('id')
-    .where('id', '=', id)
-    .where('revision', '=', revision)
-    .executeTakeFirst();
-  if (there === undefined)
-    throw invalid(`Invalid pagination: \`Invalid marker: \`${marker.slice(0, 80)}''`);
-  return behind(keys, alias, {
-    table: 'metering_resource',
-    at: (from) =>
-      sql<boolean>`${sql.ref(`${from}.id`)} = ${id} and ${sql.ref(`${from}.revision`)} = ${revision}`,
-  });
+  return { rows, headers: nextLink(request, paging, marker) };
 }
 
 /** The types of these resources, for their attributes. */

@@ -1,7 +1,7 @@
 /** Metrics: series of measures, alone or below a resource. */
 import { type RawBuilder, sql } from 'kysely';
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, type Route, readPage } from '#cloud/api';
 import {
   creatorOf,
   json,
@@ -15,7 +15,7 @@ import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, explained, invalid } from '../failures.ts';
 import type { Field } from '../search/fields.ts';
 import type { Condition } from '../search/filter.ts';
-import { behind, nextLink, orderOf, pagingOf, type SortKey } from '../search/pages.ts';
+import { nextLink, pagingOf } from '../search/pages.ts';
 import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
 import { allowedBy } from './list-resources.ts';
 import {
@@ -195,7 +195,6 @@ const fields: Readonly<Record<string, Field>> = {
   archive_policy_name: { kind: 'text', of: column('archive_policy_name') },
   creator: { kind: 'text', of: column('creator_project_id') },
 };
-const unique: readonly SortKey[] = [{ of: column('id'), descending: false }];
 const all: Condition = sql<boolean>`1 = 1`;
 
 /** Those that the caller has made, and those of resources that are his project's. */
@@ -214,46 +213,20 @@ async function listMetrics(core: MeteringCore, request: Request): Promise<ApiRep
   const paging = pagingOf(request, {
     limitMax: core.settings.limitMax,
     usual: ['id:asc'],
-    unique,
+    alias: 'metric',
+    unique: ['id'],
     find: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined),
   });
-  const { marker, limit, keys } = paging;
-  if (marker !== undefined) await checkMarker(core, marker);
-  const after =
-    marker === undefined
-      ? all
-      : behind(keys, 'metric', {
-          table: 'metering_metric',
-          at: (alias) => sql<boolean>`${sql.ref(`${alias}.id`)} = ${marker}`,
-        });
-  const rows = await core.db
-    .selectFrom('metering_metric as metric')
-    .selectAll('metric')
-    .where(visible(request))
-    .where(filtered(request))
-    .where(after)
-    .orderBy(orderOf(keys, 'metric') as never)
-    .limit(limit + 1)
-    .execute();
+  const metrics = core.db.selectFrom('metering_metric as metric').selectAll('metric');
+  const where = [visible(request), filtered(request)];
+  const { rows, next } = await readPage(metrics, { ...paging, where });
   const policies = await archivePolicies(core.db);
-  const body = rows.slice(0, limit).flatMap((row) => {
+  const body = rows.flatMap((row) => {
     const policy = policies.get(row.archive_policy_name);
     return policy === undefined ? [] : [listedMetricView(row, policy)];
   });
-  const last = rows[limit - 1];
-  return rows.length > limit && last !== undefined
-    ? { body, headers: nextLink(request, paging, last.id) }
-    : { body };
-}
-
-async function checkMarker(core: MeteringCore, marker: string): Promise<void> {
-  const there = await core.db
-    .selectFrom('metering_metric')
-    .select('id')
-    .where('id', '=', marker)
-    .executeTakeFirst();
-  if (there === undefined)
-    throw invalid(`Invalid pagination: \`Invalid marker: \`${marker.slice(0, 80)}''`);
+  const last = rows.at(-1);
+  return next && last ? { body, headers: nextLink(request, paging, last.id) } : { body };
 }
 
 const filters: Readonly<Record<string, string>> = {

@@ -1,20 +1,22 @@
 /**
- * Listings: candidates are found by index and by whom they belong to, then rules, filters, order and page are applied to what
- * is answered of them. The work is linear in the candidates, not in everything.
+ * Neutron's listings. Candidates are selected by index and owner; policy and filters then apply to their views, batch by batch.
+ * `sort_key` may name a computed attribute, so a sorted listing reads all candidates.
  */
+
+import { sql } from 'kysely';
+import { readPage, type Sort, tagFilter, tagFilters, wholeNumber } from '#cloud/api';
 import type { Asker, Request } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
-import type { Document, Kind, Kinds } from './documents.ts';
+import type { Kind, Kinds } from './documents.ts';
 import { readable, targetsOf } from './policing.ts';
 import type { Resource, View } from './resource.ts';
 import { sharedWith } from './sharing.ts';
-import type { Db, Where } from './store.ts';
+import { documentOf, select, type Where } from './store.ts';
 
 const reserved = new Set(['fields', 'limit', 'marker', 'page_reverse', 'sort_key', 'sort_dir']);
 /** Beside Neutron's filters, as Cinder's: `name~=web` for a part of the text, whatever its case. */
 const partly = /^(\w+)~$/;
-const tagFilters = ['tags', 'tags-any', 'not-tags', 'not-tags-any'];
 
 export interface ListedPage {
   readonly views: readonly View[];
@@ -30,22 +32,65 @@ export async function listResources<K extends Kind>(
   const { query } = request;
   refuseUnknownFilters(resource, query);
   await resource.beforeList?.(asker);
-  const candidates = await candidatesOf(core, resource, request, asker);
-  const views = await resource.views(core.db, candidates, asker);
-  const targets = await targetsOf(core.db, resource, candidates, views, asker);
-  const seen: View[] = [];
-  for (const [at, view] of views.entries()) {
-    const target = targets[at] ?? {};
-    if (!asker.may(`get_${resource.rule}`, target)) continue;
-    const shown = readable(resource, view, target, asker);
-    // Filters see only what the caller may see: nobody finds out by asking.
-    if (matches(resource, shown, query)) seen.push(shown);
-  }
+  const narrowed = narrowedBy(resource, request);
+  const ids = (await visibleTo(core, resource, asker)).flatMap(
+    (where) => select(core.db, resource.kind, joined(where, narrowed))?.select('id') ?? [],
+  );
+  const all = core.db.selectFrom('network_object').selectAll();
+  const candidates =
+    ids.length === 0
+      ? all.where(sql<boolean>`1 = 0`)
+      : all.where(
+          'id',
+          'in',
+          ids.reduce((one, other) => one.unionAll(other)),
+        );
   const limit = limitOf(query, core.settings.limitMax);
-  // Pages follow one another by their marker, whoever cut them.
-  const hasPages = Number(query.get('limit') ?? 0) > 0 || seen.length > limit;
-  const page = paged(sorted(resource, seen, query, hasPages), query, limit);
-  return { views: page, links: hasPages ? linksOf(request, page, limit) : [] };
+  const read = (order: Sort[], part: { limit: number; marker?: null } = { limit }) =>
+    readPage(candidates, {
+      ...part,
+      query,
+      order,
+      unknownMarker,
+      keep: (rows) => shownOf(core, resource, rows.map(documentOf<K>), { query, asker }),
+    });
+  const isLimited = Number(query.get('limit')) > 0;
+  const reply = (views: readonly View[], isCut: boolean) => ({
+    views,
+    links: isLimited || isCut ? linksOf(request, views, limit) : [],
+  });
+  if (query.has('sort_key') || query.has('sort_dir')) {
+    const { rows } = await read([['id', 'asc']], { limit: Number.POSITIVE_INFINITY, marker: null });
+    return reply(paged(sorted(resource, rows, query), query, limit), rows.length > limit);
+  }
+  // A listing that fits one page is in the order of creation; pages are in the order of ids.
+  if (!isLimited && !query.has('marker')) {
+    const { rows, next } = await read(['created_at_us', 'id'].map((column) => [column, 'asc']));
+    if (next === undefined) return reply(rows, false);
+  }
+  const { rows, next } = await read([['id', isReverse(query) ? 'desc' : 'asc']]);
+  return reply(isReverse(query) ? rows.toReversed() : rows, next !== undefined);
+}
+
+const unknownMarker = (marker: string) => badRequest(`Invalid marker: ${marker.slice(0, 64)}`);
+
+/** Filters see only the attributes that the caller may read, so they reveal nothing else. */
+async function shownOf<K extends Kind>(
+  { db }: NetworkCore,
+  resource: Resource<K>,
+  documents: Kinds[K][],
+  { query, asker }: { readonly query: URLSearchParams; readonly asker: Asker },
+): Promise<View[]> {
+  const views = await resource.views(db, documents, asker);
+  const targets = await targetsOf(db, resource, documents, views, asker);
+  const hasTags = tagFilter((name) => query.getAll(name).flatMap((value) => value.split(',')));
+  return views.flatMap((view, at) => {
+    const target = targets[at] ?? {};
+    if (!asker.may(`get_${resource.rule}`, target)) return [];
+    const shown = readable(resource, view, target, asker);
+    const tags = Array.isArray(shown.tags) ? shown.tags : [];
+    return matches(resource, shown, query) && hasTags(tags) ? [shown] : [];
+  });
 }
 
 function refuseUnknownFilters(resource: Resource, query: URLSearchParams): void {
@@ -63,30 +108,16 @@ function refuseUnknownFilters(resource: Resource, query: URLSearchParams): void 
     );
 }
 
-async function candidatesOf<K extends Kind>(
-  core: NetworkCore,
-  resource: Resource<K>,
-  request: Request,
-  asker: Asker,
-): Promise<Kinds[K][]> {
-  const narrowed = narrowedBy(resource, request);
-  if (asker.isAdmin) return await core.list(core.db, resource.kind, narrowed);
+async function visibleTo(core: NetworkCore, resource: Resource, asker: Asker): Promise<Where[]> {
+  if (asker.isAdmin) return [{}];
   const wheres: Where[] = [];
   if (asker.projectId !== undefined) wheres.push({ projectId: asker.projectId });
   if (resource.sharedAs !== undefined) {
     const shared = await sharedWith(core, core.db, resource.sharedAs, asker.projectId);
     if (shared.size > 0) wheres.push({ ids: [...shared.keys()] });
   }
-  wheres.push(...((await resource.alsoVisible?.(core.db, asker)) ?? []));
-  const found = new Map<string, Kinds[K]>();
-  for (const where of wheres)
-    for (const document of await core.list(core.db, resource.kind, joined(where, narrowed)))
-      found.set(document.id, document);
-  return [...found.values()].sort(byAge);
+  return [...wheres, ...((await resource.alsoVisible?.(core.db, asker)) ?? [])];
 }
-
-const byAge = (one: Document, other: Document) =>
-  one.createdAtUs - other.createdAtUs || (one.id < other.id ? -1 : 1);
 
 function joined(where: Where, narrowed: Where): Where {
   const ids =
@@ -122,11 +153,9 @@ function askedOf(resource: Resource, query: URLSearchParams, name: string): stri
 
 function matches(resource: Resource, view: View, query: URLSearchParams): boolean {
   for (const name of new Set(query.keys())) {
-    if (reserved.has(name)) continue;
+    if (reserved.has(name) || tagFilters.includes(name)) continue;
     const values = askedOf(resource, query, name);
-    if (tagFilters.includes(name)) {
-      if (!tagsMatch(name, view, values)) return false;
-    } else if (name === 'changed_since') {
+    if (name === 'changed_since') {
       if (String(view.updated_at) < (values[0] ?? '')) return false;
     } else if (partly.test(name)) {
       const held = String(view[name.slice(0, -1)] ?? '').toLowerCase();
@@ -148,21 +177,10 @@ function equals(held: unknown, wanted: string): boolean {
   return String(held) === wanted;
 }
 
-function tagsMatch(name: string, view: View, values: readonly string[]): boolean {
-  const tags = Array.isArray(view.tags) ? view.tags : [];
-  const wanted = values.flatMap((value) => value.split(','));
-  const all = wanted.every((tag) => tags.includes(tag));
-  const any = wanted.some((tag) => tags.includes(tag));
-  if (name === 'tags') return all;
-  if (name === 'tags-any') return any;
-  return name === 'not-tags' ? !all : !any;
-}
-
 function sorted(
   resource: Resource,
   views: readonly View[],
   query: URLSearchParams,
-  hasPages: boolean,
 ): readonly View[] {
   const keys = query.getAll('sort_key');
   const directions = query.getAll('sort_dir');
@@ -174,7 +192,6 @@ function sorted(
       throw badRequest("The sort direction must be 'asc' or 'desc'");
   if (directions.length > 0 && directions.length !== keys.length)
     throw badRequest('The number of sort_keys and sort_dirs must be same');
-  if (keys.length === 0 && !hasPages && !query.has('marker')) return views;
   const orders = [
     ...keys.map((key, at) => ({ key, down: directions[at] === 'desc' })),
     { key: 'id', down: false },
@@ -201,18 +218,16 @@ function paged(views: readonly View[], query: URLSearchParams, limit: number): r
   const reverse = isReverse(query);
   if (marker === null) return reverse ? views.slice(-limit) : views.slice(0, limit);
   const at = views.findIndex((view) => view.id === marker);
-  if (at < 0) throw badRequest(`Invalid marker: ${marker.slice(0, 64)}`);
+  if (at < 0) throw unknownMarker(marker);
   return reverse ? views.slice(Math.max(0, at - limit), at) : views.slice(at + 1, at + 1 + limit);
 }
 
 const isReverse = (query: URLSearchParams) => /^true$/i.test(query.get('page_reverse') ?? '');
 
 function limitOf(query: URLSearchParams, limitMax: number): number {
-  const asked = query.get('limit');
-  if (asked === null || asked === '0' || asked === '') return limitMax;
-  if (!/^\d{1,9}$/.test(asked))
-    throw badRequest(`Limit must be an integer 0 or greater and not '${asked.slice(0, 64)}'`);
-  return Math.min(Number(asked), limitMax);
+  const refuse = (text: string) =>
+    badRequest(`Limit must be an integer 0 or greater and not '${text}'`);
+  return Math.min(wholeNumber(query.get('limit') || null, refuse) || limitMax, limitMax);
 }
 
 function linksOf(
@@ -245,5 +260,3 @@ export function withFields(view: View, query: URLSearchParams): View {
   if (names.length === 0) return view;
   return Object.fromEntries(Object.entries(view).filter(([name]) => names.includes(name)));
 }
-
-export type { Db };

@@ -11,7 +11,7 @@ type Row = NetworkTables['network_object'];
 
 const chunk = 500;
 
-function documentOf<K extends Kind>(row: Row): Kinds[K] {
+export function documentOf<K extends Kind>(row: Row): Kinds[K] {
   return {
     // Written by `write` below, for this kind.
     ...(JSON.parse(row.document) as Kinds[K]),
@@ -51,15 +51,19 @@ export async function list<K extends Kind>(
 ): Promise<Kinds[K][]> {
   if (where.ids !== undefined && where.ids.length > chunk)
     return await inChunks(db, kind, where, where.ids);
-  let query = db.selectFrom('network_object').selectAll().where('kind', '=', kind);
-  if (where.ids !== undefined) {
-    if (where.ids.length === 0) return [];
-    query = query.where('id', 'in', where.ids);
-  }
+  const rows = select(db, kind, where)?.selectAll().orderBy('created_at_us').orderBy('id');
+  return (await rows?.execute())?.map((row) => documentOf<K>(row)) ?? [];
+}
+
+/** Undefined if no document can match. */
+export function select(db: Db, kind: Kind, where: Where) {
+  if (where.ids?.length === 0) return undefined;
+  let query = db.selectFrom('network_object').where('kind', '=', kind);
+  if (where.ids !== undefined) query = query.where('id', 'in', where.ids);
   if (where.projectId !== undefined) query = query.where('project_id', '=', where.projectId);
   for (const [name, wanted] of Object.entries(where.by ?? {})) {
     const values = typeof wanted === 'string' ? [wanted] : wanted;
-    if (values.length === 0) return [];
+    if (values.length === 0) return undefined;
     query = query.where('id', 'in', (inner) =>
       inner
         .selectFrom('network_lookup')
@@ -68,8 +72,7 @@ export async function list<K extends Kind>(
         .where('value', 'in', values),
     );
   }
-  const rows = await query.orderBy('created_at_us').orderBy('id').execute();
-  return rows.map((row) => documentOf<K>(row));
+  return query;
 }
 
 async function inChunks<K extends Kind>(

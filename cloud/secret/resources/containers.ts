@@ -4,7 +4,7 @@ import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { missing } from '../failures.ts';
-import { pageReply, pagingOf } from '../paging.ts';
+import { listReply } from '../paging.ts';
 import { hold } from '../quotas.ts';
 import { consumersOf, containerOf, containerTarget, findSecret, membersOf } from '../rows.ts';
 import { forgetOwned } from '../store.ts';
@@ -120,7 +120,6 @@ export async function insertContainer(
 }
 
 async function listContainers(core: SecretCore, request: Request): Promise<ApiReply> {
-  const page = pagingOf(core, request);
   const named = ['name', 'type'] as const;
   let matching = core.db
     .selectFrom('secret_container')
@@ -129,21 +128,6 @@ async function listContainers(core: SecretCore, request: Request): Promise<ApiRe
     const value = request.query.get(column);
     if (value) matching = matching.where(column, '=', value);
   }
-  const { total } = await matching
-    .select((build) => build.fn.countAll<number>().as('total'))
-    .executeTakeFirstOrThrow();
-  const rows = await matching
-    .selectAll()
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .limit(page.limit)
-    .offset(page.offset)
-    .execute();
-  const entries = [];
-  for (const row of rows) entries.push(await viewOf(core, request, row));
-  return pageReply(request, 'containers', 'containers', {
-    ...page,
-    total: Number(total),
-    entries,
-  });
+  const view = (row: ContainerRow) => viewOf(core, request, row);
+  return await listReply(core, request, matching.selectAll(), { name: 'containers', view });
 }

@@ -4,7 +4,7 @@ import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid, secretFailure } from '../failures.ts';
-import { pageReply, pagingOf } from '../paging.ts';
+import { listReply } from '../paging.ts';
 import { normalizedType } from '../payloads.ts';
 import { hold } from '../quotas.ts';
 import { orderOf, orderTarget } from '../rows.ts';
@@ -145,18 +145,7 @@ async function createOrder(core: SecretCore, request: Request, given: Given): Pr
 }
 
 async function listOrders(core: SecretCore, request: Request): Promise<ApiReply> {
-  const page = pagingOf(core, request);
   const matching = core.db.selectFrom('secret_order').where('project_id', '=', projectOf(request));
-  const { total } = await matching
-    .select((build) => build.fn.countAll<number>().as('total'))
-    .executeTakeFirstOrThrow();
-  const rows = await matching
-    .selectAll()
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .limit(page.limit)
-    .offset(page.offset)
-    .execute();
-  const entries = rows.map((row) => orderView(request, row));
-  return pageReply(request, 'orders', 'orders', { ...page, total: Number(total), entries });
+  const view = (row: OrderRow) => orderView(request, row);
+  return await listReply(core, request, matching.selectAll(), { name: 'orders', view });
 }

@@ -3,9 +3,8 @@ import { type ExpressionBuilder, sql } from 'kysely';
 import { callerOf, projectOf, type Request } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid } from '../failures.ts';
-import type { Paging } from '../paging.ts';
 import { usersOf } from '../rows.ts';
-import type { SecretRow, SecretTables } from '../tables.ts';
+import type { SecretTables } from '../tables.ts';
 import { parseTime } from './times.ts';
 
 const sortColumns = {
@@ -30,11 +29,7 @@ const badQuery = () => invalid('URI provided invalid query string parameters.');
 
 type Build = ExpressionBuilder<SecretTables, 'secret'>;
 
-export async function selectSecrets(
-  core: SecretCore,
-  request: Request,
-  page: Paging,
-): Promise<{ readonly rows: readonly SecretRow[]; readonly total: number }> {
+export async function selectSecrets(core: SecretCore, request: Request) {
   const { query } = request;
   const conditions = timeConditions(query);
   const order = sortOf(query.get('sort'));
@@ -51,20 +46,7 @@ export async function selectSecrets(
       ...conditions.map(({ column, operator, us }) => build(column, operator, us)),
       ...partOfName(query),
     ]);
-  const { total } = await core.db
-    .selectFrom('secret')
-    .select((build) => build.fn.countAll<number>().as('total'))
-    .where(matching)
-    .executeTakeFirstOrThrow();
-  let select = core.db.selectFrom('secret').selectAll().where(matching);
-  for (const { column, direction } of order) select = select.orderBy(column, direction);
-  const rows = await select
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .limit(page.limit)
-    .offset(page.offset)
-    .execute();
-  return { rows, total: Number(total) };
+  return { rows: core.db.selectFrom('secret').selectAll().where(matching), order };
 }
 
 function equalities(query: URLSearchParams) {
@@ -121,7 +103,7 @@ function sortOf(given: string | null) {
     seen.add(key);
     // All that are listed have the same status.
     if (key === 'status') return [];
-    return [{ column: sortColumns[key as keyof typeof sortColumns], direction } as const];
+    return [[sortColumns[key as keyof typeof sortColumns], direction] as const];
   });
 }
 

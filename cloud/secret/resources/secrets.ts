@@ -5,7 +5,7 @@ import { callerOf, json, projectOf, type Request, route, type SecretCaller } fro
 import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
 import { tryUpdateCopy } from '../key-copies.ts';
-import { pageReply, pagingOf } from '../paging.ts';
+import { listReply } from '../paging.ts';
 import { answerType, payloadOfBody, payloadOfBytes } from '../payloads.ts';
 import { consumersOf, secretOf, secretTarget } from '../rows.ts';
 import { payloadBytesLimit } from '../settings.ts';
@@ -188,10 +188,8 @@ async function payloadReply(core: SecretCore, request: Request, row: SecretRow):
 }
 
 async function listSecrets(core: SecretCore, request: Request): Promise<ApiReply> {
-  const page = pagingOf(core, request);
-  const { rows, total } = await selectSecrets(core, request, page);
-  const entries = [];
-  for (const row of rows)
-    entries.push(secretView(request, row, versioned(request, await consumersOf(core.db, row.id))));
-  return pageReply(request, 'secrets', 'secrets', { ...page, total, entries });
+  const { rows, order } = await selectSecrets(core, request);
+  const view = async (row: SecretRow) =>
+    secretView(request, row, versioned(request, await consumersOf(core.db, row.id)));
+  return await listReply(core, request, rows, { name: 'secrets', order, view });
 }

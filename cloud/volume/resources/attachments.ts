@@ -9,11 +9,11 @@ import {
   reserve,
   setStage,
 } from '../attachments.ts';
-import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { readPage } from '../listing.ts';
+import { listRows } from '../listing.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { pageReply, type View } from '../views.ts';
@@ -212,23 +212,9 @@ function attachmentSummary(row: AttachmentRow): View {
 function listAttachments(core: VolumeCore, request: Request) {
   const { query } = request;
   const status = query.get('status') ?? query.get('attach_status');
-  const all = callerOf(request).isAdmin && flagOf(query.get('all_tenants'), 'all_tenants');
-  return readPage(
-    core.db,
-    request,
-    {
-      table: 'volume_attachment',
-      filters: {
-        volume_id: 'volume_id',
-        instance_id: 'server_id',
-        id: 'id',
-        ...(all ? { project_id: 'project_id' } : {}),
-      },
-      sortKeys: { id: 'id', created_at: 'created_at_us', volume_id: 'volume_id' },
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
-    },
-    { keep: async (batch) => batch.filter((row) => status === null || row.stage === status) },
-  );
+  return listRows(core, request, 'volume_attachment', {
+    filters: ['volume_id', 'instance_id', 'id'],
+    sortKeys: ['volume_id'],
+    keep: (batch) => batch.filter((row) => status === null || row.stage === status),
+  });
 }

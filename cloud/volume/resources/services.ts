@@ -6,7 +6,7 @@ import { isVisible, parameter, type Request, scoped, type VolumeCaller } from '.
 import type { VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { readPage } from '../listing.ts';
+import { listRows } from '../listing.ts';
 import type { MessageRow } from '../tables.ts';
 import { linksOf, pageReply, type View } from '../views.ts';
 import { freeze, refuseFrozen, thaw } from './frozen.ts';
@@ -236,33 +236,11 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'message:get_all',
       versions,
       handle: async (request) => {
-        const page = await readPage(
-          db,
-          request,
-          {
-            table: 'volume_message',
-            filters: {
-              event_id: 'event_id',
-              resource_uuid: 'resource_id',
-              resource_type: 'resource_type',
-              request_id: 'request_id',
-              message_level: 'level',
-            },
-            sortKeys: {
-              created_at: 'created_at_us',
-              id: 'id',
-              event_id: 'event_id',
-              resource_type: 'resource_type',
-              message_level: 'level',
-              request_id: 'request_id',
-              resource_uuid: 'resource_id',
-            },
-            defaultSort: 'created_at',
-            pageMax: core.settings.pageMax,
-            owned: true,
-          },
-          { where: [sql<boolean>`forget_at_us > ${core.clock.nowUs()}`] },
-        );
+        const page = await listRows(core, request, 'volume_message', {
+          filters: ['event_id', 'resource_uuid', 'resource_type', 'request_id', 'message_level'],
+          sortKeys: ['event_id', 'resource_type', 'message_level', 'request_id', 'resource_uuid'],
+          where: [sql<boolean>`forget_at_us > ${core.clock.nowUs()}`],
+        });
         return pageReply(request, 'messages', page, (row) => messageView(request, row));
       },
     }),

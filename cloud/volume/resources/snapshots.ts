@@ -7,7 +7,7 @@ import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, keptInstant } from '../instants.ts';
-import { type Page, readPage } from '../listing.ts';
+import { listRows, type Page } from '../listing.ts';
 import { hold, snapshotAmounts } from '../quotas.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { begin } from '../status/operations.ts';
@@ -258,34 +258,17 @@ async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<S
   const metadata = request.version.minor >= 22 ? query.get('metadata') : null;
   const wanted = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
   const none = request.version.minor >= 65 && !flagOf(query.get('consumes_quota'), '', true);
-  return readPage(
-    core.db,
-    request,
-    {
-      table: 'volume_snapshot',
-      filters: { id: 'id', name: 'name', volume_id: 'volume_id', display_name: 'name' },
-      sortKeys: {
-        id: 'id',
-        name: 'name',
-        display_name: 'name',
-        created_at: 'created_at_us',
-        size: 'size_gib',
-        volume_size: 'size_gib',
-      },
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
-    },
-    {
-      where: none ? [sql<boolean>`1 = 0`] : [],
-      keep: async (batch) =>
-        batch.filter((row) => {
-          if (status !== null && snapshotStatus(row) !== status) return false;
-          const present = fields.parseMap(row.metadata_json);
-          return wanted.every(([key, value]) => present[key] === value);
-        }),
-    },
-  );
+  return listRows(core, request, 'volume_snapshot', {
+    filters: ['id', 'name', 'volume_id', 'display_name'],
+    sortKeys: ['name', 'display_name', 'size', 'volume_size'],
+    where: none ? [sql<boolean>`1 = 0`] : [],
+    keep: (batch) =>
+      batch.filter((row) => {
+        if (status !== null && snapshotStatus(row) !== status) return false;
+        const present = fields.parseMap(row.metadata_json);
+        return wanted.every(([key, value]) => present[key] === value);
+      }),
+  });
 }
 
 function snapshotSummary(_request: Request, row: SnapshotRow): View {

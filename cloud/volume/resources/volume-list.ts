@@ -4,60 +4,24 @@ import { callerOf, flagOf, type Request } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { type Page, readPage } from '../listing.ts';
+import { listRows, type Page } from '../listing.ts';
 import { atLeast } from '../versions.ts';
 import { type VolumeFacts, volumeFacts } from '../volume-facts.ts';
 
-const filters = {
-  id: 'id',
-  name: 'name',
-  display_name: 'name',
-  size: 'size_gib',
-  availability_zone: 'zone',
-  group_id: 'group_id',
-  snapshot_id: 'snapshot_id',
-  source_volid: 'source_volid',
-  user_id: 'user_id',
-} as const;
-const { group_id: _since310, ...ungrouped } = filters;
+const attributes = ['name', 'display_name', 'size', 'availability_zone', 'user_id'];
+const filters = [...attributes, 'id', 'snapshot_id', 'source_volid'];
 
-const sortKeys = {
-  id: 'id',
-  name: 'name',
-  display_name: 'name',
-  size: 'size_gib',
-  created_at: 'created_at_us',
-  updated_at: 'updated_at_us',
-  availability_zone: 'zone',
-  bootable: 'bootable',
-  user_id: 'user_id',
-} as const;
-
-export async function listVolumes(core: VolumeCore, request: Request): Promise<Page<VolumeFacts>> {
-  const known = new Map<string, VolumeFacts>();
+export function listVolumes(core: VolumeCore, request: Request): Promise<Page<VolumeFacts>> {
   const matches = computedFilter(request);
-  const page = await readPage(
-    core.db,
-    request,
-    {
-      table: 'volume',
-      filters: atLeast(request, 'groupFilter') ? filters : ungrouped,
-      sortKeys,
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
-    },
-    {
-      where: columnFilters(request),
-      keep: async (batch) => {
-        const kept = (await volumeFacts(core.db, batch)).filter(matches);
-        for (const facts of kept) known.set(facts.row.id, facts);
-        return kept.map((facts) => facts.row);
-      },
-    },
-  );
-  const rows = page.rows.flatMap((row) => known.get(row.id) ?? []);
-  return { ...page, rows };
+  return listRows(core, request, 'volume', {
+    filters: atLeast(request, 'groupFilter') ? [...filters, 'group_id'] : filters,
+    sortKeys: [...attributes, 'updated_at', 'bootable'],
+    where: columnFilters(request),
+    keep: async (batch) =>
+      (await volumeFacts(core.db, batch))
+        .filter(matches)
+        .map((one) => ({ ...one, id: one.row.id })),
+  });
 }
 
 /** What SQL can tell: flags and times. */
@@ -68,15 +32,15 @@ function columnFilters(request: Request): RawBuilder<boolean>[] {
   if (bootable !== null) {
     const flag =
       request.version.minor >= 2 ? flagOf(bootable, 'bootable') : !/^(false)$/i.test(bootable);
-    found.push(sql<boolean>`volume.bootable = ${flag ? 1 : 0}`);
+    found.push(sql<boolean>`bootable = ${flag ? 1 : 0}`);
   }
   if (query.has('multiattach'))
     found.push(
-      sql<boolean>`volume.multiattach = ${flagOf(query.get('multiattach'), 'multiattach') ? 1 : 0}`,
+      sql<boolean>`multiattach = ${flagOf(query.get('multiattach'), 'multiattach') ? 1 : 0}`,
     );
   if (request.version.minor >= 60) {
     for (const name of ['created_at', 'updated_at'])
-      found.push(...timeFilters(`volume.${name}_us`, query.get(name), name));
+      found.push(...timeFilters(`${name}_us`, query.get(name), name));
   }
   if (request.version.minor >= 65 && !flagOf(query.get('consumes_quota'), 'consumes_quota', true))
     found.push(sql<boolean>`1 = 0`);

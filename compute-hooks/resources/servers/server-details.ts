@@ -1,4 +1,6 @@
 /** What belongs to one server: metadata, tags, addresses, history, diagnostics, topology. */
+
+import { sql } from 'kysely';
 import Type from 'typebox';
 import { propertyRoutes, type Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
@@ -251,22 +253,19 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const server = await theRow(request);
-        const isPaged = request.minor >= 58;
-        const { since, before } = isPaged ? changesIn(request) : {};
-        const known = await core.db
-          .selectFrom('compute_action')
-          .selectAll()
-          .where('server_id', '=', server.id)
-          .orderBy('started_at_us', 'desc')
-          .orderBy('id')
-          .execute();
-        const all = known.filter(({ started_at_us, ended_at_us }) => {
-          const changedUs = ended_at_us ?? started_at_us;
-          return changedUs >= (since ?? 0) && changedUs <= (before ?? changedUs);
+        const { since = 0, before } = request.minor >= 58 ? changesIn(request) : {};
+        const changed = sql<boolean>`coalesce(ended_at_us, started_at_us) between ${since} and ${before ?? Number.MAX_SAFE_INTEGER}`;
+        const own = core.db.selectFrom('compute_action').where('server_id', '=', server.id);
+        const { rows, links } = await pageOf(core, request, own.selectAll(), {
+          where: [changed],
+          order: [
+            ['started_at_us', 'desc'],
+            ['id', 'asc'],
+          ],
+          markerColumn: 'request_id',
+          links: 'links',
+          since: 58,
         });
-        const max = core.settings.pageMax;
-        const list = { rows: all, keyOf: (row: ActionRow) => row.request_id, max, links: 'links' };
-        const { rows, links } = isPaged ? pageOf(request, list) : { rows: all, links: {} };
         return { body: { instanceActions: rows.map((row) => view(request, row)), ...links } };
       },
     }),

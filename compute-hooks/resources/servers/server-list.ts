@@ -2,13 +2,14 @@
  * Listing servers: what SQL knows is asked of SQL, what is computed is looked at row by row. Rows are looked at slim, and only those of the
  * page are read whole.
  */
-import { nextQuery } from '#cloud/api';
+import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#cloud/api';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import { parseList, stampOf } from '../../fields.ts';
 import { isStatus, powerState, serverStatus, taskState, vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
+import { unknownMarker } from '../pages.ts';
 import { changesIn } from '../time-filter.ts';
 
 const slim = [
@@ -76,29 +77,26 @@ const sortColumns: Readonly<Record<string, keyof ServerRow>> = {
   locked: 'locked_by',
 };
 
-export interface ServerPage {
-  readonly rows: readonly ServerRow[];
-  /** Query string of the next page. */
-  readonly next: string | undefined;
-}
-
-export async function listServers(core: ComputeCore, request: Request): Promise<ServerPage> {
+export async function listServers(core: ComputeCore, request: Request): Promise<Page<ServerRow>> {
   const { query } = request;
-  const limit = limitOf(query, core.settings.pageMax);
-  const addresses = await addressFilter(core, query);
-  const slimRows = await slimQuery(core, request).execute();
-  const keep = keepers(request);
-  const matching = slimRows.filter(
-    (row) => keep.every((one) => one(row)) && (addresses === undefined || addresses(row.id)),
-  );
-  const marker = query.get('marker');
-  const start = marker === null ? 0 : matching.findIndex(({ id }) => id === marker) + 1;
-  if (marker !== null && start === 0) throw refused(`marker [${marker.slice(0, 64)}] not found`);
-  const ids = matching.slice(start, start + limit).map(({ id }) => id);
-  const rows = await wholeRows(core, ids);
-  const last = ids.at(-1);
-  if (start + limit >= matching.length || last === undefined) return { rows, next: undefined };
-  return { rows, next: nextQuery(query, last) };
+  const { pageMax } = core.settings;
+  const refuse = () => refused('limit must be a whole number and at least 0');
+  const limit = Math.min(wholeNumber(query.get('limit'), refuse) ?? pageMax, pageMax);
+  const hasAddress = await addressFilter(core, query);
+  const { visible, matching } = slimQuery(core, request);
+  const tests = keepers(request);
+  if (hasAddress !== undefined) tests.push(({ id }) => hasAddress(id));
+  const { rows, next } = await readPage(matching, {
+    query,
+    limit,
+    order: [...sortsOf(query), ['id', 'desc']],
+    // As in Nova, a deleted server still serves as a marker.
+    markerAmong: visible,
+    unknownMarker,
+    keep: (batch) => batch.filter((row) => tests.every((test) => test(row))),
+  });
+  const ids = rows.map(({ id }) => id);
+  return { rows: await wholeRows(core, ids), next };
 }
 
 const oneQueryMax = 500;
@@ -130,6 +128,7 @@ function slimQuery(core: ComputeCore, request: Request) {
   const project = query.get('project_id') ?? query.get('tenant_id');
   if (!everywhere) select = select.where('project_id', '=', caller.projectId ?? '');
   else if (project !== null) select = select.where('project_id', '=', project);
+  const visible = select;
   const deleted = caller.isAdmin && flagOf(query.get('deleted'), 'deleted', false);
   const { since, before } = changesIn(request);
   // Who asks for changes wants to know what went, too.
@@ -143,12 +142,10 @@ function slimQuery(core: ComputeCore, request: Request) {
     if (column === undefined || (administrators.has(name) && !caller.isAdmin)) continue;
     select = select.where(column, '=', value.split('/').at(-1) ?? value);
   }
-  for (const { column, descending } of sortsOf(query))
-    select = select.orderBy(column, descending ? 'desc' : 'asc');
-  return select.orderBy('id', 'desc');
+  return { visible, matching: select };
 }
 
-function sortsOf(query: URLSearchParams) {
+function sortsOf(query: URLSearchParams): Sort[] {
   const keys = query.getAll('sort_key');
   const directions = query.getAll('sort_dir');
   return (keys.length === 0 ? ['created_at'] : keys).map((key, at) => {
@@ -158,15 +155,8 @@ function sortsOf(query: URLSearchParams) {
     const direction = directions[at] ?? directions.at(-1) ?? 'desc';
     if (direction !== 'asc' && direction !== 'desc')
       throw refused('Unknown sort direction, must be asc or desc');
-    return { column, descending: direction === 'desc' };
+    return [column, direction];
   });
-}
-
-function limitOf(query: URLSearchParams, max: number): number {
-  const asked = query.get('limit');
-  if (asked === null) return max;
-  if (!/^\d{1,9}$/.test(asked)) throw refused('limit must be a whole number and at least 0');
-  return Math.min(Number(asked), max);
 }
 
 type Keep = (row: SlimRow) => boolean;
@@ -198,7 +188,8 @@ function keepers(request: Request): Keep[] {
   if (tasks.length > 0) keep.push((row) => tasks.includes(taskState(row) ?? 'None'));
   const powers = all('power_state');
   if (powers.length > 0) keep.push((row) => powers.includes(String(powerState(row))));
-  if (minor >= 26) keep.push(...tagKeepers(query));
+  const hasTags = tagFilter((name) => query.get(name)?.split(',').filter(Boolean) ?? []);
+  if (minor >= 26) keep.push((row) => hasTags(parseList(row.tags_json)));
   const locked = query.get('locked');
   if (minor >= 73 && locked !== null) {
     const wanted = flagOf(locked, 'locked');
@@ -228,20 +219,6 @@ function lesserKeepers(request: Request): Keep[] {
     const part = query.get(name)?.replace(' ', 'T').replace(/Z$/, '');
     if (part !== undefined) keep.push((row) => stampOf(row[column])?.startsWith(part) === true);
   }
-  return keep;
-}
-
-function tagKeepers(query: URLSearchParams): Keep[] {
-  const list = (name: string) => (query.get(name) ?? '').split(',').filter((tag) => tag !== '');
-  const keep: Keep[] = [];
-  const having = (name: string, test: (own: string[], wanted: string[]) => boolean) => {
-    const wanted = list(name);
-    if (wanted.length > 0) keep.push((row) => test(parseList(row.tags_json), wanted));
-  };
-  having('tags', (own, wanted) => wanted.every((tag) => own.includes(tag)));
-  having('tags-any', (own, wanted) => wanted.some((tag) => own.includes(tag)));
-  having('not-tags', (own, wanted) => !wanted.every((tag) => own.includes(tag)));
-  having('not-tags-any', (own, wanted) => !wanted.some((tag) => own.includes(tag)));
   return keep;
 }
 

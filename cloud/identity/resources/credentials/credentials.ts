@@ -22,7 +22,7 @@ import { findProject } from '../projects/project-rows.ts';
 import { onDuplicate } from '../removal.ts';
 import { isDelegated } from '../roles/delegation.ts';
 import { rowsOf } from '../rows.ts';
-import { found, linked, listReply, readPage, type View } from '../views.ts';
+import { found, linked, listReply, listRows, type View } from '../views.ts';
 
 const upper = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const alphanumeric = `${upper}abcdefghijklmnopqrstuvwxyz`;
@@ -147,7 +147,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         refuseRestricted(request);
         // Who may not read everybody's sees their own.
         const own = sql<boolean>`user_id = ${callerOf(request).userId}`;
-        const page = await readPage<CredentialRow>(
+        const page = await listRows<CredentialRow>(
           request,
           db,
           {

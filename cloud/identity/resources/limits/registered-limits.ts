@@ -10,7 +10,7 @@ import { services } from '../catalog/services.ts';
 import { refuseOtherId } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { rowsOf } from '../rows.ts';
-import { linked, listReply, readPage, type View } from '../views.ts';
+import { linked, listReply, listRows, type View } from '../views.ts';
 import { limitValue, resourceName } from './limits.ts';
 
 const rows = rowsOf('identity_registered_limit', 'registered limit');
@@ -56,7 +56,7 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
       path,
       policy: 'identity:list_registered_limits',
       handle: async (request) => {
-        const page = await readPage<RegisteredLimitRow>(request, db, {
+        const page = await listRows<RegisteredLimitRow>(request, db, {
           table: rows.table,
           filters: { service_id: 'text', region_id: 'text', resource_name: 'text' },
           sortKeys: ['id', 'resource_name', 'service_id'],

@@ -19,7 +19,7 @@ import type { EngineBackupRecord } from '../../engine.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { holdKey } from '../../key-holders.ts';
-import { type Page, readPage } from '../../listing.ts';
+import { listRows, type Page } from '../../listing.ts';
 import { backupAmounts, hold } from '../../quotas.ts';
 import { setWorked, targetOf, visibleRow } from '../../rows.ts';
 import { begin } from '../../status/operations.ts';
@@ -431,42 +431,20 @@ function listBackups(core: VolumeCore, request: Request): Promise<Page<BackupRow
   const metadata = query.get('metadata');
   const wanted = metadata === null ? [] : Object.entries(fields.parseDictionary(metadata));
   const incremental = query.get('is_incremental');
-  return readPage(
-    core.db,
-    request,
-    {
-      table: 'volume_backup',
-      filters: {
-        id: 'id',
-        name: 'name',
-        volume_id: 'volume_id',
-        snapshot_id: 'snapshot_id',
-        container: 'container',
-      },
-      sortKeys: {
-        id: 'id',
-        name: 'name',
-        created_at: 'created_at_us',
-        size: 'size_gib',
-        data_timestamp: 'data_at_us',
-      },
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
-    },
-    {
-      keep: async (batch) =>
-        batch.filter((row) => {
-          if (status !== null && backupDetail(request, row, new Set()).status !== status)
-            return false;
-          if (
-            incremental !== null &&
-            flagOf(incremental, 'is_incremental') !== (row.parent_id !== null)
-          )
-            return false;
-          const present = fields.parseMap(row.metadata_json);
-          return wanted.every(([key, value]) => present[key] === value);
-        }),
-    },
-  );
+  return listRows(core, request, 'volume_backup', {
+    filters: ['id', 'name', 'volume_id', 'snapshot_id', 'container'],
+    sortKeys: ['name', 'size', 'data_timestamp'],
+    keep: (batch) =>
+      batch.filter((row) => {
+        if (status !== null && backupDetail(request, row, new Set()).status !== status)
+          return false;
+        if (
+          incremental !== null &&
+          flagOf(incremental, 'is_incremental') !== (row.parent_id !== null)
+        )
+          return false;
+        const present = fields.parseMap(row.metadata_json);
+        return wanted.every(([key, value]) => present[key] === value);
+      }),
+  });
 }

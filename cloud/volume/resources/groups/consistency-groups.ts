@@ -9,7 +9,7 @@ import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../.
 import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { readPage } from '../../listing.ts';
+import { listRows } from '../../listing.ts';
 import { visibleRow } from '../../rows.ts';
 import { groupStatus } from '../../status/status.ts';
 import type { GroupRow } from '../../tables.ts';
@@ -168,22 +168,12 @@ const given = (value: string | null | undefined) => value !== undefined && value
 async function listGroups(core: VolumeCore, request: Request) {
   const typeId = await consistentTypeId(core.db);
   const status = request.query.get('status');
-  return await readPage(
-    core.db,
-    request,
-    {
-      table: 'volume_group',
-      filters: { id: 'id', name: 'name' },
-      sortKeys: { id: 'id', name: 'name', created_at: 'created_at_us' },
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
-    },
-    {
-      where: [sql<boolean>`group_type_id = ${typeId}`],
-      keep: async (batch) => batch.filter((row) => status === null || groupStatus(row) === status),
-    },
-  );
+  return await listRows(core, request, 'volume_group', {
+    filters: ['id', 'name'],
+    sortKeys: ['name'],
+    where: [sql<boolean>`group_type_id = ${typeId}`],
+    keep: (batch) => batch.filter((row) => status === null || groupStatus(row) === status),
+  });
 }
 
 const summary = (row: GroupRow): View => ({ id: row.id, name: row.name });

@@ -4,7 +4,7 @@ import { callerOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { type Page, readPage } from '../../listing.ts';
+import { listRows, type Page } from '../../listing.ts';
 import { visibleRow } from '../../rows.ts';
 import { begin, take } from '../../status/operations.ts';
 import { groupSnapshotStatus } from '../../status/status.ts';
@@ -104,25 +104,15 @@ export async function listGroupSnapshots(
   const { query } = request;
   const status = query.get('status');
   const words = new Map<string, string>();
-  const page = await readPage(
-    core.db,
-    request,
-    {
-      table: 'volume_group_snapshot',
-      filters: { id: 'id', name: 'name', group_id: 'group_id', consistencygroup_id: 'group_id' },
-      sortKeys: { id: 'id', name: 'name', created_at: 'created_at_us', group_id: 'group_id' },
-      defaultSort: 'created_at',
-      pageMax: core.settings.pageMax,
-      owned: true,
+  const page = await listRows(core, request, 'volume_group_snapshot', {
+    filters: ['id', 'name', 'group_id', 'consistencygroup_id'],
+    sortKeys: ['name', 'group_id'],
+    where,
+    keep: async (batch) => {
+      for (const row of batch) words.set(row.id, await statusOf(core, row));
+      return batch.filter((row) => status === null || words.get(row.id) === status);
     },
-    {
-      where,
-      keep: async (batch) => {
-        for (const row of batch) words.set(row.id, await statusOf(core, row));
-        return batch.filter((row) => status === null || words.get(row.id) === status);
-      },
-    },
-  );
+  });
   return { page, words };
 }
 

@@ -12,7 +12,7 @@ import {
 import type { Db, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { readPage } from '../../listing.ts';
+import { listRows } from '../../listing.ts';
 import type { GroupTypeRow } from '../../tables.ts';
 import { pageReply, type View } from '../../views.ts';
 import { consistentType } from '../../volume-facts.ts';
@@ -71,21 +71,12 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const asked = request.query.get('is_public');
         const every = isAdmin && asked !== null && /^none$/i.test(asked);
         const wanted = isAdmin ? flagOf(every ? null : asked, 'is_public', true) : true;
-        const page = await readPage(
-          db,
-          request,
-          {
-            table: 'volume_group_type',
-            filters: {},
-            sortKeys: { name: 'name', id: 'id', created_at: 'name' },
-            defaultSort: 'name:asc',
-            pageMax: core.settings.pageMax,
-            owned: false,
-          },
-          {
-            keep: async (batch) => batch.filter((row) => every || (row.is_public === 1) === wanted),
-          },
-        );
+        const page = await listRows(core, request, 'volume_group_type', {
+          sortKeys: ['name'],
+          undated: true,
+          global: true,
+          keep: (batch) => batch.filter((row) => every || (row.is_public === 1) === wanted),
+        });
         return pageReply(request, 'group_types', page, (row) => typeView(request, row));
       },
     }),

@@ -5,7 +5,7 @@ import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../.
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { readPage } from '../../listing.ts';
+import { listRows } from '../../listing.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
 import { sayStatus } from '../../status/said-status.ts';
 import { groupStatus } from '../../status/status.ts';
@@ -58,27 +58,11 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     visibleRow(from, request, 'volume_group', parameter(request, 'group_id'));
   const list = (full: boolean) => async (request: Request) => {
     const status = request.query.get('status');
-    const page = await readPage(
-      db,
-      request,
-      {
-        table: 'volume_group',
-        filters: { id: 'id', name: 'name', group_type: 'group_type_id', availability_zone: 'zone' },
-        sortKeys: {
-          id: 'id',
-          name: 'name',
-          created_at: 'created_at_us',
-          group_type: 'group_type_id',
-        },
-        defaultSort: 'created_at',
-        pageMax: core.settings.pageMax,
-        owned: true,
-      },
-      {
-        keep: async (batch) =>
-          batch.filter((row) => status === null || groupStatus(row) === status),
-      },
-    );
+    const page = await listRows(core, request, 'volume_group', {
+      filters: ['id', 'name', 'group_type', 'availability_zone'],
+      sortKeys: ['name', 'group_type'],
+      keep: (batch) => batch.filter((row) => status === null || groupStatus(row) === status),
+    });
     const views = new Map<string, View>();
     for (const row of page.rows)
       views.set(row.id, full ? await detail(core, request, row) : summary(row));

@@ -4,6 +4,7 @@
  */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
+import { wholeNumber } from '#cloud/api';
 import { flagOf, isVisible, projectOf, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import type { EngineListed, EngineVolume } from '../../engine.ts';
@@ -179,18 +180,11 @@ export function manageableView(
   const rows = all.toSorted(order);
   const marker = query.get('marker');
   const from = marker === null ? 0 : rows.findIndex(({ id }) => marker.includes(id)) + 1;
-  const offset = from + numberOf(query.get('offset'), 0);
-  const limit = Math.min(
-    numberOf(query.get('limit'), core.settings.pageMax),
-    core.settings.pageMax,
-  );
+  const { pageMax } = core.settings;
+  const refuse = (text: string) => volumeFailure('invalid-input', { why: `${text} is no number` });
+  const offset = from + (wholeNumber(query.get('offset'), refuse) ?? 0);
+  const limit = Math.min(wholeNumber(query.get('limit'), refuse) ?? pageMax, pageMax);
   return rows.slice(offset, offset + limit).map((one) => viewOf(one, full));
-}
-
-function numberOf(text: string | null, absent: number): number {
-  if (text === null) return absent;
-  if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw volumeFailure('invalid-input', { why: `${text.slice(0, 64)} is no number` });
 }
 
 function viewOf(one: Manageable, full: boolean): View {

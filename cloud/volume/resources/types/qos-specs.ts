@@ -5,7 +5,7 @@ import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../.
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { readPage } from '../../listing.ts';
+import { listRows } from '../../listing.ts';
 import type { QosRow } from '../../tables.ts';
 import { linksOf, pageReply, type View } from '../../views.ts';
 import { onDuplicate } from '../removal.ts';
@@ -40,13 +40,10 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path,
       policy: `${policy}:get_all`,
       handle: async (request) => {
-        const page = await readPage(db, request, {
-          table: 'volume_qos',
-          filters: { id: 'id', name: 'name', consumer: 'consumer' },
-          sortKeys: { created_at: 'created_at_us', id: 'id', name: 'name', consumer: 'consumer' },
-          defaultSort: 'created_at',
-          pageMax: core.settings.pageMax,
-          owned: false,
+        const page = await listRows(core, request, 'volume_qos', {
+          filters: ['id', 'name', 'consumer'],
+          sortKeys: ['name', 'consumer'],
+          global: true,
         });
         return pageReply(request, 'qos_specs', page, qosView);
       },

@@ -14,7 +14,7 @@ import {
 import type { Db, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { readPage } from '../../listing.ts';
+import { listRows } from '../../listing.ts';
 import { refuseBadSpecs, visibleSpecs } from '../../specs.ts';
 import type { TypeRow } from '../../tables.ts';
 import { pageReply, type View } from '../../views.ts';
@@ -104,19 +104,12 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path: '/types',
       policy: 'volume_extension:type_get_all',
       handle: async (request) => {
-        const page = await readPage(
-          db,
-          request,
-          {
-            table: 'volume_type',
-            filters: {},
-            sortKeys: { created_at: 'created_at_us', id: 'id', name: 'name' },
-            defaultSort: 'created_at',
-            pageMax: core.settings.pageMax,
-            owned: false,
-          },
-          { where: [visibility(request)], keep: async (batch) => batch.filter(hasSpecs(request)) },
-        );
+        const page = await listRows(core, request, 'volume_type', {
+          sortKeys: ['name'],
+          global: true,
+          where: [visibility(request)],
+          keep: (batch) => batch.filter(hasSpecs(request)),
+        });
         return pageReply(request, 'volume_types', page, (row) => typeView(request, row));
       },
     }),
