@@ -13,7 +13,7 @@ const notes: Readonly<Record<string, string>> = {
     'not upstream’s: a template of what the project has and no stack looks after, in the form that `openstack stack adopt` takes',
   'GET /services': 'none: any controller goes on with a stack',
   'GET /resource_types':
-    'those below; `name` is a pattern, or a part of the name; `version` is refused (400)',
+    'those below; `name` is a pattern, or a part of the name; no type has a `version`',
 };
 
 const groupNote =

@@ -79,13 +79,14 @@ const supportStatuses = ['UNKNOWN', 'SUPPORTED', 'DEPRECATED', 'UNSUPPORTED', 'H
 
 async function listTypes(core: StackCore, request: Request) {
   const { query } = request;
-  refuseMisspeltFilters(query, ['name', 'support_status', 'with_description']);
+  refuseMisspeltFilters(query, ['name', 'version', 'support_status', 'with_description']);
   const status = query.get('support_status') || 'SUPPORTED';
   if (!supportStatuses.includes(status))
     throw badRequest(`Invalid support status and should be one of ${supportStatuses.join(', ')}`);
   const stack = { project_id: projectOf(request) };
   const named = await compute({ core, stack }, typeNamesJob, query.get('name') ?? '');
-  const found = status === 'SUPPORTED' ? named : [];
+  // Every type is supported, and none names a version of Heat.
+  const found = status === 'SUPPORTED' && !query.get('version') ? named : [];
   const types = isAsked(request, 'with_description')
     ? found.map((one) => ({ resource_type: one, description: '' }))
     : found;
