@@ -87,6 +87,16 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
       }),
   );
   program.addCommand(
+    serverOptions(runOptions(new Command('api')), false)
+      .description('measure read requests to the OpenStack APIs, with autocannon')
+      .argument('<target>', 'a keystone+http URL, or a file with the output of `up --json`')
+      .option('--concurrency <n>', 'connections', whole(1, bounds.concurrencyMax), 16)
+      .action(async (given: string, api: Options) => {
+        const target = parseTarget(given, { dialect: 'keystone', server: serverOf(api) });
+        print(renderRows(await measure([target], { ...measureOptions(api, say), api })));
+      }),
+  );
+  program.addCommand(
     new Command('start')
       .description('time of a second start, and idle memory, of a cloud of its own')
       .addOption(
@@ -112,11 +122,13 @@ const targetHelp =
   'swift+http://USER:KEY@HOST:PORT/auth/v1.0, s3+http://ACCESS:SECRET@HOST:PORT, ' +
   'keystone+http://USER:PASSWORD@HOST:PORT/v3?project=P, a JSON file, or what `up --json` printed';
 
-function commonOptions(command: Command): Command {
+const commonOptions = (command: Command): Command =>
+  runOptions(command).addOption(
+    new Option('--preset <name>', 'which rows to run').choices(presetNames).default('quick'),
+  );
+
+function runOptions(command: Command): Command {
   return command
-    .addOption(
-      new Option('--preset <name>', 'which rows to run').choices(presetNames).default('quick'),
-    )
     .option('--only <text>', 'only the rows whose name contains this')
     .option('--duration <seconds>', 'of each row', within(0.2, bounds.durationSMax), 8)
     .option(
@@ -165,15 +177,15 @@ function volumeOptions(command: Command): Command {
     .option('--span <size>', 'part of the volume that is used', '1GiB');
 }
 
-function serverOptions(command: Command): Command {
+function serverOptions(command: Command, writes = true): Command {
+  if (writes) command.option('--data-folder <dir>', "the server's data, for bytes on disk");
   return command
     .option(
       '--pid <pid...>',
       'processes of the server, for its CPU and memory',
       (text, before: number[] = []) => [...before, whole(1, 2 ** 31)(text)],
     )
-    .option('--pid-folder <dir>', 'folder of the pid files of the server')
-    .option('--data-folder <dir>', "the server's data, for bytes on disk");
+    .option('--pid-folder <dir>', 'folder of the pid files of the server');
 }
 
 function serverOf(options: Options): Target['server'] {
@@ -200,15 +212,15 @@ function distinct(targets: readonly Target[]): Target[] {
 
 function measureOptions(options: Options, say: (line: string) => void): MeasureOptions {
   const pace = { durationS: options.duration, warmUpS: options.warmUp, workers: options.workers };
-  const preset = parsePreset(options.preset);
+  const preset = () => parsePreset(options.preset);
   const wanted = ({ name }: { name: string }): boolean =>
     options.only === undefined || name.includes(options.only);
   const own = options.mix !== undefined || options.sizes !== undefined;
   return {
     objects: (): ObjectWorkload[] =>
-      (own ? [ownWorkload(options)] : objectPreset(preset, pace)).filter(wanted),
+      (own ? [ownWorkload(options)] : objectPreset(preset(), pace)).filter(wanted),
     volumes: (): VolumeWorkload[] =>
-      volumePreset(preset, pace, parseSize(options.span)).filter(wanted),
+      volumePreset(preset(), pace, parseSize(options.span)).filter(wanted),
     rounds: options.rounds,
     retries: options.retries,
     container: options.container,

@@ -7,6 +7,7 @@ import * as os from 'node:os';
 import { Failure } from '#common';
 import { ObjectBench } from './object-bench.ts';
 import { RESULT_FORMAT, RESULT_VERSION, type Result, type Row, writeResult } from './result.ts';
+import { type ApiBenchOptions, openApiBench } from './scale/api-bench.ts';
 import { QUIET_PCT } from './table.ts';
 import { describeTarget, type Target } from './target.ts';
 import { VolumeBench } from './volume-bench.ts';
@@ -16,6 +17,8 @@ export interface MeasureOptions {
   /** Workloads for object stores and for volumes; asked for only when such a target is there. */
   readonly objects: () => readonly ObjectWorkload[];
   readonly volumes: () => readonly VolumeWorkload[];
+  /** Measure the OpenStack APIs instead of the object store. */
+  readonly api?: ApiBenchOptions;
   readonly rounds: number;
   /** How often a row that others disturbed is run again; the least disturbed try counts. */
   readonly retries: number;
@@ -78,6 +81,14 @@ async function runQuietly(
 }
 
 async function openBench(target: Target, options: MeasureOptions): Promise<Bench> {
+  if (options.api !== undefined) {
+    const runs = await openApiBench(target, options.api);
+    return {
+      count: runs.length,
+      run: (at, round) => picked(runs, at)(round),
+      close: async () => {},
+    };
+  }
   if (target.kind === 'nbd') return openVolume(target, options);
   const workloads = options.objects();
   const { container, workers, deletes, keep, say } = options;

@@ -7,7 +7,7 @@ import { newHistogram, type OperationTally, type Tally } from './tally.ts';
 import { type ObjectWorkload, operationKinds } from './workload.ts';
 
 /** Above this busy share of a load thread its own pace may be what was measured. */
-const BOUND_UTILIZATION = 0.9;
+export const BOUND_UTILIZATION = 0.9;
 
 export interface ObjectRun {
   readonly workload: ObjectWorkload;
@@ -85,7 +85,7 @@ function sumOf(tally: Tally): OperationTally {
   return sum;
 }
 
-function operationResult(tally: OperationTally, elapsedS: number): OperationResult {
+export function operationResult(tally: OperationTally, elapsedS: number): OperationResult {
   return {
     count: tally.count,
     ops_per_s: round(tally.count / elapsedS, 2),

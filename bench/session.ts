@@ -38,7 +38,9 @@ export async function openSession(target: ObjectTarget): Promise<Session> {
       region: target.region ?? 'us-east-1',
     };
   }
-  return target.kind === 'swift' ? await loginV1(target) : await loginV3(target);
+  if (target.kind === 'swift') return await loginV1(target);
+  const { token, endpoint } = await keystoneLogin(target);
+  return swiftSession(token, endpoint('object-store'));
 }
 
 async function loginV1(target: Extract<Target, { kind: 'swift' }>): Promise<SwiftSession> {
@@ -52,7 +54,7 @@ async function loginV1(target: Extract<Target, { kind: 'swift' }>): Promise<Swif
   );
 }
 
-async function loginV3(target: Extract<Target, { kind: 'keystone' }>): Promise<SwiftSession> {
+export async function keystoneLogin(target: Extract<Target, { kind: 'keystone' }>) {
   const domain = { name: target.domain ?? 'Default' };
   const user = { name: target.username, password: target.password, domain };
   const identity = { methods: ['password'], password: { user } };
@@ -62,7 +64,8 @@ async function loginV3(target: Extract<Target, { kind: 'keystone' }>): Promise<S
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ auth: { identity, scope } }),
   });
-  return swiftSession(headerOf(answer.headers['x-subject-token']), findObjectStore(answer.body));
+  const token = headerOf(answer.headers['x-subject-token']);
+  return { token, endpoint: (type: string) => findEndpoint(answer.body, type) };
 }
 
 interface LoginRequest {
@@ -99,11 +102,11 @@ function swiftSession(token: string | undefined, storageUrl: string | undefined)
 const headerOf = (value: string | string[] | undefined): string | undefined =>
   Array.isArray(value) ? value[0] : value;
 
-/** The public URL of the first object store in a Keystone catalog. */
-function findObjectStore(body: string): string | undefined {
+/** The public URL of the first service of a type in a Keystone catalog. */
+function findEndpoint(body: string, type: string): string | undefined {
   const document: unknown = JSON.parse(body);
   for (const service of listAt(document, 'token', 'catalog')) {
-    if (at(service, 'type') !== 'object-store') continue;
+    if (at(service, 'type') !== type) continue;
     for (const endpoint of listAt(service, 'endpoints')) {
       const url = at(endpoint, 'url');
       if (at(endpoint, 'interface') === 'public' && typeof url === 'string') return url;
@@ -112,7 +115,7 @@ function findObjectStore(body: string): string | undefined {
   return undefined;
 }
 
-function at(value: unknown, ...path: string[]): unknown {
+export function at(value: unknown, ...path: string[]): unknown {
   let found = value;
   for (const key of path) {
     found = typeof found === 'object' && found !== null ? Reflect.get(found, key) : undefined;
