@@ -97,6 +97,7 @@ export const writtenKinds: readonly WrittenKind[] = [
     type: 'OS::Neutron::Subnet',
     from: network('subnets'),
     many: 'subnets',
+    isOwn: (shown) => shown['router:external'] !== true,
     properties: (shown, refers) => {
       const { name, cidr, ip_version: version, enable_dhcp: dhcp, gateway_ip: gateway } = shown;
       return {

@@ -26,8 +26,11 @@ export async function writeTemplate(
   projectId: string,
   token: string,
 ): Promise<Written> {
-  const lists = await listAll(core, projectId, token);
-  const taken = await inStacks(core, projectId);
+  return templateOf(await listAll(core, projectId, token), await inStacks(core, projectId));
+}
+
+export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Written {
+  const lists = joined(listed);
   const names = new Set<string>();
   const found = writtenKinds.flatMap((kind): Found[] =>
     (lists.get(kind) ?? [])
@@ -88,14 +91,19 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
     answers.set(path, answer);
     lists.set(kind, await answer);
   }
-  return joined(lists);
+  return lists;
 }
 
-/** What is told of one thing beside another: the ports of servers, and the disks that they boot from. */
+/** Adds facts from other listings: which subnets are external, the ports of servers, and their boot volumes. */
 function joined(lists: Lists): Lists {
   const all = (type: string) => [...lists].find(([kind]) => kind.type === type)?.[1] ?? [];
   const [ports, servers] = [all('OS::Neutron::Port'), all('OS::Nova::Server')];
+  const external = all('OS::Neutron::Net').filter((one) => one['router:external'] === true);
   const withMore: Readonly<Record<string, (shown: ValueMap) => ValueMap>> = {
+    'OS::Neutron::Subnet': (subnet) => ({
+      ...subnet,
+      'router:external': external.some(({ id }) => id === subnet.network_id),
+    }),
     'OS::Nova::Server': (server) => ({
       ...server,
       ports: ports.filter((port) => port.device_id === server.id),
@@ -144,6 +152,6 @@ function referrer(found: readonly Found[], lists: Lists): Refers {
   // Every project has a group of this name, and networks to the outside are called alike in many clouds.
   for (const shown of [...lists.values()].flat())
     if (shown.name === 'default' || shown['router:external'] === true)
-      own.set(textOf(shown.id ?? ''), shown.name ?? null);
+      own.set(textOf(shown.id ?? ''), shown.name || (shown.id ?? null));
   return (id) => (id === undefined || id === null ? null : (own.get(textOf(id)) ?? id));
 }
