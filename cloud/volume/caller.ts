@@ -1,5 +1,6 @@
 /** The caller of the volume API, the versions it speaks, and routes that exist with and without a project in their path. */
 import type { Static, TSchema } from 'typebox';
+import { collectionsFor } from '#cloud/api';
 import type { ApiReply, ApiRequest, Caller, Method, PolicyTarget, Route } from '../api/index.ts';
 import { callerOf, readFlag, routesFor } from '../api/index.ts';
 import { volumeFailure } from './failures.ts';
@@ -75,6 +76,7 @@ function withVersion(request: ApiRequest<VolumeCaller, unknown>): Request {
 }
 
 export const unscoped = route;
+export const collection = collectionsFor<Request, Route<VolumeCaller>[]>();
 
 function checkProject(request: Request): void {
   // `/volumes/` is a volume whose id was left out, never the list.

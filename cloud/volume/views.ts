@@ -1,5 +1,5 @@
 /** Rows as the API shows them: links and listings. */
-import { type ApiReply, nextLinks } from '../api/index.ts';
+import { nextLinks } from '../api/index.ts';
 import type { Request } from './caller.ts';
 import type { Page } from './listing.ts';
 
@@ -15,15 +15,20 @@ export function linksOf(request: Request, collection: string, id: string): View[
   ];
 }
 
-/** A page under its collection's name, with the link to the next one and the count when asked for. */
-export function pageReply<R>(
+/** What stands beside a page: the link to the next one, and the count if it was requested. */
+export function pageLinks(
   request: Request,
   collection: string,
+  { next, count }: Page<unknown>,
+): View {
+  return { [`${collection}_links`]: next && nextLinks(request, next), count };
+}
+
+export function pageReply<R>(
+  request: Request,
+  name: string,
   page: Page<R>,
   view: (row: R) => View,
-): ApiReply {
-  const next = nextLinks(request, page.next);
-  const links = next.length === 0 ? {} : { [`${collection}_links`]: next };
-  const count = page.count === undefined ? {} : { count: page.count };
-  return { body: { [collection]: page.rows.map(view), ...links, ...count } };
+) {
+  return { body: { [name]: page.rows.map(view), ...pageLinks(request, name, page) } };
 }

@@ -1,15 +1,13 @@
 /** Budgets: each project sets its own. */
 import Type from 'typebox';
-import { type Route, refuseUnknownArguments } from '#cloud/api';
+import { collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type Spending, spendingOf, spendingView } from '../budgets.ts';
-import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
+import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import type { BudgetRow } from '../tables.ts';
 import { amountIn } from './amounts.ts';
 
-const path = '/v1/budgets';
-const one = `${path}/:id`;
 const budgetsMax = 20;
 const usualWarnings = [50, 80, 100];
 
@@ -34,52 +32,50 @@ const view = (row: BudgetRow, spending: Spending) => ({
 });
 
 export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
-  const find = (request: Request) =>
-    core.db
-      .selectFrom('billing_budget')
-      .selectAll()
-      .where('id', '=', parameter(request, 'id'))
-      .executeTakeFirst();
-  /** Whoever may not see it learns nothing of it. */
-  const visible = async (request: Request, rule: string): Promise<BudgetRow> => {
-    const row = await find(request);
-    if (row === undefined || !request.may(rule, { project_id: row.project_id }))
-      throw missing(`There is no budget ${parameter(request, 'id').slice(0, 64)}`);
-    return row;
-  };
   const ofProject = (request: Request) => ({
     project_id: request.query.get('project_id') ?? request.caller?.projectId,
   });
-  const shown = async (row: BudgetRow) => ({
-    budget: view(row, await spendingOf(core, row.project_id)),
-  });
-  return [
-    route({
-      method: 'GET',
-      path,
-      policy: 'budget:get',
-      target: ofProject,
-      handle: async (request) => {
-        refuseUnknownArguments(request.query, ['project_id']);
-        const projectId = String(ofProject(request).project_id ?? '');
-        const rows = await core.db
-          .selectFrom('billing_budget')
-          .selectAll()
-          .where('project_id', '=', projectId)
-          .orderBy('created_at_us')
-          .execute();
-        if (rows.length === 0) return { body: { budgets: [] } };
-        const spending = await spendingOf(core, projectId);
-        return { body: { budgets: rows.map((row) => view(row, spending)) } };
-      },
-    }),
-    route({
-      method: 'POST',
-      path,
-      policy: 'budget:set',
-      target: ofProject,
+  return collectionsFor<Request, Route<BillingCaller>>()({
+    route: (declaration) => route({ ...declaration, target: ofProject }),
+    path: '/v1/budgets',
+    id: 'id',
+    names: ['budget', 'budgets'],
+    policies: {
+      list: 'budget:get',
+      create: 'budget:set',
+      show: 'any-token',
+      update: 'any-token',
+      delete: 'any-token',
+    },
+    // The policy is checked here, so that a refusal does not reveal that the budget exists.
+    find: async (request, id): Promise<BudgetRow> => {
+      const row = await core.db
+        .selectFrom('billing_budget')
+        .selectAll()
+        .where('id', '=', id)
+        .executeTakeFirst();
+      const rule = ['GET', 'HEAD'].includes(request.method) ? 'budget:get' : 'budget:set';
+      if (row !== undefined && request.may(rule, { project_id: row.project_id })) return row;
+      throw missing(`There is no budget ${id.slice(0, 64)}`);
+    },
+    views: async (_request, rows) => {
+      const spending = rows[0] && (await spendingOf(core, rows[0].project_id));
+      return spending === undefined ? [] : rows.map((row) => view(row, spending));
+    },
+    list: async (request) => {
+      refuseUnknownArguments(request.query, ['project_id']);
+      const projectId = String(ofProject(request).project_id ?? '');
+      const rows = await core.db
+        .selectFrom('billing_budget')
+        .selectAll()
+        .where('project_id', '=', projectId)
+        .orderBy('created_at_us')
+        .execute();
+      return { rows };
+    },
+    create: {
       body: Budget,
-      handle: async (request) => {
+      run: async (request) => {
         const { name, amount, warn_at = usualWarnings } = request.body;
         const projectId = String(ofProject(request).project_id ?? '');
         const row: BudgetRow = {
@@ -101,42 +97,26 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
             throw conflict(`A project has ${budgetsMax} budgets at most`);
           await tx.insertInto('billing_budget').values(row).execute();
         });
-        return { status: 201, body: await shown(row) };
+        return row;
       },
-    }),
-    route({
-      method: 'GET',
-      path: one,
-      policy: 'any-token',
-      handle: async (request) => ({ body: await shown(await visible(request, 'budget:get')) }),
-    }),
-    route({
-      method: 'PUT',
-      path: one,
-      policy: 'any-token',
+    },
+    update: {
       body: Budget,
-      handle: async (request) => {
-        const { name, amount, warn_at = usualWarnings } = request.body;
-        const row = await visible(request, 'budget:set');
-        // Another amount has other warnings, which may all come anew.
+      run: async ({ body: { name, amount, warn_at = usualWarnings } }, row) => {
+        // A changed budget sends its warnings again.
         const changed = { name, amount: amountIn(amount), warn_at: sorted(warn_at), told: '{}' };
         await core.change((tx) =>
           tx.updateTable('billing_budget').set(changed).where('id', '=', row.id).execute(),
         );
-        return { body: await shown({ ...row, ...changed }) };
+        return { ...row, ...changed };
       },
-    }),
-    route({
-      method: 'DELETE',
-      path: one,
-      policy: 'any-token',
-      handle: async (request) => {
-        const { id } = await visible(request, 'budget:set');
+    },
+    delete: {
+      run: async (_request, { id }) => {
         await core.change((tx) => tx.deleteFrom('billing_budget').where('id', '=', id).execute());
-        return { status: 204 };
       },
-    }),
-  ];
+    },
+  });
 }
 
 const sorted = (percents: readonly number[]) =>

@@ -3,6 +3,7 @@ import Type from 'typebox';
 import { propertyRoutes, type Route } from '../../../api/index.ts';
 import {
   callerOf,
+  collection,
   flagOf,
   parameter,
   type Request,
@@ -14,7 +15,7 @@ import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import type { GroupTypeRow } from '../../tables.ts';
-import { pageReply, type View } from '../../views.ts';
+import { pageLinks, type View } from '../../views.ts';
 import { consistentType } from '../../volume-facts.ts';
 import { onDuplicate, onForeignKey } from '../removal.ts';
 
@@ -60,34 +61,31 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     { group_type: Type.Object(typeFields, { additionalProperties: false }) },
     { additionalProperties: false },
   );
-  return [
-    ...scoped({
-      method: 'GET',
-      path,
-      policy: 'group:group_types:get',
-      versions,
-      handle: async (request) => {
-        const { isAdmin } = callerOf(request);
-        const asked = request.query.get('is_public');
-        const every = isAdmin && asked !== null && /^none$/i.test(asked);
-        const wanted = isAdmin ? flagOf(every ? null : asked, 'is_public', true) : true;
-        const page = await listRows(core, request, 'volume_group_type', {
-          sortKeys: ['name'],
-          undated: true,
-          global: true,
-          keep: (batch) => batch.filter((row) => every || (row.is_public === 1) === wanted),
-        });
-        return pageReply(request, 'group_types', page, (row) => typeView(request, row));
-      },
-    }),
-    ...scoped({
-      method: 'POST',
-      path,
-      policy: 'group:group_types:create',
-      versions,
+  const types = collection({
+    route: (one) => scoped({ ...one, versions, policy: `group:group_types:${one.policy}` }),
+    path,
+    id: 'type_id',
+    names: ['group_type', 'group_types'],
+    policies: { list: 'get', create: 'create', show: 'get', update: 'update', delete: 'delete' },
+    find: theType,
+    views: (request, rows) => rows.map((row) => typeView(request, row)),
+    list: async (request) => {
+      const { isAdmin } = callerOf(request);
+      const asked = request.query.get('is_public');
+      const every = isAdmin && asked !== null && /^none$/i.test(asked);
+      const wanted = isAdmin ? flagOf(every ? null : asked, 'is_public', true) : true;
+      const page = await listRows(core, request, 'volume_group_type', {
+        sortKeys: ['name'],
+        undated: true,
+        global: true,
+        keep: (batch) => batch.filter((row) => every || (row.is_public === 1) === wanted),
+      });
+      return { rows: page.rows, links: pageLinks(request, 'group_types', page) };
+    },
+    create: {
       body,
-      handle: async (request) => {
-        const wanted = request.body.group_type;
+      status: 202,
+      run: async ({ body: { group_type: wanted } }) => {
         const name = fields.trimmed(wanted.name) ?? '';
         if (name === '')
           throw volumeFailure('refused', { why: 'Group type name can not be empty.' });
@@ -102,27 +100,12 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           () => volumeFailure('refused-conflict', { why: `Group Type ${name} already exists.` }),
           () => db.insertInto('volume_group_type').values(row).execute(),
         );
-        return { status: 202, body: { group_type: typeView(request, row) } };
+        return row;
       },
-    }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:type_id`,
-      policy: 'group:group_types:get',
-      versions,
-      handle: async (request) => ({
-        body: { group_type: typeView(request, await theType(request)) },
-      }),
-    }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:type_id`,
-      policy: 'group:group_types:update',
-      versions,
+    },
+    update: {
       body,
-      handle: async (request) => {
-        const before = await theType(request);
-        const wanted = request.body.group_type;
+      run: async ({ body: { group_type: wanted } }, before) => {
         const after: GroupTypeRow = {
           ...before,
           name: fields.trimmed(wanted.name) || before.name,
@@ -130,27 +113,22 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           is_public: flagOf(wanted.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
         };
         await save(after);
-        return { body: { group_type: typeView(request, after) } };
+        return after;
       },
-    }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:type_id`,
-      policy: 'group:group_types:delete',
-      versions,
-      handle: async (request) => {
-        const { id, name } = await theType(request);
+    },
+    delete: {
+      status: 202,
+      run: async (_request, { id, name }) => {
         if (name === consistentType)
           throw volumeFailure('refused', { why: `Group type ${name} cannot be deleted.` });
         await onForeignKey(
           () => volumeFailure('refused', { why: 'Target group type is still in use.' }),
           () => db.deleteFrom('volume_group_type').where('id', '=', id).execute(),
         );
-        return { status: 202 };
       },
-    }),
-    ...specRoutes(theType, save),
-  ];
+    },
+  });
+  return [...types.flat(), ...specRoutes(theType, save)];
 }
 
 function specRoutes(

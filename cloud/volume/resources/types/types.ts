@@ -4,8 +4,8 @@ import Type from 'typebox';
 import type { Route } from '../../../api/index.ts';
 import {
   callerOf,
+  collection,
   flagOf,
-  parameter,
   projectOf,
   type Request,
   scoped,
@@ -17,7 +17,7 @@ import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import { refuseBadSpecs, visibleSpecs } from '../../specs.ts';
 import type { TypeRow } from '../../tables.ts';
-import { pageReply, type View } from '../../views.ts';
+import { pageLinks, type View } from '../../views.ts';
 import { onDuplicate } from '../removal.ts';
 
 const accessKey = 'os-volume-type-access:is_public';
@@ -98,27 +98,49 @@ const typeBody = Type.Object(
 
 export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
-  return [
-    ...scoped({
-      method: 'GET',
-      path: '/types',
-      policy: 'volume_extension:type_get_all',
-      handle: async (request) => {
-        const page = await listRows(core, request, 'volume_type', {
-          sortKeys: ['name'],
-          global: true,
-          where: [visibility(request)],
-          keep: (batch) => batch.filter(hasSpecs(request)),
-        });
-        return pageReply(request, 'volume_types', page, (row) => typeView(request, row));
-      },
-    }),
-    ...scoped({
-      method: 'POST',
-      path: '/types',
-      policy: 'volume_extension:type_create',
+  const unique = async (row: TypeRow, write: { execute(): Promise<unknown> }) => {
+    const why = `Volume Type ${row.name} already exists.`;
+    await onDuplicate(
+      () => volumeFailure('refused-conflict', { why }),
+      () => write.execute(),
+    );
+    return row;
+  };
+  return collection({
+    route: ({ policy, ...rest }) => scoped({ ...rest, policy: `volume_extension:type_${policy}` }),
+    path: '/types',
+    id: 'type_id',
+    names: ['volume_type', 'volume_types'],
+    policies: {
+      list: 'get_all',
+      create: 'create',
+      show: 'get',
+      update: 'update',
+      delete: 'delete',
+    },
+    find: (request, id) =>
+      id === 'default' && ['GET', 'HEAD'].includes(request.method)
+        ? defaultType(core, projectOf(request))
+        : visibleType(db, request, id),
+    views: (request, rows, verb) =>
+      rows.map((row) => ({
+        ...typeView(request, row),
+        ...((verb === 'create' || verb === 'update') && { qos_specs_id: undefined }),
+        ...(verb === 'update' && { [accessKey]: undefined }),
+      })),
+    list: async (request) => {
+      const page = await listRows(core, request, 'volume_type', {
+        sortKeys: ['name'],
+        global: true,
+        where: [visibility(request)],
+        keep: (batch) => batch.filter(hasSpecs(request)),
+      });
+      return { rows: page.rows, links: pageLinks(request, 'volume_types', page) };
+    },
+    create: {
       body: typeBody,
-      handle: async (request) => {
+      status: 200,
+      run: (request) => {
         const wanted = request.body.volume_type;
         refuseBadSpecs(wanted.extra_specs ?? {});
         const now = core.clock.nowUs();
@@ -133,32 +155,10 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           created_at_us: now,
           updated_at_us: now,
         };
-        await onDuplicate(
-          () =>
-            volumeFailure('refused-conflict', { why: `Volume Type ${row.name} already exists.` }),
-          () => db.insertInto('volume_type').values(row).execute(),
-        );
-        const { qos_specs_id: _none, ...view } = typeView(request, row);
-        return { body: { volume_type: view } };
+        return unique(row, db.insertInto('volume_type').values(row));
       },
-    }),
-    ...scoped({
-      method: 'GET',
-      path: '/types/:type_id',
-      policy: 'volume_extension:type_get',
-      handle: async (request) => {
-        const id = parameter(request, 'type_id');
-        const row =
-          id === 'default'
-            ? await defaultType(core, projectOf(request))
-            : await visibleType(db, request, id);
-        return { body: { volume_type: typeView(request, row) } };
-      },
-    }),
-    ...scoped({
-      method: 'PUT',
-      path: '/types/:type_id',
-      policy: 'volume_extension:type_update',
+    },
+    update: {
       body: Type.Object(
         {
           volume_type: Type.Object(
@@ -172,9 +172,7 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         },
         { additionalProperties: false },
       ),
-      handle: async (request) => {
-        const wanted = request.body.volume_type;
-        const before = await visibleType(db, request, parameter(request, 'type_id'));
+      run: ({ body: { volume_type: wanted } }, before) => {
         if (wanted.name !== undefined && wanted.name !== null && wanted.name.trim() === '')
           throw volumeFailure('refused', { why: 'Volume type name can not be empty.' });
         if ((wanted.name ?? wanted.description ?? wanted.is_public ?? null) === null)
@@ -188,22 +186,13 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           is_public: flagOf(wanted.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
           updated_at_us: core.clock.nowUs(),
         };
-        await onDuplicate(
-          () =>
-            volumeFailure('refused-conflict', { why: `Volume Type ${after.name} already exists.` }),
-          () => db.updateTable('volume_type').set(after).where('id', '=', before.id).execute(),
-        );
-        const { qos_specs_id: _kept, [accessKey]: _also, ...view } = typeView(request, after);
-        return { body: { volume_type: view } };
+        return unique(after, db.updateTable('volume_type').set(after).where('id', '=', before.id));
       },
-    }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/types/:type_id',
-      policy: 'volume_extension:type_delete',
-      handle: async (request) => {
-        const row = await visibleType(db, request, parameter(request, 'type_id'));
-        await core.change(async (transaction) => {
+    },
+    delete: {
+      status: 202,
+      run: (_request, row) =>
+        core.change(async (transaction) => {
           if (row.name === core.settings.defaultType)
             throw volumeFailure('refused', {
               why: `Default volume type ${row.id} cannot be deleted.`,
@@ -223,11 +212,9 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
               why: 'Target volume type is still in use.',
             });
           await transaction.deleteFrom('volume_type').where('id', '=', row.id).execute();
-        });
-        return { status: 202 };
-      },
-    }),
-  ];
+        }),
+    },
+  }).flat();
 }
 
 /** Administrators see public types unless they ask for others; everybody else what is public or granted. */
