@@ -54,6 +54,7 @@ const alone = ['revocation', 'uploads-memory'].map((name) => `test/conformance/$
 // Whole suites of others, other people's images and engines, long recoveries and storms: run by themselves before a release, since they take as long as all the rest.
 const beforeRelease = [
   'test/conformance/tempest/**/*.test.ts',
+  'test/conformance/guides/*.test.ts',
   ...[
     'client-options',
     'cloud-image',
