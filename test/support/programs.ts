@@ -1,0 +1,91 @@
+/** Installs the third-party programs that release tests run and that Debian lacks, or has only in old versions. */
+import { hash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { run, runOk } from './cloud.ts';
+
+/** Shared by all checkouts. Delete it to get the newest versions. */
+const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'pileus-test-programs');
+
+export interface Packages {
+  /** From conda-forge. */
+  readonly conda: readonly string[];
+  /** From PyPI; `conda` must then include `python` and `pip`. */
+  readonly pip?: readonly string[];
+}
+
+/** Installs the packages on first use. Returns their prefix; the programs are in its `bin`. */
+export async function installPrograms({ conda, pip = [] }: Packages): Promise<string> {
+  const prefix = join(cache, hash('sha256', JSON.stringify([conda, pip])).slice(0, 12));
+  if (fs.existsSync(join(prefix, 'complete'))) return prefix;
+  if ((await run('sh', ['-c', 'command -v micromamba'])).code !== 0)
+    throw new Error(`Cannot install ${conda.join(', ')}: install micromamba and put it on PATH`);
+  fs.mkdirSync(cache, { recursive: true });
+  // `run` drops proxy variables, which an installer needs.
+  const proxies = Object.entries(process.env).filter(([name]) => /_proxy$/i.test(name));
+  const env = {
+    ...Object.fromEntries(proxies.map(([name, value]) => [name, value ?? ''])),
+    INTO: prefix,
+    FROM_CONDA: conda.join(' '),
+    FROM_PYPI: pip.join(' '),
+  };
+  await runOk('flock', [`${prefix}.lock`, 'sh', '-efc', installScript], {
+    env,
+    timeoutMs: 850_000,
+  });
+  return prefix;
+}
+
+const installScript = `
+  [ ! -e "$INTO/complete" ] || exit 0
+  rm -rf "$INTO"
+  micromamba create --yes --quiet --prefix "$INTO" --override-channels -c conda-forge $FROM_CONDA
+  [ -z "$FROM_PYPI" ] || "$INTO/bin/python" -m pip install --quiet --no-compile $FROM_PYPI
+  touch "$INTO/complete"`;
+
+const providerSources = {
+  aws: 'hashicorp/aws',
+  openstack: 'terraform-provider-openstack/openstack',
+} as const;
+
+export interface OpenTofu {
+  readonly program: string;
+  /** Makes `tofu init` take the installed provider and contact no registry. */
+  readonly env: Record<string, string>;
+}
+
+/** OpenTofu with one Terraform provider. Its CLI configuration and provider mirror are written into `folder`. */
+export async function installOpenTofu(
+  provider: keyof typeof providerSources,
+  folder: string,
+): Promise<OpenTofu> {
+  const name = `terraform-provider-${provider}`;
+  const prefix = await installPrograms({ conda: ['opentofu', name] });
+  const [record = ''] = fs.globSync(join(prefix, 'conda-meta', `${name}-*.json`));
+  const { version, files }: { version: string; files: string[] } = JSON.parse(
+    fs.readFileSync(record, 'utf8'),
+  );
+  const binary = files.find((file) => file.split('/').at(-1)?.startsWith(name));
+  if (binary === undefined) throw new Error(`The package ${name} in ${prefix} has no provider`);
+  const mirror = join(folder, 'provider-mirror');
+  const platform = `linux_${process.arch === 'x64' ? 'amd64' : process.arch}`;
+  const target = join(
+    mirror,
+    'registry.opentofu.org',
+    providerSources[provider],
+    version,
+    platform,
+  );
+  fs.mkdirSync(target, { recursive: true });
+  fs.symlinkSync(join(prefix, binary), join(target, `${name}_v${version}`));
+  const configuration = join(folder, 'tofurc');
+  fs.writeFileSync(
+    configuration,
+    `provider_installation {\n  filesystem_mirror { path = "${mirror}" }\n}\n`,
+  );
+  return {
+    program: join(prefix, 'bin/tofu'),
+    env: { TF_CLI_CONFIG_FILE: configuration, TF_IN_AUTOMATION: '1', TF_INPUT: '0' },
+  };
+}
