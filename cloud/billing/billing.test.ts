@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { type ApiServer, startApiServer } from '#cloud/api';
 import type { NewEvent } from '#cloud/journal';
 import type { State } from '#cloud/state';
 import {
@@ -20,7 +21,6 @@ import {
   systemRandom,
   threadPool,
 } from '#common';
-import { type ApiServer, startApiServer } from '../api/index.ts';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';

@@ -1,9 +1,8 @@
 /** The caller of an identity API: a valid token and what it stands for, as policy rules see it. */
-import type { ApiRequest, Caller, PolicyCredentials } from '../api/index.ts';
-import { routesFor } from '../api/index.ts';
+import { type ApiRequest, type Caller, type PolicyCredentials, routesFor } from '#cloud/api';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
 
-export { callerOf, parameter } from '../api/index.ts';
+export { callerOf, parameter } from '#cloud/api';
 
 export interface IdentityCaller extends Caller {
   readonly token: string;

@@ -2,7 +2,7 @@
  * Who may do what: upstream's secure RBAC defaults (admin, manager, member, reader; system, domain and project scope),
  * with `admin` on a project being an administrator of the cloud, as upstream decided in its first phase.
  */
-import type { PolicyRules } from '../api/index.ts';
+import type { PolicyRules } from '#cloud/api';
 
 const admin = 'rule:admin_required';
 const systemReader = '(role:reader and system_scope:all)';

@@ -1,12 +1,13 @@
 /** Identity's HTTP API: every route, the policy, the dialect. */
-import { Failure } from '#common';
+
 import {
   apiService,
   type MountableService,
   Policy,
   type PolicyRules,
   type Route,
-} from '../api/index.ts';
+} from '#cloud/api';
+import { Failure } from '#common';
 import type { Authenticator } from './authenticate/authenticator.ts';
 import { callerFrom, type IdentityCaller } from './caller.ts';
 import type { Contexts } from './contexts.ts';

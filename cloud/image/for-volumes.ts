@@ -2,8 +2,9 @@
  * Images as the volume and compute services use them: the volume that holds an image's disk, and an image whose disk is a volume's
  * snapshot. Neither copies a byte: what is made is a clone of something sealed. Only an image in another format than raw is a file of its own.
  */
+
+import type { Policy } from '#cloud/api';
 import { Failure } from '#common';
-import type { Policy } from '../api/index.ts';
 import { openContent } from './content/contents.ts';
 import { type TakenContent, takeIn } from './content/intake.ts';
 import type { ImageVolumes } from './content/interfaces.ts';

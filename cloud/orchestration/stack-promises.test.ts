@@ -1,8 +1,8 @@
 /** What holds for every stack, whatever its template says: it ends, it keeps secrets, and it asks for its author. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ApiServer, startApiServer } from '#cloud/api';
 import type { State } from '#cloud/state';
 import { createMetrics, Failure, silentLogger, systemClock, systemRandom } from '#common';
-import { type ApiServer, startApiServer } from '../api/index.ts';
 import { callerAt } from '../api/testing/service-cloud.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import type { StackTables } from './tables.ts';

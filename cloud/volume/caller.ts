@@ -1,11 +1,20 @@
 /** The caller of the volume API, the versions it speaks, and routes that exist with and without a project in their path. */
 import type { Static, TSchema } from 'typebox';
-import { collectionsFor } from '#cloud/api';
-import type { ApiReply, ApiRequest, Caller, Method, PolicyTarget, Route } from '../api/index.ts';
-import { callerOf, readFlag, routesFor } from '../api/index.ts';
+import {
+  type ApiReply,
+  type ApiRequest,
+  type Caller,
+  callerOf,
+  collectionsFor,
+  type Method,
+  type PolicyTarget,
+  type Route,
+  readFlag,
+  routesFor,
+} from '#cloud/api';
 import { volumeFailure } from './failures.ts';
 
-export { callerOf, parameter, projectOf } from '../api/index.ts';
+export { callerOf, parameter, projectOf } from '#cloud/api';
 
 export interface VolumeCaller extends Caller {
   readonly token: string;

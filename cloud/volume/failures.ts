@@ -1,6 +1,7 @@
 /** Every failure the volume API can answer with, in Cinder's words and status codes. */
+
+import { type FailureTable, failing, faultDialect, stated, usualFailures } from '#cloud/api';
 import type { Facts, Failure } from '#common';
-import { type FailureTable, failing, faultDialect, stated, usualFailures } from '../api/index.ts';
 
 const reason = (facts: Facts) => String(facts.why ?? '');
 

@@ -1,6 +1,6 @@
 /** The fields that request bodies share, as schemas. Limits are Cinder's. */
 import Type from 'typebox';
-import { flag, nullable } from '../api/index.ts';
+import { flag, nullable } from '#cloud/api';
 import { volumeFailure } from './failures.ts';
 
 export {
@@ -12,7 +12,7 @@ export {
   stampOf as timeOf,
   uuid,
   uuidPattern,
-} from '../api/index.ts';
+} from '#cloud/api';
 
 export const text = Type.String({ maxLength: 255 });
 export const requiredName = Type.String({ minLength: 1, maxLength: 255, pattern: '\\S' });

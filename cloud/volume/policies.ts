@@ -1,5 +1,5 @@
 /** Who may do what: upstream's defaults (readers look, members change what is their project's, administrators everything). */
-import type { PolicyRules } from '../api/index.ts';
+import type { PolicyRules } from '#cloud/api';
 
 const reader = 'role:admin or (role:reader and project_id:%(project_id)s)';
 const member = 'role:admin or (role:member and project_id:%(project_id)s)';

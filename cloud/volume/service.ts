@@ -5,7 +5,7 @@ import {
   Policy,
   type RequestLine,
   type Route,
-} from '../api/index.ts';
+} from '#cloud/api';
 import type { VolumeCaller } from './caller.ts';
 import type { VolumeCore } from './core.ts';
 import { volumeDialect } from './failures.ts';

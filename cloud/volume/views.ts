@@ -1,5 +1,5 @@
 /** Rows as the API shows them: links and listings. */
-import { nextLinks } from '../api/index.ts';
+import { nextLinks } from '#cloud/api';
 import type { Request } from './caller.ts';
 import type { Page } from './listing.ts';
 

@@ -1,5 +1,5 @@
 /** The volume service as the rest of the program sees it. */
-import type { MountableService } from '../api/index.ts';
+import type { MountableService } from '#cloud/api';
 import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { type VolumesForServers, volumesForServers } from './for-servers.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';

@@ -10,7 +10,7 @@ import {
   type ListingRules,
   type PolicyTarget,
   type Route,
-} from '../../api/index.ts';
+} from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../caller.ts';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';

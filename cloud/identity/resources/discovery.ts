@@ -1,5 +1,5 @@
 /** Version discovery. */
-import type { Route } from '../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, type Request, route } from '../caller.ts';
 
 // The version whose reference this API follows.

@@ -1,5 +1,5 @@
 /** Operations of upstream's that are not here, answered so instead of as if their URLs did not exist. */
-import type { Method, Route } from '../../api/index.ts';
+import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, route } from '../caller.ts';
 import { identityFailure } from '../failures.ts';
 

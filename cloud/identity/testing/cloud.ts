@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type ApiServer, startApiServer } from '#cloud/api';
 import { openState, type State, type StateSettings, stateSettings } from '#cloud/state';
 import {
   type Clock,
@@ -13,7 +14,6 @@ import {
   systemDisk,
   systemRandom,
 } from '#common';
-import { type ApiServer, startApiServer } from '../../api/index.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { type AdminCredentials, ensureAdminCredentials } from '../bootstrap.ts';
 import type { CoreOptions } from '../core.ts';

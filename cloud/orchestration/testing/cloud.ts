@@ -1,4 +1,6 @@
 /** The orchestration service on a scratch state, beside services in memory. */
+
+import { startApiServer } from '#cloud/api';
 import {
   createOperations,
   type Operations,
@@ -14,7 +16,6 @@ import {
   systemClock,
   systemRandom,
 } from '#common';
-import { startApiServer } from '../../api/index.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';

@@ -1,6 +1,6 @@
 /** What the reference has and this service has not: answered as such, never as a 404 that could mean anything. */
 import Type from 'typebox';
-import type { Method, Route } from '../../api/index.ts';
+import type { Method, Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** The attachments API, as compute services use it since 3.27. */
 import Type from 'typebox';
-import type { Route } from '../../api/index.ts';
+import type { Route } from '#cloud/api';
 import {
   type ConnectionInfo,
   connect,

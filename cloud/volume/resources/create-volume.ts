@@ -1,7 +1,7 @@
 /** Making a volume: empty, or out of a volume, a snapshot, an image or a backup. */
 import Type, { type Static } from 'typebox';
+import type { Route } from '#cloud/api';
 import { isFailure } from '#common';
-import type { Route } from '../../api/index.ts';
 import { restoredColumns } from '../backed-up-volume.ts';
 import { callerOf, flagOf, projectOf, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';

@@ -1,5 +1,5 @@
 /** Which versions there are, and what else a client may ask before it begins. */
-import type { ApiReply, ApiRequest, Route } from '../../api/index.ts';
+import type { ApiReply, ApiRequest, Route } from '#cloud/api';
 import { scoped, unscoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { versionMax, versionMin } from '../versions.ts';

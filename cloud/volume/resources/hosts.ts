@@ -1,6 +1,6 @@
 /** Hosts of volume services, and what each has; deprecated upstream, still asked for. */
 import { sql } from 'kysely';
-import type { Route } from '../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { notFound } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Metadata of volumes and snapshots: the whole, or key by key. */
 import { createHash } from 'node:crypto';
-import { type Pairs, type Properties, propertyRoutes, type Route } from '../../api/index.ts';
+import { type Pairs, type Properties, propertyRoutes, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

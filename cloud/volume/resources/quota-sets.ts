@@ -1,7 +1,7 @@
 /** Quota sets of projects, the defaults, and limits as a user sees them. */
 import Type from 'typebox';
+import type { Route } from '#cloud/api';
 import type { QuotaUsage } from '#cloud/quotas';
-import type { Route } from '../../api/index.ts';
 import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** What administrators see of the service itself: processes, pools, hosts, messages to users. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { isVisible, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** `POST /snapshots/{id}/action`: what administrators, and hypervisors that snapshot by themselves, do to a snapshot. */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
-import type { Route } from '../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

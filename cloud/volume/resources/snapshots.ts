@@ -1,7 +1,7 @@
 /** Snapshots of volumes. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -3,8 +3,8 @@
 import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
+import type { Route } from '#cloud/api';
 import { randomHex } from '#common';
-import type { Route } from '../../api/index.ts';
 import {
   callerOf,
   flagOf,

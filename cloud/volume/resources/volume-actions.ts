@@ -1,6 +1,6 @@
 /** `POST /volumes/{id}/action`: one route, one action in its body; each names its own rule. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -1,6 +1,6 @@
 /** Volumes: list, show, change, delete. Making one is `create-volume.ts`, its actions are `volume-actions.ts`. */
 import Type from 'typebox';
-import { type ApiReply, type Route, retirementMs } from '../../api/index.ts';
+import { type ApiReply, type Route, retirementMs } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';

@@ -1,7 +1,7 @@
 /** Users, their passwords, and what they may reach. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
 import {
   callerOf,

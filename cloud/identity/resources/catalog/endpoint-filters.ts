@@ -1,7 +1,7 @@
 /** Endpoints chosen for projects (OS-EP-FILTER): one by one, or by groups that filter them. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Endpoints: where a service is reached, in a region, for the public or inside. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import type { IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

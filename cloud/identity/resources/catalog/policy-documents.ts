@@ -1,7 +1,7 @@
 /** Policies as documents that services may fetch, and which endpoint, service or region each is for (OS-ENDPOINT-POLICY). */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Method, Route } from '../../../api/index.ts';
+import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { notFound } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Services: what the cloud offers, each with its endpoints. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import type { ServiceRow } from '../../tables.ts';

@@ -1,6 +1,6 @@
 /** Access rules: which requests, to which service, an application credential is good for. */
 
-import type { ApiRequest, Caller, Route } from '../../../api/index.ts';
+import type { ApiRequest, Caller, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';

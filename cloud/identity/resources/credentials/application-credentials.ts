@@ -1,7 +1,7 @@
 /** Application credentials: a secret that stands for a user in one project, with some of the user's roles there. */
 
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';

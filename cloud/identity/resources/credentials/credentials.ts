@@ -2,8 +2,8 @@
 
 import { sql } from 'kysely';
 import Type from 'typebox';
+import type { Route } from '#cloud/api';
 import type { Random } from '#common';
-import type { Route } from '../../../api/index.ts';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -1,7 +1,7 @@
 /** EC2 key pairs of users (OS-EC2), which are the S3 keys. */
 
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { keyPairOf } from '../../rules/s3-keys.ts';

@@ -1,6 +1,6 @@
 /** OAuth 1 consumers: programs that may ask users to delegate to them. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import { route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';

@@ -4,7 +4,7 @@
  */
 import { createHash, createHmac } from 'node:crypto';
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { sameSecret } from '../../authenticate/authenticator.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
 import type { Contexts } from '../../contexts.ts';

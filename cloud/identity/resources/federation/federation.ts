@@ -1,6 +1,6 @@
 /** Protocols of identity providers (OS-FEDERATION), and the log-in by one. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';

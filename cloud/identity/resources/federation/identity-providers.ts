@@ -1,7 +1,7 @@
 /** Identity providers (OS-FEDERATION): who may vouch for users, by which issuers, in which domain. */
 import { sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Mappings (OS-FEDERATION): how a provider's claims are read. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

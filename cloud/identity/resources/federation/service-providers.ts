@@ -1,6 +1,6 @@
 /** Service providers (OS-FEDERATION): other clouds that take this one's users. Listed in tokens, for clients to find. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import type { ServiceProviderRow } from '../../tables.ts';

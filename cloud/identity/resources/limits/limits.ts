@@ -1,6 +1,6 @@
 /** Limits: how much of a service's resource a project or domain may have, of which `registered_limits` are the defaults. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Registered limits: what everybody may have of a resource, unless a limit says otherwise. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Configuration of a domain over the API: which directory its users are in, and how to read it. */
 import Type from 'typebox';
-import type { Method, Route } from '../../../api/index.ts';
+import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

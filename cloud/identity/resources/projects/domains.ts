@@ -1,7 +1,7 @@
 /** Domains: the owners of projects, users and groups. Kept as projects that are their own root. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { domainOf, type IdentityCaller } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

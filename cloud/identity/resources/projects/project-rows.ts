@@ -1,5 +1,5 @@
 /** Rows of projects, and how they are shown. */
-import type { PolicyTarget } from '../../../api/index.ts';
+import type { PolicyTarget } from '#cloud/api';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import { lineageOf } from '../../project-tree.ts';

@@ -1,6 +1,6 @@
 /** Tags of projects. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -2,7 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import Value from 'typebox/value';
-import type { PolicyTarget, Route } from '../../../api/index.ts';
+import type { PolicyTarget, Route } from '#cloud/api';
 import { callerOf, domainOf, type IdentityCaller, type Request } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -3,7 +3,7 @@
  * or the members of a group, has their roles too. So what holds more is the administrators' matter, wherever it lives.
  */
 
-import type { PolicyTarget } from '../../../api/index.ts';
+import type { PolicyTarget } from '#cloud/api';
 import type { Db } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { assignmentsOfUser, expandImplied } from '../../rules/roles.ts';

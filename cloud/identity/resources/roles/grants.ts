@@ -1,5 +1,5 @@
 /** Role assignments one by one: a user or group, on a project, a domain or the system, inherited or not. */
-import type { Method, Route } from '../../../api/index.ts';
+import type { Method, Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';

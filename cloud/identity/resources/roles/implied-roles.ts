@@ -1,5 +1,5 @@
 /** Which roles imply which others. */
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Listing role assignments, as they were made or as they take effect. */
 
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { domainOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';

@@ -1,7 +1,7 @@
 /** Roles. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';

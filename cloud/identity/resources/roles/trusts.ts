@@ -1,7 +1,7 @@
 /** Trusts (OS-TRUST): a user lets another act in a project, with some roles, as oneself or not, for a while, so often. */
 
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';

@@ -1,7 +1,7 @@
 /** OAuth 2.0 client credentials (OS-OAUTH2, RFC 6749 §4.4): an application credential as client id and secret. */
 
+import type { ApiReply, Route } from '#cloud/api';
 import { isFailure } from '#common';
-import type { ApiReply, Route } from '../../../api/index.ts';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';

@@ -1,6 +1,6 @@
 /** Tokens over HTTP: issue, validate, revoke; and what a token gives access to. */
 
-import type { ApiReply, Route } from '../../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import type { Authenticator, Receipted } from '../../authenticate/authenticator.ts';
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';

@@ -1,6 +1,6 @@
 /** Actions as declarations: name, rule, schema, what to do. */
 import type { Static, TSchema } from 'typebox';
-import { type ApiReply, compileSchema } from '../../../api/index.ts';
+import { type ApiReply, compileSchema } from '#cloud/api';
 import type { Request } from '../../caller.ts';
 import type { VolumeRow } from '../../tables.ts';
 

@@ -2,8 +2,8 @@
 import { Buffer } from 'node:buffer';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
+import type { ApiReply, Route } from '#cloud/api';
 import { isFailure } from '#common';
-import type { ApiReply, Route } from '../../../api/index.ts';
 import { backedUpVolume } from '../../backed-up-volume.ts';
 import {
   callerOf,

@@ -4,7 +4,7 @@
  */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';

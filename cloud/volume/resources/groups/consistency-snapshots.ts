@@ -1,7 +1,7 @@
 /** Snapshots of consistency groups: group snapshots, as the API from before them shows them. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { notFound } from '../../failures.ts';

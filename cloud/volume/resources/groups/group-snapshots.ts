@@ -1,6 +1,6 @@
 /** Snapshots of all volumes of a group. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';

@@ -1,6 +1,6 @@
 /** Group types and their specs. */
 import Type from 'typebox';
-import { propertyRoutes, type Route } from '../../../api/index.ts';
+import { propertyRoutes, type Route } from '#cloud/api';
 import {
   callerOf,
   collection,

@@ -1,6 +1,6 @@
 /** Generic volume groups. */
 import Type, { type Static } from 'typebox';
-import type { ApiReply, Route } from '../../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';

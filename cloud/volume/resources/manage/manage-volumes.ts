@@ -1,6 +1,6 @@
 /** Volumes of the engine taken over by the service, and given up by it: no byte moves. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** What volumes and snapshots that are taken over have in common: the paths, and what is known of a thing that was made by others. */
 import type { TSchema } from 'typebox';
-import type { ApiReply, Route } from '../../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { type BodyOf, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { type Manageable, manageableView } from './manageable.ts';

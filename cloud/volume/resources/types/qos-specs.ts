@@ -1,6 +1,6 @@
 /** QoS specs: limits that volume types give their volumes. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '../../../api/index.ts';
+import type { ApiReply, Route } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Which projects may use a private volume type, and which type a project's volumes get when none is asked for. */
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';

@@ -1,6 +1,6 @@
 /** Encryption of the volumes of a type. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';

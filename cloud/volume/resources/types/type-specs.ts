@@ -1,5 +1,5 @@
 /** Extra specs of volume types. */
-import { propertyRoutes, type Route } from '../../../api/index.ts';
+import { propertyRoutes, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';

@@ -1,7 +1,7 @@
 /** Volume types: what kinds of volume there are, and who may use them. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '../../../api/index.ts';
+import type { Route } from '#cloud/api';
 import {
   callerOf,
   collection,
