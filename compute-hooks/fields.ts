@@ -1,6 +1,7 @@
 /** The fields that request bodies share, as schemas, and stored JSON read back. Limits are Nova's. */
 import { isIP } from 'node:net';
 import Type from 'typebox';
+import { isoSeconds } from '#common';
 import { refused } from './failures.ts';
 
 export {
@@ -40,6 +41,5 @@ export function address(text: string, version: 4 | 6): string {
 export function timeOf(us: number): string;
 export function timeOf(us: number | null): string | null;
 export function timeOf(us: number | null): string | null {
-  if (us === null) return null;
-  return new Date(Math.floor(us / 1000)).toISOString().replace(/\.\d+Z$/, 'Z');
+  return us === null ? null : isoSeconds(us);
 }

@@ -1,5 +1,5 @@
 /** Budgets: what a project means to spend in a month, and events that warn before it is spent. Amounts are without taxes, as in reports. */
-import type { BackgroundWork } from '#common';
+import { type BackgroundWork, isoDate } from '#common';
 import type { BillingCore } from './core.ts';
 import { type Charge, monthStartUs } from './money/charge.ts';
 import { type Decimal, decimalOf, decimalText, Sum } from './money/exact.ts';
@@ -68,7 +68,7 @@ export function budgetWatch(core: BillingCore): BackgroundWork {
 async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): Promise<void> {
   const amount = decimalOf(budget.amount);
   if (amount === undefined) return;
-  const month = new Date(core.nowUs() / 1_000).toISOString().slice(0, 7);
+  const month = isoDate(core.nowUs()).slice(0, 7);
   const last = JSON.parse(budget.told) as Told;
   const before = last.month === month ? last : { month, percent: 0, foreseen: false };
   const reached = (JSON.parse(budget.warn_at) as readonly number[]).findLast((percent) =>

@@ -1,7 +1,7 @@
 /** Who had what, from when to when. */
 import { type Caller, invalidPage, type Route, routesFor } from '#cloud/api';
 import type { Labelled, UsageQuery, UsageSpan } from '#cloud/usage';
-import { Failure } from '#common';
+import { Failure, isoMicros } from '#common';
 import { limitIn, scopeOf, timeIn } from './views.ts';
 
 const route = routesFor<Caller>();
@@ -86,10 +86,7 @@ function viewOf({ kind, resourceId, projectId, facts, labels, fromUs, toUs }: La
     project_id: projectId,
     facts,
     labels,
-    from: microTime(fromUs),
-    to: toUs === undefined ? null : microTime(toUs),
+    from: isoMicros(fromUs),
+    to: toUs === undefined ? null : isoMicros(toUs),
   };
 }
-
-const microTime = (us: number): string =>
-  `${new Date(Math.floor(us / 1e6) * 1000).toISOString().slice(0, 19)}.${String(us % 1e6).padStart(6, '0')}Z`;

@@ -1,6 +1,6 @@
 /** What the control service's resources share. */
 import { type ApiRequest, type Caller, invalidPage } from '#cloud/api';
-import { Failure } from '#common';
+import { Failure, parseIsoTime } from '#common';
 
 export function timeOf(us: number | undefined): string | null {
   return us === undefined ? null : new Date(us / 1000).toISOString();
@@ -10,8 +10,8 @@ export function timeOf(us: number | undefined): string | null {
 export function timeIn(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
-  const ms = Date.parse(text);
-  if (Number.isFinite(ms)) return ms * 1000;
+  const us = parseIsoTime(text) ?? Date.parse(text) * 1000;
+  if (Number.isFinite(us)) return us;
   throw invalidPage(`${name} must be a time such as 2026-01-31T12:00:00Z.`);
 }
 

@@ -1,6 +1,6 @@
 /** Stacks, resources and events as clients read them. */
 
-import { messageOf } from '#common';
+import { isoSeconds, messageOf } from '#common';
 import type { Request } from './caller.ts';
 import { reasonOf, statusOf } from './stacks/status.ts';
 import type { StackView } from './stacks/view.ts';
@@ -16,8 +16,7 @@ import { shownOf } from './workflows/hooks.ts';
 
 type Base = Pick<Request, 'baseUrl'>;
 
-export const timeOf = (us: number | string): string =>
-  new Date(Number(us) / 1000).toISOString().replace(/\.\d+Z$/, 'Z');
+export const timeOf = (us: number | string): string => isoSeconds(Number(us));
 
 const timeOrNull = (us: number | null) => (us === null ? null : timeOf(us));
 

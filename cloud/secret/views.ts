@@ -1,4 +1,6 @@
 /** What clients see: references are addresses, times are ISO without a zone, as upstream writes them. */
+
+import { isoMicros } from '#common';
 import type { ConsumerRow, ContainerRow, MemberRow, OrderRow, SecretRow } from './tables.ts';
 
 interface At {
@@ -8,10 +10,7 @@ interface At {
 export const refOf = (at: At, collection: string, id: string): string =>
   `${at.baseUrl}/v1/${collection}/${id}`;
 
-export function timeOf(us: number): string {
-  const micros = String(us % 1_000_000).padStart(6, '0');
-  return `${new Date(Math.floor(us / 1000)).toISOString().slice(0, 19)}.${micros}`;
-}
+export const timeOf = (us: number): string => isoMicros(us, '');
 
 const timesOf = (row: { readonly created_at_us: number; readonly updated_at_us: number }) => ({
   created: timeOf(row.created_at_us),

@@ -1,4 +1,6 @@
 /** Instants that a request names: of a volume whose type keeps its past (`pileus:retention`). */
+
+import { parseIsoTime } from '#common';
 import type { VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import { timeOf } from './fields.ts';
@@ -6,15 +8,9 @@ import { timeOf } from './fields.ts';
 /** In scheduler hints when a volume is made of a volume, and in metadata when a snapshot is taken. */
 export const asOfName = 'pileus:as-of';
 
-/** ISO 8601 as clients write it; without a zone it is UTC, as everywhere in this API. */
-const instant = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:?\d\d)?$/;
-
 export function parseInstant(text: string): number {
-  const [, , , zone] = instant.exec(text.trim()) ?? [];
-  const atMs = Date.parse(
-    zone === undefined ? `${text.trim().replace(' ', 'T')}Z` : text.trim().replace(' ', 'T'),
-  );
-  if (instant.test(text.trim()) && Number.isFinite(atMs)) return atMs;
+  const us = text.includes(':') ? parseIsoTime(text) : undefined;
+  if (us !== undefined) return Math.floor(us / 1000);
   throw volumeFailure('invalid-input', {
     why: `${asOfName} must be a time such as 2026-11-28T08:00:00Z, not '${text.slice(0, 64)}'.`,
   });

@@ -1,4 +1,6 @@
 /** `changes-since` and its like in a query. */
+
+import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 
@@ -6,13 +8,9 @@ import { refused } from '../failures.ts';
 export function timeFilter(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
-  const isTime = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?)?([Zz]|[+-]\d\d:?\d\d)?$/.test(
-    text,
-  );
-  if (!isTime) throw refused(`Invalid ${name} value`);
-  const ms = Date.parse(/[Zz]|[+-]\d\d:?\d\d$/.test(text) ? text : `${text}Z`);
-  if (Number.isNaN(ms)) throw refused(`Invalid ${name} value`);
-  return ms * 1000;
+  const us = parseIsoTime(text);
+  if (us === undefined) throw refused(`Invalid ${name} value`);
+  return us;
 }
 
 /** From when to when something was changed, in the versions that let ask for the end. */

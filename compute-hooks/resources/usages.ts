@@ -1,6 +1,7 @@
 /** How much was used how long. */
 import { type Route, wholeNumber } from '#cloud/api';
 import type { UsageSpan } from '#cloud/usage';
+import { parseIsoTime } from '#common';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
@@ -60,9 +61,9 @@ function periodIn(core: ComputeCore, request: Request): Period {
   const at = (name: string) => {
     const text = request.query.get(name);
     if (text === null) return now;
-    const ms = Date.parse(/[Zz]$/.test(text) ? text : `${text}Z`);
-    if (Number.isNaN(ms)) throw refused(`Datetime is in invalid format: ${text.slice(0, 64)}`);
-    return ms * 1000;
+    const us = parseIsoTime(text);
+    if (us === undefined) throw refused(`Datetime is in invalid format: ${text.slice(0, 64)}`);
+    return us;
   };
   const [from, to] = [at('start'), at('end')];
   if (from > to)

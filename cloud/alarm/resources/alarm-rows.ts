@@ -1,5 +1,6 @@
 /** Alarms as clients send and see them. */
 import Type, { type Static } from 'typebox';
+import { isoMicros } from '#common';
 import type { AlarmCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { checked, checkType, ruleOf } from '../rules/rule.ts';
@@ -109,10 +110,7 @@ function checkedAction(action: string, mayLog: boolean): string {
   return action;
 }
 
-const timeOf = (us: number): string => {
-  const seconds = new Date(Math.floor(us / 1_000)).toISOString().slice(0, 19);
-  return `${seconds}.${String(us % 1_000_000).padStart(6, '0')}`;
-};
+const timeOf = (us: number): string => isoMicros(us, '');
 
 export function alarmView(row: AlarmRow) {
   return {

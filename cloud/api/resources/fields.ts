@@ -1,5 +1,6 @@
 /** Schemas that request bodies of several services share, and JSON columns read back. */
 import Type from 'typebox';
+import { isoMicros } from '#common';
 
 export const nullable = <T extends Type.TSchema>(schema: T) => Type.Union([schema, Type.Null()]);
 export const optional = <T extends Type.TSchema>(schema: T) => Type.Optional(nullable(schema));
@@ -23,9 +24,4 @@ export function parseList(stored: string): string[] {
 }
 
 /** `2026-11-27T21:00:00.000000`: a time in UTC to the microsecond, without a zone. */
-export function stampOf(us: number | null): string | null {
-  if (us === null) return null;
-  return new Date(Math.floor(us / 1000))
-    .toISOString()
-    .replace('Z', String(us % 1000).padStart(3, '0'));
-}
+export const stampOf = (us: number | null) => (us === null ? null : isoMicros(us, ''));

@@ -1,4 +1,6 @@
 /** What people read of an invoice, before it is a page or a PDF. */
+
+import { isoDate } from '#common';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
 import { type Content, settled, type Terms } from './content.ts';
@@ -27,7 +29,7 @@ export function sheetOf(
   const money = (amount: bigint) => `${decimalText(amount, digits)} ${currency}`;
   const { customer } = terms;
   const net = lines.reduce((sum, { amount }) => sum + amount, 0n);
-  const day = issued && new Date(issued.issued_at_us / 1_000).toISOString().slice(0, 10);
+  const day = issued && isoDate(issued.issued_at_us);
   return {
     title: titleOf(head.corrects, issued?.number),
     issuer,

@@ -4,7 +4,7 @@
  * Each moment is charged by the price book that was in force then. A month is as long as it is, in UTC.
  */
 import type { UsageSpan } from '#cloud/usage';
-import type { Budget } from '#common';
+import { type Budget, isoDate } from '#common';
 import { Sum } from './exact.ts';
 import type { PriceBook, PriceLine, Tier } from './price-book.ts';
 
@@ -107,7 +107,7 @@ export class Bill {
     const held = (key: string): Sum => {
       const sums = this.held.get(line) ?? new Map<string, Map<Charge, Sum>>();
       this.held.set(line, sums);
-      const month = new Date(fromUs / 1_000).toISOString().slice(0, 7);
+      const month = isoDate(fromUs).slice(0, 7);
       const parts = sums.get(`${projectId} ${month} ${key}`) ?? new Map<Charge, Sum>();
       sums.set(`${projectId} ${month} ${key}`, parts);
       this.budget?.charge(chargeCost, parts.has(charge) ? 0 : sumBytes);

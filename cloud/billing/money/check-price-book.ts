@@ -2,7 +2,7 @@
  * What a new price book must satisfy beyond being readable. Stored price books are read without these checks: their invoices must stay the same.
  */
 import { isScalar, parseDocument, visit } from 'yaml';
-import { withLineFeeds } from '#common';
+import { isoDate, withLineFeeds } from '#common';
 import { invalid } from '../failures.ts';
 import { factProblem, quantityProblem } from './facts.ts';
 import { type PriceBook, type PriceLine, parsePriceBook } from './price-book.ts';
@@ -34,7 +34,7 @@ function textProblems(text: string, book: PriceBook): string[] {
   if (bareReturn.test(text))
     problems.push('it has carriage returns as line ends, so a comment hides the lines after it');
   const day = document.get('valid_from');
-  if (new Date(book.validFromUs / 1_000).toISOString().slice(0, 10) !== day)
+  if (isoDate(book.validFromUs) !== day)
     problems.push(`valid_from ${day} is not a day of the calendar`);
   visit(document, (_, node) => {
     if (!isScalar(node)) return;

@@ -1,5 +1,6 @@
 /** What the service says about itself, in CloudKitty's words, and what of CloudKitty it does not do. */
 import { type Route, refuseUnknownArguments } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, missing } from '../failures.ts';
@@ -101,7 +102,7 @@ const scopeFilters = ['scope_id', 'scope_key', 'fetcher', 'collector'] as const;
 
 async function scopes(core: BillingCore, request: Request) {
   refuseUnknownArguments(request.query, [...scopeFilters, 'offset', 'limit']);
-  const until = new Date(core.nowUs() / 1_000).toISOString().slice(0, 19);
+  const until = isoSeconds(core.nowUs(), '');
   let found = (await core.projects()).map((scope_id) => ({
     scope_id,
     scope_key: 'project_id',

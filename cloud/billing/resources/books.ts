@@ -1,6 +1,7 @@
 /** Price books: for all to see, set by operators. One that is in force never changes. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoDate } from '#common';
 import { type BillingCaller, parameter, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
@@ -15,7 +16,7 @@ const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
   version,
   text,
   currency: parsePriceBook(text).currency,
-  valid_from: new Date(valid_from_us / 1_000).toISOString().slice(0, 10),
+  valid_from: isoDate(valid_from_us),
 });
 
 export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {

@@ -1,7 +1,7 @@
 /** Whom invoices are for, and credits that pay for them: set by operators, seen by the project. */
 import Type from 'typebox';
 import { type Route, refuseUnknownArguments } from '#cloud/api';
-import { parseIsoTime } from '#common';
+import { isoDate, parseIsoTime } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -40,12 +40,10 @@ const customerView = ({ tax_free, ...rest }: CustomerRow) => ({
   tax_free: tax_free === 1,
 });
 
-const dayOf = (us: number) => new Date(us / 1_000).toISOString().slice(0, 10);
-
 const creditView = ({ valid_until_us: until, created_at_us: at, ...rest }: CreditRow) => ({
   ...rest,
-  valid_until: until === null ? null : dayOf(until),
-  created_at: dayOf(at),
+  valid_until: until === null ? null : isoDate(until),
+  created_at: isoDate(at),
   remaining: shortened(rest.remaining),
 });
 

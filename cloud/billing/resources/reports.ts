@@ -1,5 +1,6 @@
 /** CloudKitty's reports, versions 1 and 2: what usage cost, by project and kind. */
 import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';
@@ -100,7 +101,7 @@ function totalOf(charges: readonly Charge[]): Sum {
   return total;
 }
 
-const timeText = (us: number) => new Date(us / 1_000).toISOString().slice(0, 19);
+const timeText = (us: number) => isoSeconds(us, '');
 
 async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
   const period = periodOf(core, request);

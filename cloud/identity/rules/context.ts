@@ -1,6 +1,7 @@
 /** A user in a scope, as it stands now: names, whether all of it is enabled, and the roles. */
+
+import { isoMicros } from '#common';
 import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
-import { isoTime } from '../times.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
 import { rulesOf } from './access-rules.ts';
 import { effectiveRoles, lineageIn, type RoleRef } from './roles.ts';
@@ -190,7 +191,7 @@ async function findUser(facts: Facts, userId: string): Promise<UserRef | undefin
     id: user.id,
     name: user.name,
     domain: { id: domain.id, name: domain.name },
-    passwordExpiresAt: expiresUs === undefined ? null : isoTime(expiresUs),
+    passwordExpiresAt: expiresUs === undefined ? null : isoMicros(expiresUs),
   };
 }
 

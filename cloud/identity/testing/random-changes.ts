@@ -1,9 +1,8 @@
 /** Random changes of identity through its API, and the tokens and keys that come of them. */
-import { type Clock, type Random, systemRandom } from '#common';
+import { type Clock, isoMicros, type Random, systemRandom } from '#common';
 import { credentialIdOf } from '../rules/s3-keys.ts';
 import { Sealer } from '../sealing.ts';
 import type { IdentityTables } from '../tables.ts';
-import { isoTime } from '../times.ts';
 import { Keyring } from '../tokens/keyring.ts';
 import { type Answer, adminToken, call, textAt } from './client.ts';
 import type { Planes } from './planes.ts';
@@ -205,7 +204,7 @@ export class RandomChanges {
       secret: password,
       unrestricted: true,
       ...(this.credentials++ % 2 === 0 ? { access_rules: [rule] } : {}),
-      ...this.maybe(2, { expires_at: isoTime(this.soon()) }),
+      ...this.maybe(2, { expires_at: isoMicros(this.soon()) }),
     };
     const made = await this.ask('POST', path, { application_credential }, member.token);
     if (made.status !== 201) return;
@@ -224,7 +223,7 @@ export class RandomChanges {
       project_id: projectId,
       roles: [{ name: 'member' }],
       impersonation: this.random.below(2) === 0,
-      ...this.maybe(2, { expires_at: isoTime(this.soon()) }),
+      ...this.maybe(2, { expires_at: isoMicros(this.soon()) }),
     };
     const made = await this.ask('POST', '/OS-TRUST/trusts', { trust }, token);
     if (made.status !== 201) return;

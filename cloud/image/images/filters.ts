@@ -1,7 +1,7 @@
 /** The filters of an image listing, as SQL conditions. */
 import { type RawBuilder, sql } from 'kysely';
+import { parseIsoTime } from '#common';
 import { invalid } from '../failures.ts';
-import { parseIsoTime } from '../times.ts';
 import { statusOf } from './records.ts';
 import { visibilities } from './schema.ts';
 

@@ -1,5 +1,6 @@
 /** An image as clients see it. */
-import { isoTime } from '../times.ts';
+
+import { isoSeconds } from '#common';
 import type { ImageRecord } from './records.ts';
 
 /** The one store there is: the cloud's own object storage. */
@@ -38,8 +39,8 @@ export function imageView(image: ImageRecord): View {
     os_hash_algo: image.os_hash_value === null ? null : hashAlgorithm,
     os_hash_value: image.os_hash_value,
     id: image.id,
-    created_at: isoTime(image.created_at_us),
-    updated_at: isoTime(image.updated_at_us),
+    created_at: isoSeconds(image.created_at_us),
+    updated_at: isoSeconds(image.updated_at_us),
     tags: image.tags,
     self,
     file: `${self}/file`,

@@ -1,12 +1,12 @@
 /** Namespaces of metadata definitions: found for a caller, shown, made, changed. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { callerOf, isAdmin, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';
 import { directionOf, limitOf } from '../paging.ts';
 import type { MetadefKind, MetadefRow, NamespaceRow } from '../tables.ts';
-import { isoTime } from '../times.ts';
 
 export type Body = Readonly<Record<string, unknown>>;
 
@@ -53,7 +53,10 @@ export const documentOf = (row: MetadefRow): Body => ({
 
 export function itemView(row: MetadefRow, namespace: string): Body {
   const document = documentOf(row);
-  const at = { created_at: isoTime(row.created_at_us), updated_at: isoTime(row.updated_at_us) };
+  const at = {
+    created_at: isoSeconds(row.created_at_us),
+    updated_at: isoSeconds(row.updated_at_us),
+  };
   if (row.kind === 'property') return document;
   if (row.kind === 'tag' || row.kind === 'resource_type') return { ...document, ...at };
   const self = `/v2/metadefs/namespaces/${encodeURIComponent(namespace)}/objects/${encodeURIComponent(row.name)}`;
@@ -91,8 +94,8 @@ export function namespaceView(
     visibility: row.visibility,
     protected: row.protected === 1,
     owner: row.owner,
-    created_at: isoTime(row.created_at_us),
-    updated_at: isoTime(row.updated_at_us),
+    created_at: isoSeconds(row.created_at_us),
+    updated_at: isoSeconds(row.updated_at_us),
     self: `/v2/metadefs/namespaces/${encodeURIComponent(row.namespace)}`,
     schema: '/v2/schemas/metadefs/namespace',
     ...(of('resource_type').length === 0

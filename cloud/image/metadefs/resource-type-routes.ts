@@ -1,9 +1,9 @@
 /** Resource types: what kinds of things the definitions of a namespace are about. */
 import type { Route } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { missing } from '../failures.ts';
-import { isoTime } from '../times.ts';
 import { getNamespace, insertItem, itemsOf, itemView, refuseReadOnly } from './namespaces.ts';
 import { bodies } from './schemas.ts';
 
@@ -33,7 +33,7 @@ export function resourceTypeRoutes(core: ImageCore): Route<ImageCaller>[] {
         const times = new Map(used.map((row) => [row.name, Number(row.created_at_us)]));
         const names = [...new Set([...known, ...times.keys()])].sort();
         const types = names.map((name) => {
-          const at = isoTime(times.get(name) ?? 0);
+          const at = isoSeconds(times.get(name) ?? 0);
           return { name, created_at: at, updated_at: at };
         });
         return { body: { resource_types: types } };

@@ -1,13 +1,13 @@
 /** Members: the projects that a shared image is shared with, and whether they want it. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, isAdmin, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';
 import { enforce, getImage, targetOf } from '../images/access.ts';
 import type { ImageRecord } from '../images/records.ts';
 import type { MemberRow } from '../tables.ts';
-import { isoTime } from '../times.ts';
 
 const memberStatuses = ['pending', 'accepted', 'rejected'];
 
@@ -15,8 +15,8 @@ const memberView = (row: MemberRow) => ({
   member_id: row.member_id,
   image_id: row.image_id,
   status: row.status,
-  created_at: isoTime(row.created_at_us),
-  updated_at: isoTime(row.updated_at_us),
+  created_at: isoSeconds(row.created_at_us),
+  updated_at: isoSeconds(row.updated_at_us),
   schema: '/v2/schemas/member',
 });
 

@@ -1,6 +1,7 @@
 /** The tasks API, for administrators: what imports ran, and imports by task as older clients make them. */
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
+import { isoSeconds } from '#common';
 import {
   callerOf,
   type ImageCaller,
@@ -19,7 +20,6 @@ import { baseNames, checkImage, readOnlyNames, reserved } from '../images/schema
 import { limitOf, pageLinks, unknownMarker } from '../paging.ts';
 import type { TaskRow } from '../tables.ts';
 import { startTask } from '../tasks/task-rows.ts';
-import { isoTime } from '../times.ts';
 
 export function taskView(row: TaskRow) {
   return {
@@ -33,9 +33,9 @@ export function taskView(row: TaskRow) {
     image_id: row.image_id,
     user_id: row.user_id,
     request_id: row.request_id,
-    created_at: isoTime(row.created_at_us),
-    updated_at: isoTime(row.updated_at_us),
-    ...(row.expires_at_us === null ? {} : { expires_at: isoTime(row.expires_at_us) }),
+    created_at: isoSeconds(row.created_at_us),
+    updated_at: isoSeconds(row.updated_at_us),
+    ...(row.expires_at_us === null ? {} : { expires_at: isoSeconds(row.expires_at_us) }),
     self: `/v2/tasks/${row.id}`,
     schema: '/v2/schemas/task',
   };

@@ -1,5 +1,5 @@
 /** Times and spans as Gnocchi's clients write and read them. Everything inside is microseconds. */
-import { parseIsoTime } from '#common';
+import { isoMicros, isoSeconds, parseIsoTime } from '#common';
 
 const secondUs = 1_000_000;
 const minuteUs = 60 * secondUs;
@@ -76,12 +76,8 @@ export function timeOf(value: unknown, nowUs: number): number | undefined {
 }
 
 /** Of a measure: whole seconds. */
-export const measureTime = (us: number): string =>
-  `${new Date(Math.floor(us / 1_000)).toISOString().slice(0, 19)}+00:00`;
+export const measureTime = (us: number): string => isoSeconds(us, '+00:00');
 
 /** Of a resource: with microseconds where there are any. */
-export function resourceTime(us: number): string {
-  const fraction = us % secondUs;
-  const seconds = measureTime(us).slice(0, 19);
-  return `${seconds}${fraction === 0 ? '' : `.${String(fraction).padStart(6, '0')}`}+00:00`;
-}
+export const resourceTime = (us: number): string =>
+  us % secondUs === 0 ? measureTime(us) : isoMicros(us, '+00:00');

@@ -1,9 +1,9 @@
 /** What is answered of any document. */
 
+import { isoSeconds } from '#common';
 import type { Attributes } from './attributes.ts';
 import type { Document } from './documents.ts';
 import type { View } from './resource.ts';
-import { fromMicroseconds } from './times.ts';
 
 /** The attributes that the document holds, and what every resource has. */
 export function plainView(attributes: Attributes, document: Document): Record<string, unknown> {
@@ -23,8 +23,8 @@ function standardView(attributes: Attributes, document: Document): View {
     tenant_id: document.project_id,
     description: document.description ?? '',
     tags: document.tags ?? [],
-    created_at: fromMicroseconds(document.createdAtUs),
-    updated_at: fromMicroseconds(document.updatedAtUs),
+    created_at: isoSeconds(document.createdAtUs),
+    updated_at: isoSeconds(document.updatedAtUs),
     revision_number: document.revision,
   };
   return Object.fromEntries(

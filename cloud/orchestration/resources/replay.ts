@@ -1,6 +1,7 @@
 /** What a scaling group would have done in the last days. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoSeconds } from '#common';
 import { parameter, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
@@ -40,16 +41,14 @@ export const replayRoute = (core: StackCore): Route<StackCaller> =>
     },
   });
 
-const timeText = (us: number) => `${new Date(us / 1_000).toISOString().slice(0, 19)}Z`;
-
 export function viewOf(found: Replay) {
   const { group, fromUs, toUs, changes, memberHours, wasMemberHours, price } = found;
   const cost = (hours: number) => Number((hours * (price?.amount ?? 0)).toFixed(5));
   return {
     group,
-    from: timeText(fromUs),
-    to: timeText(toUs),
-    changes: changes.map(({ atUs, ...one }) => ({ at: timeText(atUs), ...one })),
+    from: isoSeconds(fromUs),
+    to: isoSeconds(toUs),
+    changes: changes.map(({ atUs, ...one }) => ({ at: isoSeconds(atUs), ...one })),
     member_hours: Number(memberHours.toFixed(3)),
     was_member_hours: wasMemberHours === undefined ? null : Number(wasMemberHours.toFixed(3)),
     cost:

@@ -1,11 +1,11 @@
 /** Listing secrets: filters, sort keys and the caller's access lists. */
 import { type ExpressionBuilder, sql } from 'kysely';
+import { parseIsoTime } from '#common';
 import { callerOf, projectOf, type Request } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { usersOf } from '../rows.ts';
 import type { SecretTables } from '../tables.ts';
-import { parseTime } from './times.ts';
 
 const sortColumns = {
   algorithm: 'algorithm',
@@ -84,7 +84,7 @@ function timeConditions(query: URLSearchParams) {
     const seen = new Set<string>();
     return given.split(',').map((filter) => {
       const [, name = 'eq', text = ''] = /^(?:(gte|gt|lte|lt):)?(.*)$/.exec(filter) ?? [];
-      const us = parseTime(text);
+      const us = parseIsoTime(text);
       if (us === undefined || seen.has(name.slice(0, 2))) throw badQuery();
       seen.add(name.slice(0, 2));
       return { column, operator: comparisons[name as keyof typeof comparisons], us };

@@ -1,5 +1,6 @@
 /** Lists of volumes, by everything that a client may filter by. */
 import { type RawBuilder, sql } from 'kysely';
+import { parseIsoTime } from '#common';
 import { callerOf, flagOf, type Request } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -70,9 +71,9 @@ export function timeFilters(
     const symbol = Object.hasOwn(operators, operator) ? operators[operator] : undefined;
     if (colon < 0 || symbol === undefined)
       throw volumeFailure('refused', { why: `Invalid ${operator.slice(0, 32)} operator` });
-    const ms = Date.parse(/[zZ]|[+-]\d\d:?\d\d$/.test(time) ? time : `${time}Z`);
-    if (Number.isNaN(ms)) throw volumeFailure('refused', { why: `Invalid ${name} value` });
-    return sql<boolean>`${sql.ref(column)} ${sql.raw(symbol)} ${ms * 1000}`;
+    const us = parseIsoTime(time);
+    if (us === undefined) throw volumeFailure('refused', { why: `Invalid ${name} value` });
+    return sql<boolean>`${sql.ref(column)} ${sql.raw(symbol)} ${us}`;
   });
 }
 

@@ -1,6 +1,7 @@
 /** Hosts as versions before 2.43 show them, and hypervisors found by name and by servers before 2.53; and audits, of which there are none. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { parseIsoTime } from '#common';
 import { countChange } from '../../allocations.ts';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
@@ -220,9 +221,9 @@ function auditRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: policy('show'),
       handle: async (request) => {
         const text = parameter(request, 'before');
-        const ms = Date.parse(`${text.replace(' ', 'T')}Z`);
-        if (Number.isNaN(ms)) throw refused(`Invalid timestamp for date ${text.slice(0, 64)}`);
-        const { body } = await reply(ms);
+        const us = parseIsoTime(text);
+        if (us === undefined) throw refused(`Invalid timestamp for date ${text.slice(0, 64)}`);
+        const { body } = await reply(us / 1_000);
         return { body: { instance_usage_audit_log: body.instance_usage_audit_logs } };
       },
     }),

@@ -2,6 +2,7 @@
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoMicros, parseIsoTime } from '#common';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
 import {
   callerOf,
@@ -17,7 +18,6 @@ import { identityFailure } from '../../failures.ts';
 import { targetsOfUser } from '../../project-tree.ts';
 import { expiriesOf } from '../../rules/context.ts';
 import type { UserRow } from '../../tables.ts';
-import { isoTime, parseIsoTime } from '../../times.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions } from '../options.ts';
@@ -98,7 +98,7 @@ async function enrichUsers(core: IdentityCore, views: readonly View[]): Promise<
     const us = expiries.get(id);
     return {
       ...view,
-      ...(us === undefined ? {} : { password_expires_at: isoTime(us).replace('Z', '') }),
+      ...(us === undefined ? {} : { password_expires_at: isoMicros(us).replace('Z', '') }),
       ...(federated.has(id) ? { federated: federated.get(id) } : {}),
     };
   });
@@ -382,7 +382,7 @@ async function groupsOf(core: IdentityCore, userId: string): Promise<View[]> {
     ...passing.map(({ extra, expires_at_us: us, ...row }) => ({
       ...fields.parseExtra(extra),
       ...row,
-      membership_expires_at: isoTime(us),
+      membership_expires_at: isoMicros(us),
     })),
   ];
 }

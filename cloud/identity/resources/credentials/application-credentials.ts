@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoMicros, parseIsoTime } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
@@ -10,7 +11,6 @@ import { rulesOf } from '../../rules/access-rules.ts';
 import type { AccessRule } from '../../rules/context.ts';
 import type { RoleRef } from '../../rules/roles.ts';
 import type { ApplicationCredentialRow } from '../../tables.ts';
-import { isoTime, parseIsoTime } from '../../times.ts';
 import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
 import { onDuplicate } from '../removal.ts';
@@ -228,7 +228,7 @@ function view(
     project_id: row.project_id,
     system: null,
     roles,
-    expires_at: row.expires_at_us === null ? null : isoTime(row.expires_at_us).replace('Z', ''),
+    expires_at: row.expires_at_us === null ? null : isoMicros(row.expires_at_us).replace('Z', ''),
     unrestricted: row.unrestricted === 1,
   };
 }

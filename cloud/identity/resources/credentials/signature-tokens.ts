@@ -5,6 +5,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
+import { parseIsoTime } from '#common';
 import { sameSecret } from '../../authenticate/authenticator.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
 import type { Contexts } from '../../contexts.ts';
@@ -200,12 +201,7 @@ function refuseOld(core: IdentityCore, credentials: Ec2Credentials): void {
   const { params = {}, headers = {} } = credentials;
   const time = params.Timestamp ?? headerOf(headers, 'x-amz-date') ?? params['X-Amz-Date'];
   if (time === undefined) return;
-  const parts = /^(\d{4})-?(\d\d)-?(\d\d)T(\d\d):?(\d\d):?(\d\d)/.exec(time);
-  const us =
-    parts === null
-      ? Number.NaN
-      : Date.parse(`${parts[1]}-${parts[2]}-${parts[3]}T${parts[4]}:${parts[5]}:${parts[6]}Z`) *
-        1e3;
-  if (Number.isNaN(us) || Math.abs(core.clock.nowUs() - us) > ttlUs)
+  const us = parseIsoTime(time);
+  if (us === undefined || Math.abs(core.clock.nowUs() - us) > ttlUs)
     throw identityFailure('unauthorized');
 }

@@ -1,13 +1,13 @@
 /** What a trust may say: its fields, and that what is handed on is never more than what was given. */
 
 import Type, { type Static } from 'typebox';
+import { parseIsoTime } from '#common';
 import type { Db, IdentityCore } from '../../core.ts';
 import type { Fact } from '../../facts/facts.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
 import { pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
-import { parseIsoTime } from '../../times.ts';
 import * as fields from '../fields.ts';
 
 export const given = Type.Object({

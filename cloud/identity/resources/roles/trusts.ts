@@ -2,13 +2,13 @@
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { isoMicros } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure, notFound } from '../../failures.ts';
 import { heldRoleIds, pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
-import { isoTime } from '../../times.ts';
 import { isStandIn } from '../../tokens/lent-tokens.ts';
 import { users } from '../actors/users.ts';
 import * as fields from '../fields.ts';
@@ -30,7 +30,7 @@ function trustView(row: TrustRow): View {
     trustee_user_id: row.trustee_user_id,
     project_id: row.project_id,
     impersonation: row.impersonation === 1,
-    expires_at: row.expires_at_us === null ? null : isoTime(row.expires_at_us),
+    expires_at: row.expires_at_us === null ? null : isoMicros(row.expires_at_us),
     remaining_uses: row.remaining_uses,
     redelegated_trust_id: row.redelegated_trust_id,
     redelegation_count: row.redelegation_count,

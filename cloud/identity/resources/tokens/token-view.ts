@@ -1,8 +1,8 @@
 /** A token as the API shows it. */
 
+import { isoMicros } from '#common';
 import type { IdentityCore } from '../../core.ts';
 import type { DomainRef } from '../../rules/context.ts';
-import { isoTime } from '../../times.ts';
 import type { TokenInfo } from '../../tokens/signed-tokens.ts';
 import { catalogFor } from '../catalog/catalog.ts';
 import { enabledServiceProviders } from '../federation/service-providers.ts';
@@ -24,8 +24,8 @@ export async function tokenView(
     methods: info.methods,
     user: userView(info),
     audit_ids: [...new Set(info.auditIds)],
-    expires_at: isoTime(info.expiresAtUs),
-    issued_at: isoTime(info.issuedAtUs),
+    expires_at: isoMicros(info.expiresAtUs),
+    issued_at: isoMicros(info.issuedAtUs),
     ...scopeView(info),
     ...(at.kind === 'unscoped' ? {} : { roles: info.roles }),
     ...(at.kind !== 'unscoped' && catalog

@@ -1,6 +1,7 @@
 /** Tokens over HTTP: issue, validate, revoke; and what a token gives access to. */
 
 import type { ApiReply, Route } from '#cloud/api';
+import { isoMicros } from '#common';
 import type { Authenticator, Receipted } from '../../authenticate/authenticator.ts';
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
@@ -8,7 +9,6 @@ import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
 import { targetsOfUser } from '../../project-tree.ts';
 import { type ActorsBeside, assignmentsOfUser } from '../../rules/roles.ts';
-import { isoTime } from '../../times.ts';
 import type { TokenInfo } from '../../tokens/signed-tokens.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { catalogFor } from '../catalog/catalog.ts';
@@ -163,8 +163,8 @@ async function receiptReply(core: IdentityCore, result: Receipted): Promise<ApiR
   const view: View = {
     methods: receipt.methods,
     user: { id: user.id, name: user.name, domain },
-    expires_at: isoTime(receipt.expiresAtUs),
-    issued_at: isoTime(receipt.issuedAtUs),
+    expires_at: isoMicros(receipt.expiresAtUs),
+    issued_at: isoMicros(receipt.issuedAtUs),
   };
   return {
     status: 401,
