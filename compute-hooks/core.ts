@@ -1,10 +1,10 @@
 /** What every part of the compute service shares. */
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
-import { roomOf, type State } from '#cloud/state';
 import { type UsageSpan, usageOf } from '#cloud/usage';
-import { type Clock, Failure, type Logger, type Random, randomUuid } from '#common';
+import { Failure } from '#common';
 import type { Hypervisor, MoveProgress } from './drivers/driver.ts';
 import { refused } from './failures.ts';
 import type { DeploymentsFor, TakeSignal } from './metadata/signals.ts';
@@ -36,8 +36,7 @@ export interface ComputeHost {
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
 }
 
-export interface ComputeCoreOptions {
-  readonly state: State;
+export interface ComputeCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly engine: DiskEngine;
@@ -55,13 +54,9 @@ export interface ComputeCoreOptions {
   readonly settings: ComputeSettings;
   /** Where clients reach consoles: `http://host:port/compute-console`. */
   readonly consoleUrl: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
-export class ComputeCore {
-  readonly db: Db;
+export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly engine: DiskEngine;
@@ -77,18 +72,13 @@ export class ComputeCore {
   readonly hosts: Map<string, ComputeHost>;
   readonly settings: ComputeSettings;
   readonly consoleUrl: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** How far the servers are that move just now, by operation. */
   readonly moving = new Map<string, MoveProgress>();
   /** Server id → what its guest is told once. */
   readonly passwords = new Map<string, string>();
-  private readonly state: State;
 
   constructor(options: ComputeCoreOptions) {
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<ComputeTables>();
+    super(options);
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
@@ -104,13 +94,6 @@ export class ComputeCore {
     this.hosts = new Map(options.hosts.map((host) => [host.name, host]));
     this.settings = options.settings;
     this.consoleUrl = options.consoleUrl;
-    this.clock = options.clock;
-    this.random = options.random;
-    this.log = options.log;
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
   }
 
   /** Nobody's quotas or rights are kept: a name instead of an id, say. */
@@ -126,15 +109,9 @@ export class ComputeCore {
     throw new Failure('unreachable', 'host-unreachable', `Host ${name} cannot be reached`);
   }
 
-  /** All of it happens or none, and it may run twice; statements inside go through the transaction they are handed. */
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(roomOf<ComputeTables>(untyped)));
-  }
-
-  /** The same where quotas of a project are touched: such changes wait for one another. */
+  /** A change that touches a project's quotas; such changes run one at a time. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
-    const lock = this.quotas.lockOf(projectId);
-    return this.state.transaction((untyped) => work(roomOf<ComputeTables>(untyped)), { lock });
+    return this.change(work, this.quotas.lockOf(projectId));
   }
 
   /** The usage of servers, by id. */

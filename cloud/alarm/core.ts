@@ -1,10 +1,10 @@
 /** What every part of the alarm service shares. */
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { CloudEvent, EventFilter, NewEvent } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
-import { type AnyTransaction, roomOf, type State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import type { AnyTransaction } from '#cloud/state';
 import type { Question, Value } from './rules/question.ts';
 import type { AlarmSettings } from './settings.ts';
 import type { AlarmTables } from './tables.ts';
@@ -50,8 +50,7 @@ export interface Feed {
   end(): Promise<string>;
 }
 
-export interface AlarmCoreOptions {
-  readonly state: State;
+export interface AlarmCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly events: Feed;
@@ -59,15 +58,11 @@ export interface AlarmCoreOptions {
   readonly callAction: CallAction;
   readonly delegations: Delegations;
   readonly settings: AlarmSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export const alarmQuota = 'alarm.alarms';
 
-export class AlarmCore {
-  readonly db: Db;
+export class AlarmCore extends ServiceCore<AlarmTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly events: Feed;
@@ -75,14 +70,9 @@ export class AlarmCore {
   readonly callAction: CallAction;
   readonly delegations: Delegations;
   readonly settings: AlarmSettings;
-  readonly clock: Clock;
-  readonly log: Logger;
-  private readonly random: Random;
-  private readonly state: State;
 
   constructor(options: AlarmCoreOptions) {
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<AlarmTables>();
+    super(options);
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add([{ resource: alarmQuota, defaultLimit: options.settings.alarmsPerProject }]);
@@ -91,23 +81,5 @@ export class AlarmCore {
     this.callAction = options.callAction;
     this.delegations = options.delegations;
     this.settings = options.settings;
-    this.clock = options.clock;
-    this.log = options.log;
-    this.random = options.random;
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
-  }
-
-  nowUs(): number {
-    return this.clock.nowUs();
-  }
-
-  change<T>(work: (transaction: Tx) => Promise<T>, lock?: string): Promise<T> {
-    return this.state.transaction(
-      (untyped) => work(roomOf<AlarmTables>(untyped)),
-      lock === undefined ? {} : { lock },
-    );
   }
 }

@@ -1,10 +1,11 @@
 /** What every part of the billing service shares: the price books, and what usage costs by them. */
 import { createHash } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Events, NewEvent } from '#cloud/journal';
-import { roomOf, type State } from '#cloud/state';
+import { roomOf } from '#cloud/state';
 import { labelNames, listOpenUsage, listUsage, type UsageSpan, withLabels } from '#cloud/usage';
-import { type Clock, type Logger, type Random, randomUuid, type TaskPool } from '#common';
+import type { TaskPool } from '#common';
 import { Bill, type Charge, type Period } from './money/charge.ts';
 import { type PriceBook, parsePriceBook } from './money/price-book.ts';
 import type { LabelledSpan } from './money/report-thread.ts';
@@ -13,13 +14,9 @@ import type { BillingTables } from './tables.ts';
 export type Db = Kysely<BillingTables>;
 export type Tx = Transaction<BillingTables>;
 
-export interface BillingCoreOptions {
-  readonly state: State;
+export interface BillingCoreOptions extends ServiceParts {
   readonly events: Pick<Events, 'emit'>;
   readonly pool: TaskPool;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export interface Costs {
@@ -45,35 +42,20 @@ interface SpanQuery extends Period {
 
 const pageSpans = 5_000;
 
-export class BillingCore {
-  readonly db: Db;
-  readonly log: Logger;
-  readonly clock: Clock;
+export class BillingCore extends ServiceCore<BillingTables> {
   readonly pool: TaskPool;
-  private readonly state: State;
   private readonly events: BillingCoreOptions['events'];
-  private readonly random: Random;
   /** By their text. There are few, and they never change. */
   private readonly parsed = new Map<string, PriceBook>();
 
-  constructor({ state, events, pool, clock, random, log }: BillingCoreOptions) {
-    this.pool = pool;
-    this.state = state;
-    this.events = events;
-    this.random = random;
-    this.db = state.db.$extendTables<BillingTables>();
-    this.clock = clock;
-    this.log = log;
+  constructor(options: BillingCoreOptions) {
+    super(options);
+    this.pool = options.pool;
+    this.events = options.events;
   }
 
-  nowUs(): number {
-    return this.clock.nowUs();
-  }
-
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(roomOf<BillingTables>(untyped)), {
-      lock: 'billing',
-    });
+  override change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
+    return super.change(work, 'billing');
   }
 
   /** The same with events, which are told when the change is done. */
@@ -83,10 +65,6 @@ export class BillingCore {
     return this.state.transaction((untyped) =>
       work(roomOf<BillingTables>(untyped), (event) => this.events.emit(untyped, event)),
     );
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
   }
 
   /** Up to a version, or all. */

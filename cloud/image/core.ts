@@ -1,9 +1,9 @@
 /** What every part of the image service shares. */
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction, State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import type { AnyTransaction } from '#cloud/state';
 import { Digests } from './content/digests.ts';
 import type { ContentStore, ImageVolumes, UserObjects } from './content/interfaces.ts';
 import type { ImageSettings } from './settings.ts';
@@ -27,14 +27,10 @@ export interface EventSink {
   ): Promise<void>;
 }
 
-export interface CoreOptions {
-  readonly state: State;
+export interface CoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly settings: ImageSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** Told of what happens to images, in the transaction in which it does. */
   readonly events?: EventSink;
   /** Where image bytes are kept. */
@@ -47,44 +43,27 @@ export interface CoreOptions {
   readonly holder: string;
 }
 
-export class ImageCore {
-  readonly db: Db;
+export class ImageCore extends ServiceCore<ImageTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly settings: ImageSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly store: ContentStore;
   readonly volumes: ImageVolumes | undefined;
   readonly objects: UserObjects | undefined;
   readonly holder: string;
   readonly digests = new Digests();
   private readonly events: EventSink | undefined;
-  private readonly state: State;
 
   constructor(options: CoreOptions) {
-    this.state = options.state;
+    super(options);
     this.events = options.events;
-    this.db = options.state.db.$extendTables<ImageTables>();
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.settings = options.settings;
-    this.clock = options.clock;
-    this.random = options.random;
-    this.log = options.log;
     this.store = options.store;
     this.volumes = options.volumes;
     this.objects = options.objects;
     this.holder = options.holder;
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
-  }
-
-  nowUs(): number {
-    return this.clock.nowUs();
   }
 
   /** Tells the event feed what a request, or the program itself, did to an image. */
@@ -104,9 +83,5 @@ export class ImageCore {
       userId: request?.caller?.userId,
       requestId: request?.requestId,
     });
-  }
-
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(untyped.$extendTables<ImageTables>()));
   }
 }

@@ -1,7 +1,8 @@
 /** What every part of the network service shares. */
+
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction, State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
+import type { AnyTransaction } from '#cloud/state';
 import { fail } from './failures.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
@@ -19,13 +20,9 @@ export interface NewEvent {
   readonly requestId?: string | undefined;
 }
 
-export interface CoreOptions {
-  readonly state: State;
+export interface CoreOptions extends ServiceParts {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** Tells followers of the cloud's feed, in the change's transaction. */
   emit(transaction: AnyTransaction, event: NewEvent): Promise<void>;
 }
@@ -39,14 +36,9 @@ export interface Observed {
   refusalOf(kind: Kind, id: string): string | undefined;
 }
 
-export class NetworkCore {
-  readonly db: store.Db;
-  readonly state: State;
+export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly quotas: Quotas;
   readonly settings: NetworkSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is there. */
   observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
@@ -55,22 +47,10 @@ export class NetworkCore {
   private readonly changed: (() => void)[] = [];
 
   constructor(options: CoreOptions) {
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<NetworkTables>();
+    super(options);
     this.quotas = options.quotas;
     this.settings = options.settings;
-    this.clock = options.clock;
-    this.random = options.random;
-    this.log = options.log;
     this.emit = options.emit;
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
-  }
-
-  nowUs(): number {
-    return this.clock.nowUs();
   }
 
   /** Called after every change of the model that was committed. */
@@ -79,17 +59,13 @@ export class NetworkCore {
   }
 
   /** `lock`: changes that decide by counting or by looking for something free take turns. */
-  change<T>(work: (tx: store.Tx) => Promise<T>, lock?: string): Promise<T> {
-    return this.state.transaction(
-      (untyped) => {
-        const tx = untyped.$extendTables<NetworkTables>();
-        this.state.afterCommit(tx, () => {
-          for (const listener of this.changed) listener();
-        });
-        return work(tx);
-      },
-      lock === undefined ? {} : { lock },
-    );
+  override change<T>(work: (tx: store.Tx) => Promise<T>, lock?: string): Promise<T> {
+    return super.change((tx) => {
+      this.state.afterCommit(tx, () => {
+        for (const listener of this.changed) listener();
+      });
+      return work(tx);
+    }, lock);
   }
 
   find<K extends Kind>(db: store.Db, kind: K, id: string): Promise<Kinds[K] | undefined> {

@@ -1,9 +1,9 @@
 /** What every part of the orchestration service shares. */
 import type { Kysely, Transaction } from 'kysely';
 import { LRUCache } from 'lru-cache';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
-import { roomOf, type State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid, type TaskPool } from '#common';
+import type { TaskPool } from '#common';
 import type { Hidden } from './jobs/mask.ts';
 import type { OrchestrationSettings } from './settings.ts';
 import type { Content } from './stacks/content.ts';
@@ -79,8 +79,7 @@ export interface Sealing {
   open(purpose: string, sealed: string): string;
 }
 
-export interface CoreOptions {
-  readonly state: State;
+export interface CoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly sealer: Sealing;
   readonly call: CallService;
@@ -94,9 +93,6 @@ export interface CoreOptions {
   readonly region: string;
   /** This service's address, for signals. */
   readonly url: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export type NestedFactory = (
@@ -113,8 +109,7 @@ interface Defined {
   readonly size: number;
 }
 
-export class StackCore {
-  readonly db: Db;
+export class StackCore extends ServiceCore<StackTables> {
   readonly operations: Operations;
   readonly sealer: Sealing;
   readonly call: CallService;
@@ -126,9 +121,6 @@ export class StackCore {
   readonly pool: TaskPool;
   readonly region: string;
   readonly url: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** A revision never changes, and a stack under way is looked at again and again. By stack and revision. */
   readonly defined = new LRUCache<string, Defined>({
     max: 1_000,
@@ -143,12 +135,10 @@ export class StackCore {
   });
   /** Stacks within resources are looked at as any other: the two would need each other to load. */
   readonly nestedStacks: NestedFactory;
-  private readonly state: State;
 
   constructor(options: CoreOptions, nestedStacks: NestedFactory) {
+    super(options);
     this.nestedStacks = nestedStacks;
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<StackTables>();
     this.operations = options.operations;
     this.sealer = options.sealer;
     this.call = options.call;
@@ -160,26 +150,10 @@ export class StackCore {
     this.pool = options.pool;
     this.region = options.region;
     this.url = options.url;
-    this.clock = options.clock;
-    this.random = options.random;
-    this.log = options.log;
   }
 
   /** How long what an update removes can be restored; 0 for not at all. */
   get restorableSeconds(): number {
     return Math.ceil(this.settings.restorableMs / 1_000);
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
-  }
-
-  nowUs(): number {
-    return this.clock.nowUs();
-  }
-
-  /** All of it happens or none, and it may run twice. */
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(roomOf<StackTables>(untyped)));
   }
 }

@@ -1,9 +1,8 @@
 /** What every part of the key manager shares. */
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
-import { roomOf, type State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
 import type { KeyCopies } from './key-copies.ts';
 import { quotaDeclarations } from './quotas.ts';
 import { type MasterKeys, Sealing } from './sealing.ts';
@@ -13,60 +12,34 @@ import type { SecretTables } from './tables.ts';
 export type Db = Kysely<SecretTables>;
 export type Tx = Transaction<SecretTables>;
 
-export interface SecretCoreOptions {
-  readonly state: State;
+export interface SecretCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   /** What seals payloads. */
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
-export class SecretCore {
-  readonly db: Db;
+export class SecretCore extends ServiceCore<SecretTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly sealing: Sealing;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly random: Random;
-  private readonly state: State;
 
   constructor(options: SecretCoreOptions) {
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<SecretTables>();
+    super(options);
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
     this.sealing = new Sealing(options.masterKeys, options.random);
     this.keyCopies = options.keyCopies;
     this.settings = options.settings;
-    this.clock = options.clock;
-    this.log = options.log;
-    this.random = options.random;
   }
 
-  newId(): string {
-    return randomUuid(this.random);
-  }
-
-  nowUs(): number {
-    return this.clock.nowUs();
-  }
-
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(roomOf<SecretTables>(untyped)));
-  }
-
-  /** The same where quotas of a project are touched: such changes wait for one another. */
+  /** A change that touches a project's quotas; such changes run one at a time. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
-    const lock = this.quotas.lockOf(projectId);
-    return this.state.transaction((untyped) => work(roomOf<SecretTables>(untyped)), { lock });
+    return this.change(work, this.quotas.lockOf(projectId));
   }
 }

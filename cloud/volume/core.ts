@@ -1,9 +1,8 @@
 /** What every part of the volume service shares. */
 import type { Kysely, Transaction } from 'kysely';
+import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import { type Quotas, unlimited } from '#cloud/quotas';
-import { roomOf, type State } from '#cloud/state';
-import { type Clock, type Logger, type Random, randomUuid } from '#common';
 import type {
   BackupStores,
   Projects,
@@ -20,8 +19,7 @@ import type { VolumeTables } from './tables.ts';
 export type Db = Kysely<VolumeTables>;
 export type Tx = Transaction<VolumeTables>;
 
-export interface VolumeCoreOptions {
-  readonly state: State;
+export interface VolumeCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly engine: VolumeEngine;
@@ -39,15 +37,11 @@ export interface VolumeCoreOptions {
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
   /** Where clients of NBD connect. */
   readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export type OnGrown = (volumeId: string, sizeGib: number) => Promise<void>;
 
-export class VolumeCore {
-  readonly db: Db;
+export class VolumeCore extends ServiceCore<VolumeTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly engine: VolumeEngine;
@@ -63,15 +57,10 @@ export class VolumeCore {
   readonly space: VolumeCoreOptions['space'];
   /** Told of each volume that has grown, before its growing counts as done: whoever has it attached is to see it. */
   readonly onGrown: OnGrown[] = [];
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  private readonly state: State;
   private readonly declared = new Set<string>();
 
   constructor(options: VolumeCoreOptions) {
-    this.state = options.state;
-    this.db = options.state.db.$extendTables<VolumeTables>();
+    super(options);
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.engine = options.engine;
@@ -87,13 +76,6 @@ export class VolumeCore {
     this.host = options.host;
     this.nbd = options.nbd;
     this.space = options.space;
-    this.clock = options.clock;
-    this.random = options.random;
-    this.log = options.log;
-  }
-
-  newId(): string {
-    return randomUuid(this.random);
   }
 
   /** Quotas by volume type come with the type: they are without limit until an administrator sets one. */
@@ -104,14 +86,8 @@ export class VolumeCore {
     this.quotas.add([{ resource, defaultLimit: unlimited }]);
   }
 
-  /** All of it happens or none, and it may run twice; statements inside go through the transaction they are handed. */
-  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
-    return this.state.transaction((untyped) => work(roomOf<VolumeTables>(untyped)));
-  }
-
-  /** The same where quotas of a project are touched: such changes wait for one another. */
+  /** A change that touches a project's quotas; such changes run one at a time. */
   changeOf<T>(projectId: string, work: (transaction: Tx) => Promise<T>): Promise<T> {
-    const lock = this.quotas.lockOf(projectId);
-    return this.state.transaction((untyped) => work(roomOf<VolumeTables>(untyped)), { lock });
+    return this.change(work, this.quotas.lockOf(projectId));
   }
 }

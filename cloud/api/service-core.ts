@@ -1,0 +1,41 @@
+/** What the core of every service has: its tables, transactions, time, ids and the log. */
+import type { Kysely, Transaction } from 'kysely';
+import { roomOf, type State } from '#cloud/state';
+import { type Clock, type Logger, type Random, randomUuid } from '#common';
+
+export interface ServiceParts {
+  readonly state: State;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+export class ServiceCore<Tables extends Record<string, Record<string, unknown>>> {
+  readonly state: State;
+  readonly db: Kysely<Tables>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+
+  constructor({ state, clock, random, log }: ServiceParts) {
+    this.state = state;
+    this.db = state.db as Kysely<Tables>;
+    this.clock = clock;
+    this.random = random;
+    this.log = log;
+  }
+
+  newId(): string {
+    return randomUuid(this.random);
+  }
+
+  nowUs(): number {
+    return this.clock.nowUs();
+  }
+
+  /** Runs `work` in a transaction, which may be retried. Transactions with the same `lock` run one at a time. */
+  change<T>(work: (transaction: Transaction<Tables>) => Promise<T>, lock?: string): Promise<T> {
+    const options = lock === undefined ? {} : { lock };
+    return this.state.transaction((untyped) => work(roomOf<Tables>(untyped)), options);
+  }
+}
