@@ -1,6 +1,7 @@
 /** The fields that request bodies share, as schemas, and stored JSON read back. Limits are Nova's. */
 import { isIP } from 'node:net';
 import Type from 'typebox';
+import { closedObject } from '#cloud/api';
 import { isoSeconds } from '#common';
 import { refused } from './failures.ts';
 
@@ -27,8 +28,7 @@ export const metadata = Type.Record(
   Type.String({ maxLength: 255 }),
   { additionalProperties: false },
 );
-export const object = <T extends Type.TProperties>(properties: T) =>
-  Type.Object(properties, { additionalProperties: false });
+export const object = <T extends Type.TProperties>(properties: T) => closedObject(properties);
 
 /** An address as it is shown: empty for none, version 6 in its shortest form. */
 export function address(text: string, version: 4 | 6): string {

@@ -1,25 +1,23 @@
 /** What a backup keeps of its volume beside the bytes, so that what is restored is known by the same words and boots. */
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
+import { closedObject } from '#cloud/api';
 import * as fields from './fields.ts';
 import type { VolumeRow } from './tables.ts';
 
-export const backedUpVolume = Type.Object(
-  {
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
-    bootable: Type.Optional(Type.Boolean()),
-    metadata: Type.Optional(fields.metadata),
-    // An image's properties have longer values than a volume's metadata.
-    imageMetadata: Type.Optional(
-      Type.Record(Type.String({ pattern: '^.{1,255}$' }), Type.String({ maxLength: 65_535 }), {
-        additionalProperties: false,
-        maxProperties: 512,
-      }),
-    ),
-  },
-  { additionalProperties: false },
-);
+export const backedUpVolume = closedObject({
+  name: fields.optional(fields.text),
+  description: fields.optional(fields.text),
+  bootable: Type.Optional(Type.Boolean()),
+  metadata: Type.Optional(fields.metadata),
+  // An image's properties have longer values than a volume's metadata.
+  imageMetadata: Type.Optional(
+    Type.Record(Type.String({ pattern: '^.{1,255}$' }), Type.String({ maxLength: 65_535 }), {
+      additionalProperties: false,
+      maxProperties: 512,
+    }),
+  ),
+});
 type BackedUp = Static<typeof backedUpVolume>;
 
 export function keptOf(volume: VolumeRow): string {

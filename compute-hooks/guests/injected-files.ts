@@ -3,6 +3,7 @@
  * cloud-init puts them in their places. Nothing is written into its disk from outside, which is upstream's default too.
  */
 import Type from 'typebox';
+import { closedObject } from '#cloud/api';
 import { computeFailure } from '../failures.ts';
 
 export const injectedFilesMax = 5;
@@ -13,13 +14,10 @@ export const injectedPathMax = 255;
 export const base64Pattern = '^[A-Za-z0-9+/\\s]*(={1,2}\\s*)?$';
 
 export const personality = Type.Array(
-  Type.Object(
-    {
-      path: Type.String({ minLength: 1 }),
-      contents: Type.String({ pattern: base64Pattern }),
-    },
-    { additionalProperties: false },
-  ),
+  closedObject({
+    path: Type.String({ minLength: 1 }),
+    contents: Type.String({ pattern: base64Pattern }),
+  }),
 );
 
 interface InjectedFile {

@@ -1,7 +1,13 @@
 /** Filters, order and pages of alarms and their changes: as `q.field=…&q.op=eq&q.value=…`, or as an expression in JSON. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import { type ListingRules, parseFlag, parseListing, refuseUnknownArguments } from '#cloud/api';
+import {
+  closedObject,
+  type ListingRules,
+  parseFlag,
+  parseListing,
+  refuseUnknownArguments,
+} from '#cloud/api';
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import { invalid, notImplemented } from '../failures.ts';
@@ -90,14 +96,11 @@ function typed(kind: Kind, name: string, value: unknown): string | number {
   return us;
 }
 
-export const complexQuery = Type.Object(
-  {
-    filter: Type.Optional(Type.Union([Type.String({ maxLength: 65_536 }), Type.Null()])),
-    orderby: Type.Optional(Type.Union([Type.String({ maxLength: 4_096 }), Type.Null()])),
-    limit: Type.Optional(Type.Union([Type.Integer({ minimum: 1 }), Type.Null()])),
-  },
-  { additionalProperties: false },
-);
+export const complexQuery = closedObject({
+  filter: Type.Optional(Type.Union([Type.String({ maxLength: 65_536 }), Type.Null()])),
+  orderby: Type.Optional(Type.Union([Type.String({ maxLength: 4_096 }), Type.Null()])),
+  limit: Type.Optional(Type.Union([Type.Integer({ minimum: 1 }), Type.Null()])),
+});
 export type ComplexQuery = Static<typeof complexQuery>;
 
 const partsMax = 500;

@@ -1,6 +1,7 @@
 /** What an alarm watches, by its type: checked as it comes, kept as it is shown. */
 import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
+import { closedObject } from '#cloud/api';
 import { invalid, notImplemented } from '../failures.ts';
 import type { Measured } from './question.ts';
 
@@ -17,43 +18,40 @@ const common = {
   evaluation_periods: Type.Integer({ minimum: 1, maximum: 100, default: 1 }),
   granularity: Type.Integer({ minimum: 1, maximum: yearSeconds, default: 60 }),
 };
-const closed = { additionalProperties: false };
 
 const thresholds = {
-  gnocchi_resources_threshold: Type.Object(
-    { ...common, metric: text(), resource_id: text(), resource_type: text() },
-    closed,
-  ),
-  gnocchi_aggregation_by_metrics_threshold: Type.Object(
-    { ...common, metrics: Type.Array(text(), { minItems: 1, maxItems: 1_000 }) },
-    closed,
-  ),
-  gnocchi_aggregation_by_resources_threshold: Type.Object(
-    { ...common, metric: text(), query: text(16_384), resource_type: text() },
-    closed,
-  ),
+  gnocchi_resources_threshold: closedObject({
+    ...common,
+    metric: text(),
+    resource_id: text(),
+    resource_type: text(),
+  }),
+  gnocchi_aggregation_by_metrics_threshold: closedObject({
+    ...common,
+    metrics: Type.Array(text(), { minItems: 1, maxItems: 1_000 }),
+  }),
+  gnocchi_aggregation_by_resources_threshold: closedObject({
+    ...common,
+    metric: text(),
+    query: text(16_384),
+    resource_type: text(),
+  }),
 } as const;
 
 type Thresholds = { [K in keyof typeof thresholds]: Static<(typeof thresholds)[K]> & { type: K } };
 /** With its type in it, as within composite rules. */
 export type ThresholdRule = Thresholds[keyof Thresholds];
 
-const condition = Type.Object(
-  {
-    field: Type.String({ pattern: "^[a-zA-Z.',0-9_-]*$", maxLength: 255 }),
-    op: Type.Enum([...operators], { default: 'eq' }),
-    type: Type.Enum(['string', 'integer', 'float', 'boolean', 'datetime', ''], { default: '' }),
-    value: Type.String({ maxLength: 1_024 }),
-  },
-  closed,
-);
-const eventRule = Type.Object(
-  {
-    event_type: Type.String({ maxLength: 255, default: '*' }),
-    query: Type.Array(condition, { maxItems: 50, default: [] }),
-  },
-  closed,
-);
+const condition = closedObject({
+  field: Type.String({ pattern: "^[a-zA-Z.',0-9_-]*$", maxLength: 255 }),
+  op: Type.Enum([...operators], { default: 'eq' }),
+  type: Type.Enum(['string', 'integer', 'float', 'boolean', 'datetime', ''], { default: '' }),
+  value: Type.String({ maxLength: 1_024 }),
+});
+const eventRule = closedObject({
+  event_type: Type.String({ maxLength: 255, default: '*' }),
+  query: Type.Array(condition, { maxItems: 50, default: [] }),
+});
 export type EventRule = Static<typeof eventRule>;
 export type Condition = Static<typeof condition>;
 

@@ -2,21 +2,19 @@
 import { Cron } from 'croner';
 import { LRUCache } from 'lru-cache';
 import Type, { type Static } from 'typebox';
+import { closedObject } from '#cloud/api';
 import { invalid } from '../failures.ts';
 
 const secondsMax = 31_536_000;
 
-export const timeConstraint = Type.Object(
-  {
-    name: Type.String({ minLength: 1, maxLength: 255 }),
-    description: Type.Optional(Type.String({ maxLength: 1_024 })),
-    /** As in a crontab. */
-    start: Type.String({ minLength: 1, maxLength: 128 }),
-    duration: Type.Integer({ minimum: 0, maximum: secondsMax }),
-    timezone: Type.String({ maxLength: 64, default: '' }),
-  },
-  { additionalProperties: false },
-);
+export const timeConstraint = closedObject({
+  name: Type.String({ minLength: 1, maxLength: 255 }),
+  description: Type.Optional(Type.String({ maxLength: 1_024 })),
+  /** As in a crontab. */
+  start: Type.String({ minLength: 1, maxLength: 128 }),
+  duration: Type.Integer({ minimum: 0, maximum: secondsMax }),
+  timezone: Type.String({ maxLength: 64, default: '' }),
+});
 export type TimeConstraint = Static<typeof timeConstraint>;
 
 const cronOf = ({ start, timezone }: TimeConstraint): Cron =>

@@ -1,6 +1,6 @@
 /** Price books: for all to see, set by operators. One that is in force never changes. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { isoDate } from '#common';
 import { type BillingCaller, parameter, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -43,10 +43,7 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
       method: 'POST',
       path,
       policy: 'price-book:create',
-      body: Type.Object(
-        { text: Type.String({ maxLength: textMax }) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ text: Type.String({ maxLength: textMax }) }),
       handle: async ({ body }) => {
         const { book, text } = acceptPriceBook(body.text);
         const { validFromUs } = book;

@@ -1,6 +1,6 @@
 /** Budgets: each project sets its own. */
 import Type from 'typebox';
-import { collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
+import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type Spending, spendingOf, spendingView } from '../budgets.ts';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -11,16 +11,13 @@ import { amountIn } from './amounts.ts';
 const budgetsMax = 20;
 const usualWarnings = [50, 80, 100];
 
-const Budget = Type.Object(
-  {
-    name: Type.String({ minLength: 1, maxLength: 100 }),
-    amount: Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]),
-    warn_at: Type.Optional(
-      Type.Array(Type.Integer({ minimum: 1, maximum: 1_000 }), { minItems: 1, maxItems: 20 }),
-    ),
-  },
-  { additionalProperties: false },
-);
+const Budget = closedObject({
+  name: Type.String({ minLength: 1, maxLength: 100 }),
+  amount: Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]),
+  warn_at: Type.Optional(
+    Type.Array(Type.Integer({ minimum: 1, maximum: 1_000 }), { minItems: 1, maxItems: 20 }),
+  ),
+});
 
 const view = (row: BudgetRow, spending: Spending) => ({
   id: row.id,

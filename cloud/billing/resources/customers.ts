@@ -1,6 +1,6 @@
 /** Whom invoices are for, and credits that pay for them: set by operators, seen by the project. */
 import Type from 'typebox';
-import { type Route, refuseUnknownArguments } from '#cloud/api';
+import { closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
 import { isoDate, parseIsoTime } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -13,27 +13,21 @@ const credits = '/v1/credits';
 
 const text = (maxLength: number) => Type.Optional(Type.String({ maxLength }));
 
-const Customer = Type.Object(
-  {
-    name: Type.String({ minLength: 1, maxLength: 255 }),
-    address: text(1_000),
-    tax_id: text(64),
-    note: text(1_000),
-    tax_free: Type.Optional(Type.Boolean()),
-  },
-  { additionalProperties: false },
-);
+const Customer = closedObject({
+  name: Type.String({ minLength: 1, maxLength: 255 }),
+  address: text(1_000),
+  tax_id: text(64),
+  note: text(1_000),
+  tax_free: Type.Optional(Type.Boolean()),
+});
 
-const Credit = Type.Object(
-  {
-    project_id: Type.String({ minLength: 1, maxLength: 64 }),
-    name: Type.String({ minLength: 1, maxLength: 100 }),
-    amount: Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]),
-    currency: Type.String({ pattern: '^[A-Z]{3}$' }),
-    valid_until: Type.Optional(Type.String({ pattern: '^\\d{4}-\\d{2}-\\d{2}$' })),
-  },
-  { additionalProperties: false },
-);
+const Credit = closedObject({
+  project_id: Type.String({ minLength: 1, maxLength: 64 }),
+  name: Type.String({ minLength: 1, maxLength: 100 }),
+  amount: Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]),
+  currency: Type.String({ pattern: '^[A-Z]{3}$' }),
+  valid_until: Type.Optional(Type.String({ pattern: '^\\d{4}-\\d{2}-\\d{2}$' })),
+});
 
 const customerView = ({ tax_free, ...rest }: CustomerRow) => ({
   ...rest,

@@ -1,6 +1,6 @@
 /** Prices before anybody pays them: CloudKitty's quote, which is a number for an hour, and one's own that says the currency and the month. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import type { UsageFacts } from '#cloud/usage';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -21,15 +21,12 @@ const facts = Type.Record(
 const count = Type.Integer({ minimum: 1, maximum: 100 });
 const resourcesMax = 20;
 
-const Wanted = Type.Object(
-  {
-    resources: Type.Array(
-      Type.Object({ kind, facts, count: Type.Optional(count) }, { additionalProperties: false }),
-      { minItems: 1, maxItems: resourcesMax },
-    ),
-  },
-  { additionalProperties: false },
-);
+const Wanted = closedObject({
+  resources: Type.Array(closedObject({ kind, facts, count: Type.Optional(count) }), {
+    minItems: 1,
+    maxItems: resourcesMax,
+  }),
+});
 
 /** CloudKitty's words for the same. */
 const Quoted = Type.Object({

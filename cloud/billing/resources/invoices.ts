@@ -1,7 +1,13 @@
 /** Invoices and credit notes: written by operators, read by whom they are for. */
 import { Buffer } from 'node:buffer';
 import Type from 'typebox';
-import { type ApiReply, type PolicyTarget, type Route, refuseUnknownArguments } from '#cloud/api';
+import {
+  type ApiReply,
+  closedObject,
+  type PolicyTarget,
+  type Route,
+  refuseUnknownArguments,
+} from '#cloud/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -90,13 +96,10 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
       method: 'POST',
       path,
       policy: 'invoice:create',
-      body: Type.Object(
-        {
-          project_id: Type.String({ minLength: 1, maxLength: 64 }),
-          month: Type.String({ maxLength: 40 }),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        project_id: Type.String({ minLength: 1, maxLength: 64 }),
+        month: Type.String({ maxLength: 40 }),
+      }),
       handle: async ({ body }) => ({
         status: 201,
         body: { invoice: view(await issue(core, body.project_id, body.month)) },

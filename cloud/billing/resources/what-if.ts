@@ -1,6 +1,6 @@
 /** Who would have paid how much by other prices: a month that has been, and a price book that is not in force. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { monthOf } from '../invoices/content.ts';
@@ -18,13 +18,10 @@ export function whatIfRoutes(core: BillingCore): Route<BillingCaller>[] {
       path: '/v1/price_books/what_if',
       policy: 'price-book:create',
       isQuestion: true,
-      body: Type.Object(
-        {
-          text: Type.String({ maxLength: textMax }),
-          month: Type.String({ maxLength: 40 }),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        text: Type.String({ maxLength: textMax }),
+        month: Type.String({ maxLength: 40 }),
+      }),
       handle: async (request) => {
         const { text, month } = request.body;
         const period = monthOf(month);

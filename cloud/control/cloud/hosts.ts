@@ -1,6 +1,13 @@
 /** Compute hosts for administrators: those of this machine and of others, as the scheduler sees them and as they are connected. */
 import Type from 'typebox';
-import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
+import {
+  type ApiRequest,
+  type AskNeighbour,
+  type Caller,
+  closedObject,
+  type Route,
+  routesFor,
+} from '#cloud/api';
 import { Failure } from '#common';
 import { askAs, type Json } from '../neighbours.ts';
 import { asked, type OperatorCall, told } from './operator-calls.ts';
@@ -38,19 +45,13 @@ const compute = '/compute/v2.1';
 /** The last one in which Nova's hypervisors say what is taken of them. */
 const version = 'compute 2.87';
 
-const NewHost = Type.Object(
-  { name: Type.String({ minLength: 1, maxLength: 63 }) },
-  { additionalProperties: false },
-);
+const NewHost = closedObject({ name: Type.String({ minLength: 1, maxLength: 63 }) });
 
-const Change = Type.Object(
-  {
-    enabled: Type.Boolean(),
-    /** Only where it is disabled. */
-    reason: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
-  },
-  { additionalProperties: false },
-);
+const Change = closedObject({
+  enabled: Type.Boolean(),
+  /** Only where it is disabled. */
+  reason: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
+});
 
 export function hostRoutes(parts: HostParts): Route<Caller>[] {
   const { call } = parts;

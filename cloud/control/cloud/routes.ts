@@ -1,6 +1,6 @@
 /** The cloud's own parts for administrators: what `pileus status`, `ring` and `node` do, over HTTP. */
 import Type from 'typebox';
-import { type ApiReply, type Caller, type Route, routesFor } from '#cloud/api';
+import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
 import { asked, type OperatorCall } from './operator-calls.ts';
 
@@ -10,23 +10,20 @@ const Name = Type.String({ minLength: 1, maxLength: 63 });
 const Zone = Type.Integer({ minimum: 0, maximum: 65_535 });
 
 /** What the ring is to become; the call itself knows which devices and figures are right. */
-const Wish = Type.Object(
-  {
-    weights: Type.Optional(Type.Record(Type.String({ maxLength: 6 }), Type.Number())),
-    remove: Type.Optional(Type.Array(Name, { maxItems: 1000 })),
-    replicas: Type.Optional(Type.Number()),
-    overload: Type.Optional(Type.Number()),
-    bytes_per_second: Type.Optional(Type.Integer()),
-  },
-  { additionalProperties: false },
-);
+const Wish = closedObject({
+  weights: Type.Optional(Type.Record(Type.String({ maxLength: 6 }), Type.Number())),
+  remove: Type.Optional(Type.Array(Name, { maxItems: 1000 })),
+  replicas: Type.Optional(Type.Number()),
+  overload: Type.Optional(Type.Number()),
+  bytes_per_second: Type.Optional(Type.Integer()),
+});
 
-const NewDevice = Type.Object(
-  { zone: Zone, path: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })) },
-  { additionalProperties: false },
-);
+const NewDevice = closedObject({
+  zone: Zone,
+  path: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
+});
 
-const NewNode = Type.Object({ name: Name, zone: Zone }, { additionalProperties: false });
+const NewNode = closedObject({ name: Name, zone: Zone });
 
 export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
   return [

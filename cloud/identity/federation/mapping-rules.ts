@@ -1,57 +1,48 @@
 /** Mapping rules as the API takes them: which claims of a provider (`remote`) make which user and groups here (`local`). */
 import Type, { type Static } from 'typebox';
+import { closedObject } from '#cloud/api';
 
 const text = Type.String({ maxLength: 1024 });
-const closed = { additionalProperties: false } as const;
-const domain = Type.Object({ id: Type.Optional(text), name: Type.Optional(text) }, closed);
+const domain = closedObject({ id: Type.Optional(text), name: Type.Optional(text) });
 const values = Type.Array(text, { maxItems: 256 });
 const regex = Type.Optional(Type.Boolean());
-const role = Type.Object({ name: text }, closed);
+const role = closedObject({ name: text });
 
 const remote = Type.Union([
-  Type.Object({ type: text }, closed),
-  Type.Object({ type: text, any_one_of: values, regex }, closed),
-  Type.Object({ type: text, not_any_of: values, regex }, closed),
-  Type.Object({ type: text, blacklist: values, regex }, closed),
-  Type.Object({ type: text, whitelist: values, regex }, closed),
+  closedObject({ type: text }),
+  closedObject({ type: text, any_one_of: values, regex }),
+  closedObject({ type: text, not_any_of: values, regex }),
+  closedObject({ type: text, blacklist: values, regex }),
+  closedObject({ type: text, whitelist: values, regex }),
 ]);
 
-const local = Type.Object(
-  {
-    user: Type.Optional(
-      Type.Object(
-        {
-          id: Type.Optional(text),
-          name: Type.Optional(text),
-          email: Type.Optional(text),
-          domain: Type.Optional(domain),
-          type: Type.Optional(Type.Union([Type.Literal('ephemeral'), Type.Literal('local')])),
-        },
-        closed,
-      ),
-    ),
-    projects: Type.Optional(
-      Type.Array(Type.Object({ name: text, roles: Type.Array(role, { maxItems: 64 }) }, closed), {
-        maxItems: 64,
-      }),
-    ),
-    group: Type.Optional(
-      Type.Union([Type.Object({ id: text }, closed), Type.Object({ name: text, domain }, closed)]),
-    ),
-    groups: Type.Optional(text),
-    group_ids: Type.Optional(text),
-    domain: Type.Optional(domain),
-  },
-  closed,
-);
+const local = closedObject({
+  user: Type.Optional(
+    closedObject({
+      id: Type.Optional(text),
+      name: Type.Optional(text),
+      email: Type.Optional(text),
+      domain: Type.Optional(domain),
+      type: Type.Optional(Type.Union([Type.Literal('ephemeral'), Type.Literal('local')])),
+    }),
+  ),
+  projects: Type.Optional(
+    Type.Array(closedObject({ name: text, roles: Type.Array(role, { maxItems: 64 }) }), {
+      maxItems: 64,
+    }),
+  ),
+  group: Type.Optional(
+    Type.Union([closedObject({ id: text }), closedObject({ name: text, domain })]),
+  ),
+  groups: Type.Optional(text),
+  group_ids: Type.Optional(text),
+  domain: Type.Optional(domain),
+});
 
-export const mappingRule = Type.Object(
-  {
-    local: Type.Array(local, { maxItems: 64 }),
-    remote: Type.Array(remote, { minItems: 1, maxItems: 64 }),
-  },
-  closed,
-);
+export const mappingRule = closedObject({
+  local: Type.Array(local, { maxItems: 64 }),
+  remote: Type.Array(remote, { minItems: 1, maxItems: 64 }),
+});
 export const mappingRules = Type.Array(mappingRule, { minItems: 1, maxItems: 256 });
 
 export type MappingRule = Static<typeof mappingRule>;

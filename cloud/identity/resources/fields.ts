@@ -1,6 +1,6 @@
 /** The fields that request bodies share, as schemas. Limits are Keystone's. */
 import Type from 'typebox';
-import { nullable } from '#cloud/api';
+import { closedObject, nullable } from '#cloud/api';
 import { identityFailure } from '../failures.ts';
 
 export { nullable } from '#cloud/api';
@@ -15,10 +15,7 @@ export const tags = Type.Array(tag, { maxItems: 80, uniqueItems: true });
 export const url = Type.String({ minLength: 1, maxLength: 2048, pattern: '^[a-zA-Z0-9+.-]+:.+' });
 
 /** The one option of projects, domains and roles: what is immutable is neither changed nor deleted until it is set free. */
-export const options = Type.Object(
-  { immutable: Type.Optional(nullable(Type.Boolean())) },
-  { additionalProperties: false },
-);
+export const options = closedObject({ immutable: Type.Optional(nullable(Type.Boolean())) });
 export type Options = Type.Static<typeof options>;
 
 /** An update names at least one field. */

@@ -1,6 +1,6 @@
 /** Locations: an object of this cloud becomes an image's data without a copy; where the data lies is for services to know. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import { objectAt } from '../content/user-objects.ts';
 import type { ImageCore } from '../core.ts';
@@ -11,21 +11,15 @@ import type { ImageRecord } from '../images/records.ts';
 import { hashAlgorithm, storeId } from '../images/view.ts';
 import { startTask } from '../tasks/task-rows.ts';
 
-const locationBody = Type.Object(
-  {
-    url: Type.String({ minLength: 1, maxLength: 4_096 }),
-    validation_data: Type.Optional(
-      Type.Object(
-        {
-          os_hash_algo: Type.Optional(Type.String({ maxLength: 64 })),
-          os_hash_value: Type.Optional(Type.String({ maxLength: 128 })),
-        },
-        { additionalProperties: false },
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const locationBody = closedObject({
+  url: Type.String({ minLength: 1, maxLength: 4_096 }),
+  validation_data: Type.Optional(
+    closedObject({
+      os_hash_algo: Type.Optional(Type.String({ maxLength: 64 })),
+      os_hash_value: Type.Optional(Type.String({ maxLength: 128 })),
+    }),
+  ),
+});
 
 interface ValidationData {
   readonly os_hash_algo?: string;

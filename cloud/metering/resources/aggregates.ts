@@ -1,6 +1,6 @@
 /** Values computed over many metrics: named by their ids, or by their names at the resources that a search finds. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import {
   type Asking,
   creatorOf,
@@ -44,19 +44,16 @@ export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       isQuestion: true,
       policy: 'any-token',
       mediaTypes: json,
-      body: Type.Object(
-        {
-          operations: Type.Union([Type.String({ maxLength: 65_536 }), Type.Array(Type.Unknown())]),
-          resource_type: Type.Optional(Type.String({ maxLength: 255 })),
-          search: Type.Optional(
-            Type.Union([
-              Type.String({ maxLength: 16_384 }),
-              Type.Record(Type.String(), Type.Unknown()),
-            ]),
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        operations: Type.Union([Type.String({ maxLength: 65_536 }), Type.Array(Type.Unknown())]),
+        resource_type: Type.Optional(Type.String({ maxLength: 255 })),
+        search: Type.Optional(
+          Type.Union([
+            Type.String({ maxLength: 16_384 }),
+            Type.Record(Type.String(), Type.Unknown()),
+          ]),
+        ),
+      }),
       handle: async (request) =>
         core.buffers.reply(request, await aggregates(core, request, request.body)),
     }),

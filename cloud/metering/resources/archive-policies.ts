@@ -1,6 +1,6 @@
 /** Archive policies, and the rules that choose one by a metric's name. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { conflict, explained, invalid, invalidInput, missing } from '../failures.ts';
@@ -17,35 +17,22 @@ import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
 
 const span = Type.Union([Type.String({ maxLength: 64 }), Type.Number(), Type.Null()]);
 const definition = Type.Array(
-  Type.Object(
-    {
-      granularity: Type.Optional(span),
-      points: Type.Optional(
-        Type.Union([Type.Number(), Type.String({ maxLength: 20 }), Type.Null()]),
-      ),
-      timespan: Type.Optional(span),
-    },
-    { additionalProperties: false },
-  ),
+  closedObject({
+    granularity: Type.Optional(span),
+    points: Type.Optional(Type.Union([Type.Number(), Type.String({ maxLength: 20 }), Type.Null()])),
+    timespan: Type.Optional(span),
+  }),
   { minItems: 1, maxItems: 20 },
 );
 const backWindow = Type.Integer({ minimum: 0, maximum: 1_000_000 });
 const name = Type.String({ minLength: 1, maxLength: 255 });
-const newPolicy = Type.Object(
-  {
-    name,
-    back_window: Type.Optional(backWindow),
-    aggregation_methods: Type.Optional(
-      Type.Array(Type.String({ maxLength: 32 }), { maxItems: 400 }),
-    ),
-    definition,
-  },
-  { additionalProperties: false },
-);
-const changedPolicy = Type.Object(
-  { definition, back_window: Type.Optional(backWindow) },
-  { additionalProperties: false },
-);
+const newPolicy = closedObject({
+  name,
+  back_window: Type.Optional(backWindow),
+  aggregation_methods: Type.Optional(Type.Array(Type.String({ maxLength: 32 }), { maxItems: 400 })),
+  definition,
+});
+const changedPolicy = closedObject({ definition, back_window: Type.Optional(backWindow) });
 
 const refusePeriod = (why: string, ...at: readonly string[]) =>
   at.length === 0 ? invalid(why) : invalidInput(why, 'definition', ...at);
@@ -210,10 +197,7 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       path: '/v1/archive_policy_rule',
       policy: 'create archive policy rule',
       mediaTypes: json,
-      body: Type.Object(
-        { name, metric_pattern: name, archive_policy_name: name },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ name, metric_pattern: name, archive_policy_name: name }),
       handle: async (request) => {
         const rule = request.body;
         await core.change(async (tx) => {
@@ -245,7 +229,7 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       path: one,
       policy: 'update archive policy rule',
       mediaTypes: json,
-      body: Type.Object({ name }, { additionalProperties: false }),
+      body: closedObject({ name }),
       handle: async (request) => {
         const before = await ruleOf(request);
         const changed = { ...before, name: request.body.name };

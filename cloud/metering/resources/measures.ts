@@ -1,6 +1,6 @@
 /** Measures: added to one metric or to many at once, and read by period and method. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import {
   type Asking,
   creatorOf,
@@ -106,14 +106,11 @@ export function measureRoutes(core: MeteringCore): Route<MeteringCaller>[] {
 
 const namedMeasures = Type.Union([
   measures,
-  Type.Object(
-    {
-      measures,
-      archive_policy_name: Type.Optional(Type.String({ maxLength: 255 })),
-      unit: Type.Optional(Type.String({ maxLength: 31 })),
-    },
-    { additionalProperties: false },
-  ),
+  closedObject({
+    measures,
+    archive_policy_name: Type.Optional(Type.String({ maxLength: 255 })),
+    unit: Type.Optional(Type.String({ maxLength: 31 })),
+  }),
 ]);
 
 type Plain = Omit<Measure, 'series'>;

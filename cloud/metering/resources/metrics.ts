@@ -1,7 +1,7 @@
 /** Metrics: series of measures, alone or below a resource. */
 import { type RawBuilder, sql } from 'kysely';
 import Type from 'typebox';
-import { type ApiReply, type Route, readPage } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, readPage } from '#cloud/api';
 import {
   creatorOf,
   json,
@@ -43,15 +43,12 @@ import { addMetrics, type GivenMetrics } from './write-resource.ts';
 const named = '/v1/resource/:resource_type/:resource_id/metric';
 
 const text = (length: number) => Type.Optional(Type.String({ maxLength: length }));
-const newMetric = Type.Object(
-  {
-    name: text(255),
-    unit: text(31),
-    archive_policy_name: text(255),
-    resource_id: text(300),
-  },
-  { additionalProperties: false },
-);
+const newMetric = closedObject({
+  name: text(255),
+  unit: text(31),
+  archive_policy_name: text(255),
+  resource_id: text(300),
+});
 
 export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const target = targetOfMetric(core);

@@ -1,6 +1,6 @@
 /** Types of resources: which attributes they have. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { isFailure } from '#common';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
@@ -16,18 +16,15 @@ import {
 const length = (least: number) => Type.Optional(Type.Integer({ minimum: least, maximum: 256 }));
 const bound = Type.Optional(Type.Union([Type.Number(), Type.Null()]));
 const options = Type.Optional(Type.Object({ fill: Type.Optional(Type.Unknown()) }));
-const attribute = Type.Object(
-  {
-    type: Type.Enum(['string', 'uuid', 'number', 'bool', 'datetime']),
-    required: Type.Optional(Type.Boolean()),
-    min_length: length(0),
-    max_length: length(1),
-    min: bound,
-    max: bound,
-    options,
-  },
-  { additionalProperties: false },
-);
+const attribute = closedObject({
+  type: Type.Enum(['string', 'uuid', 'number', 'bool', 'datetime']),
+  required: Type.Optional(Type.Boolean()),
+  min_length: length(0),
+  max_length: length(1),
+  min: bound,
+  max: bound,
+  options,
+});
 type GivenAttribute = Type.Static<typeof attribute>;
 
 const path = '/v1/resource_type';
@@ -66,13 +63,10 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
       path,
       policy: 'create resource type',
       mediaTypes: json,
-      body: Type.Object(
-        {
-          name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),
-          attributes: Type.Optional(Type.Record(Type.String(), attribute)),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),
+        attributes: Type.Optional(Type.Record(Type.String(), attribute)),
+      }),
       handle: async (request) => {
         const { name, attributes = {} } = request.body;
         const type = { name, attributes: attributesOf(attributes) };
@@ -99,14 +93,11 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
       policy: 'update resource type',
       mediaTypes: ['application/json-patch+json'],
       body: Type.Array(
-        Type.Object(
-          {
-            op: Type.Enum(['add', 'remove']),
-            path: Type.String({ pattern: '^/attributes/[^/]+$', maxLength: 80 }),
-            value: Type.Optional(attribute),
-          },
-          { additionalProperties: false },
-        ),
+        closedObject({
+          op: Type.Enum(['add', 'remove']),
+          path: Type.String({ pattern: '^/attributes/[^/]+$', maxLength: 80 }),
+          value: Type.Optional(attribute),
+        }),
         { maxItems: attributesMax },
       ),
       handle: (request) => patched(core, request, request.body),

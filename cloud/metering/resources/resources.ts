@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import {
   creatorOf,
   flagOf,
@@ -38,14 +38,11 @@ export const metricsBody = Type.Record(
   Type.String({ minLength: 1, maxLength: 255 }),
   Type.Union([
     Type.String({ maxLength: 64 }),
-    Type.Object(
-      {
-        name: Type.Optional(Type.String({ maxLength: 255 })),
-        archive_policy_name: Type.Optional(Type.String({ maxLength: 255 })),
-        unit: Type.Optional(Type.Union([Type.String({ maxLength: 31 }), Type.Null()])),
-      },
-      { additionalProperties: false },
-    ),
+    closedObject({
+      name: Type.Optional(Type.String({ maxLength: 255 })),
+      archive_policy_name: Type.Optional(Type.String({ maxLength: 255 })),
+      unit: Type.Optional(Type.Union([Type.String({ maxLength: 31 }), Type.Null()])),
+    }),
   ]),
 );
 const fields = {

@@ -1,6 +1,6 @@
 /** Access lists: who beside the project may read a secret or container, and whether the project may. */
 import Type, { type Static } from 'typebox';
-import type { ApiReply, PolicyTarget, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type PolicyTarget, type Route } from '#cloud/api';
 import { json, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid } from '../failures.ts';
@@ -8,20 +8,14 @@ import { aclOf, containerOf, containerTarget, secretOf, secretTarget, usersOf } 
 import type { AclRow } from '../tables.ts';
 import { refOf, timeOf } from '../views.ts';
 
-const body = Type.Object(
-  {
-    read: Type.Optional(
-      Type.Object(
-        {
-          users: Type.Optional(Type.Array(Type.String({ maxLength: 255 }))),
-          'project-access': Type.Optional(Type.Boolean()),
-        },
-        { additionalProperties: false },
-      ),
-    ),
-  },
-  { additionalProperties: false },
-);
+const body = closedObject({
+  read: Type.Optional(
+    closedObject({
+      users: Type.Optional(Type.Array(Type.String({ maxLength: 255 }))),
+      'project-access': Type.Optional(Type.Boolean()),
+    }),
+  ),
+});
 type Given = Static<typeof body>;
 
 interface Owner {

@@ -1,16 +1,16 @@
 /** Metadata that users give their secrets. Keys are lower case, whatever was written. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { json, parameter, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore, Tx } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
 import { secretOf, secretTarget } from '../rows.ts';
 import { refOf } from '../views.ts';
 
-const pair = Type.Object(
-  { key: Type.String({ maxLength: 255 }), value: Type.String({ maxLength: 255 }) },
-  { additionalProperties: false },
-);
+const pair = closedObject({
+  key: Type.String({ maxLength: 255 }),
+  value: Type.String({ maxLength: 255 }),
+});
 const noMetadata = () => missing('Secret metadata not found.');
 
 export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {

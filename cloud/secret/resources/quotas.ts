@@ -1,6 +1,6 @@
 /** Quotas: a project's own as they are in force, and what administrators have set for projects. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { json, parameter, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -10,15 +10,15 @@ import { counted, quotaService, resourceOf } from '../quotas.ts';
 // Upstream counts certificate authorities too, of which there are none here: their limit can be kept, and limits nothing.
 const names = [...counted] as const;
 const amount = Type.Optional(Type.Integer({ minimum: -1, maximum: Number.MAX_SAFE_INTEGER }));
-const body = Type.Object(
-  {
-    project_quotas: Type.Object(
-      { secrets: amount, orders: amount, containers: amount, consumers: amount, cas: amount },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const body = closedObject({
+  project_quotas: closedObject({
+    secrets: amount,
+    orders: amount,
+    containers: amount,
+    consumers: amount,
+    cas: amount,
+  }),
+});
 
 export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
   const path = '/v1/project-quotas/:project_id';

@@ -1,6 +1,6 @@
 /** The attachments API, as compute services use it since 3.27. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import {
   type ConnectionInfo,
   connect,
@@ -29,20 +29,14 @@ export const connector = Type.Object(
   },
   { maxProperties: 64 },
 );
-const createBody = Type.Object(
-  {
-    attachment: Type.Object(
-      {
-        volume_uuid: fields.uuid,
-        instance_uuid: fields.optional(fields.uuid),
-        connector: fields.optional(connector),
-        mode: fields.optional(Type.Union([Type.Literal('rw'), Type.Literal('ro')])),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  attachment: closedObject({
+    volume_uuid: fields.uuid,
+    instance_uuid: fields.optional(fields.uuid),
+    connector: fields.optional(connector),
+    mode: fields.optional(Type.Union([Type.Literal('rw'), Type.Literal('ro')])),
+  }),
+});
 
 export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
@@ -120,10 +114,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume:attachment_update',
       versions,
       target,
-      body: Type.Object(
-        { attachment: Type.Object({ connector }, { additionalProperties: false }) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ attachment: closedObject({ connector }) }),
       handle: async (request) => {
         const row = await theAttachment(request);
         const wanted = request.body.attachment.connector;
@@ -141,10 +132,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume:attachment_complete',
       versions: { from: '3.44' },
       target,
-      body: Type.Object(
-        { 'os-complete': fields.nullable(Type.Unknown()) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ 'os-complete': fields.nullable(Type.Unknown()) }),
       handle: async (request) => {
         // Also one without a connector: whoever attaches the volume by other means says so here.
         const row = await theAttachment(request);

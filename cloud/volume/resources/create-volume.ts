@@ -1,6 +1,6 @@
 /** Making a volume: empty, or out of a volume, a snapshot, an image or a backup. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import { callerOf, flagOf, projectOf, type Request, scoped, type VolumeCaller } from '../caller.ts';
@@ -49,13 +49,10 @@ const hints = Type.Object({
   [fromObjectName]: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
 });
 type Hints = Static<typeof hints>;
-const createBody = Type.Object(
-  {
-    volume: Type.Object(volumeFields),
-    'OS-SCH-HNT:scheduler_hints': fields.optional(hints),
-  },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  volume: Type.Object(volumeFields),
+  'OS-SCH-HNT:scheduler_hints': fields.optional(hints),
+});
 type Wanted = Static<typeof createBody>['volume'];
 
 /** Where the content comes from, looked up and found fit. */

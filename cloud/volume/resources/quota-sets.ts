@@ -1,6 +1,6 @@
 /** Quota sets of projects, the defaults, and limits as a user sees them. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import type { QuotaUsage } from '#cloud/quotas';
 import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
@@ -13,32 +13,26 @@ const limit = Type.Union([
   Type.Integer({ minimum: -1, maximum: 2_147_483_647 }),
   Type.String({ pattern: '^(-1|[0-9]{1,10})$' }),
 ]);
-const quotaBody = Type.Object(
-  {
-    quota_set: Type.Record(
-      Type.String({ pattern: '^[^\\x00]{1,255}$' }),
-      Type.Union([limit, Type.Boolean(), Type.String({ maxLength: 255 })]),
-      {
-        additionalProperties: false,
-        maxProperties: 256,
-      },
-    ),
-  },
-  { additionalProperties: false },
-);
-const classBody = Type.Object(
-  {
-    quota_class_set: Type.Record(
-      Type.String({ pattern: '^[^\\x00]{1,255}$' }),
-      Type.Union([limit, Type.String()]),
-      {
-        additionalProperties: false,
-        maxProperties: 256,
-      },
-    ),
-  },
-  { additionalProperties: false },
-);
+const quotaBody = closedObject({
+  quota_set: Type.Record(
+    Type.String({ pattern: '^[^\\x00]{1,255}$' }),
+    Type.Union([limit, Type.Boolean(), Type.String({ maxLength: 255 })]),
+    {
+      additionalProperties: false,
+      maxProperties: 256,
+    },
+  ),
+});
+const classBody = closedObject({
+  quota_class_set: Type.Record(
+    Type.String({ pattern: '^[^\\x00]{1,255}$' }),
+    Type.Union([limit, Type.String()]),
+    {
+      additionalProperties: false,
+      maxProperties: 256,
+    },
+  ),
+});
 
 export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { quotas } = core;

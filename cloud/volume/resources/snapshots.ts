@@ -1,7 +1,7 @@
 /** Snapshots of volumes. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -27,21 +27,17 @@ const described = {
   display_name: fields.optional(fields.text),
   display_description: fields.optional(fields.text),
 };
-const createBody = Type.Object(
-  {
-    snapshot: Type.Object({
-      volume_id: fields.nullable(fields.uuid),
-      ...described,
-      force: Type.Optional(fields.flagOrNull),
-      metadata: fields.optional(fields.metadata),
-    }),
-  },
-  { additionalProperties: false },
-);
-const updateBody = Type.Object(
-  { snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }) },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  snapshot: Type.Object({
+    volume_id: fields.nullable(fields.uuid),
+    ...described,
+    force: Type.Optional(fields.flagOrNull),
+    metadata: fields.optional(fields.metadata),
+  }),
+});
+const updateBody = closedObject({
+  snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }),
+});
 type Described = { [K in keyof typeof described]?: string | null };
 
 export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {

@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { randomHex } from '#common';
 import {
   callerOf,
@@ -33,19 +33,13 @@ const saltBytes = 4;
 const keyBytes = 8;
 const paths = ['/os-volume-transfer', '/volume-transfers'];
 
-const createBody = Type.Object(
-  {
-    transfer: Type.Object(
-      {
-        volume_id: fields.uuid,
-        name: fields.optional(fields.text),
-        no_snapshots: Type.Optional(fields.flagOrNull),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  transfer: closedObject({
+    volume_id: fields.uuid,
+    name: fields.optional(fields.text),
+    no_snapshots: Type.Optional(fields.flagOrNull),
+  }),
+});
 
 export function transferRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return paths.flatMap((path) => routesOf(core, path));
@@ -112,10 +106,9 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
       path: `${path}/:transfer_id/accept`,
       policy: 'volume:accept_transfer',
       ...versions,
-      body: Type.Object(
-        { accept: Type.Object({ auth_key: Type.String({ minLength: 1, maxLength: 255 }) }) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        accept: Type.Object({ auth_key: Type.String({ minLength: 1, maxLength: 255 }) }),
+      }),
       handle: async (request) => {
         const row = await accept(
           core,

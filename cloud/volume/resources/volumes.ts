@@ -1,6 +1,4 @@
-/** Volumes: list, show, change, delete. Making one is `create-volume.ts`, its actions are `volume-actions.ts`. */
-import Type from 'typebox';
-import { type ApiReply, type Route, retirementMs } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -70,10 +68,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path: '/volumes/:volume_id',
       policy: 'volume:update',
       target,
-      body: Type.Object(
-        { volume: Type.Object(changeable, { additionalProperties: false }) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ volume: closedObject(changeable) }),
       handle: async (request) => {
         const { volume } = request.body;
         if (request.version.minor >= 53 && Object.keys(volume).length === 0)

@@ -1,6 +1,7 @@
 /** Another size, another host. */
 
 import Type from 'typebox';
+import { closedObject } from '#cloud/api';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -161,11 +162,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
   revertResize: onResized('revert-resize', 'revertResize', 202),
   migrate: {
     policy: 'os_compute_api:os-migrate-server:migrate',
-    check: checked(
-      fields.nullable(
-        Type.Object({ host: fields.optional(fields.text) }, { additionalProperties: false }),
-      ),
-    ),
+    check: checked(fields.nullable(closedObject({ host: fields.optional(fields.text) }))),
     run: async (core, request, row, argument: { host?: string | null }) => {
       await beginMove(core, request, row, {
         action: 'migrate',
@@ -179,15 +176,12 @@ export const moveActions: Readonly<Record<string, Action>> = {
   'os-migrateLive': {
     policy: 'os_compute_api:os-migrate-server:migrate_live',
     check: checked(
-      Type.Object(
-        {
-          host: fields.optional(fields.text),
-          block_migration: Type.Optional(Type.Union([fields.flag, Type.Literal('auto')])),
-          disk_over_commit: Type.Optional(fields.flag),
-          force: Type.Optional(fields.flag),
-        },
-        { additionalProperties: false },
-      ),
+      closedObject({
+        host: fields.optional(fields.text),
+        block_migration: Type.Optional(Type.Union([fields.flag, Type.Literal('auto')])),
+        disk_over_commit: Type.Optional(fields.flag),
+        force: Type.Optional(fields.flag),
+      }),
     ),
     run: async (core, request, row, argument: LiveArgument) => {
       // Disks are reached from everywhere: there is nothing to be copied with the guest.

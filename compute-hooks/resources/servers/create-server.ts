@@ -1,6 +1,6 @@
 /** Making servers: one or many at once, from an image or a volume, with more disks and ports. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { isFailure } from '#common';
 import {
   type ComputeCaller,
@@ -74,14 +74,11 @@ const server = fields.object({
     }),
   ),
 });
-const createBody = Type.Object(
-  {
-    server,
-    'os:scheduler_hints': Type.Optional(hints),
-    'OS-SCH-HNT:scheduler_hints': Type.Optional(hints),
-  },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  server,
+  'os:scheduler_hints': Type.Optional(hints),
+  'OS-SCH-HNT:scheduler_hints': Type.Optional(hints),
+});
 type Wanted = Static<typeof server>;
 
 /** Fields and the version that has them. */

@@ -1,6 +1,6 @@
 /** Servers: list, show, change, delete. Making one is `create-server.ts`, its actions are in `actions/`. */
 import Type from 'typebox';
-import { type ApiReply, type Route, retirementMs } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -12,19 +12,16 @@ import type { ServerRow } from '../../tables.ts';
 import { listServers } from './server-list.ts';
 import { hostStatus, serverDetail, serverFacts, serverSummary, type View } from './server-views.ts';
 
-const updateBody = Type.Object(
-  {
-    server: fields.object({
-      name: Type.Optional(fields.name),
-      'OS-DCF:diskConfig': Type.Optional(Type.Enum(['AUTO', 'MANUAL'])),
-      accessIPv4: Type.Optional(Type.String({ maxLength: 64 })),
-      accessIPv6: Type.Optional(Type.String({ maxLength: 64 })),
-      description: fields.optional(fields.text),
-      hostname: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
-    }),
-  },
-  { additionalProperties: false },
-);
+const updateBody = closedObject({
+  server: fields.object({
+    name: Type.Optional(fields.name),
+    'OS-DCF:diskConfig': Type.Optional(Type.Enum(['AUTO', 'MANUAL'])),
+    accessIPv4: Type.Optional(Type.String({ maxLength: 64 })),
+    accessIPv6: Type.Optional(Type.String({ maxLength: 64 })),
+    description: fields.optional(fields.text),
+    hostname: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
+  }),
+});
 
 export async function serverReply(
   core: ComputeCore,

@@ -1,5 +1,6 @@
 /** Keystone's user options, and what they mean. */
 import Type from 'typebox';
+import { closedObject } from '#cloud/api';
 import type { IdentityCore } from '../../core.ts';
 import type { UserRow } from '../../tables.ts';
 import { nullable, parseExtra } from '../fields.ts';
@@ -8,20 +9,17 @@ const flag = Type.Optional(nullable(Type.Boolean()));
 const method = Type.String({ minLength: 1, maxLength: 64 });
 const rule = Type.Array(method, { minItems: 1, maxItems: 16, uniqueItems: true });
 
-export const userOptions = Type.Object(
-  {
-    ignore_change_password_upon_first_use: flag,
-    ignore_password_expiry: flag,
-    ignore_lockout_failure_attempts: flag,
-    ignore_user_inactivity: flag,
-    lock_password: flag,
-    multi_factor_auth_enabled: flag,
-    multi_factor_auth_rules: Type.Optional(
-      nullable(Type.Array(rule, { maxItems: 16, uniqueItems: true })),
-    ),
-  },
-  { additionalProperties: false },
-);
+export const userOptions = closedObject({
+  ignore_change_password_upon_first_use: flag,
+  ignore_password_expiry: flag,
+  ignore_lockout_failure_attempts: flag,
+  ignore_user_inactivity: flag,
+  lock_password: flag,
+  multi_factor_auth_enabled: flag,
+  multi_factor_auth_rules: Type.Optional(
+    nullable(Type.Array(rule, { maxItems: 16, uniqueItems: true })),
+  ),
+});
 
 type FlagName = Exclude<keyof Type.Static<typeof userOptions>, 'multi_factor_auth_rules'>;
 

@@ -1,7 +1,7 @@
 /** Users, their passwords, and what they may reach. */
 import { type RawBuilder, sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { isoMicros, parseIsoTime } from '#common';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
 import {
@@ -145,13 +145,10 @@ const update = fields.some({
   domain_id: Type.Optional(fields.id),
 });
 const passwordBody = Type.Object({
-  user: Type.Object(
-    {
-      password: Type.String({ maxLength: 4096 }),
-      original_password: Type.String({ maxLength: 4096 }),
-    },
-    { additionalProperties: false },
-  ),
+  user: closedObject({
+    password: Type.String({ maxLength: 4096 }),
+    original_password: Type.String({ maxLength: 4096 }),
+  }),
 });
 const known = [
   'name',

@@ -1,7 +1,7 @@
 /** Endpoints chosen for projects (OS-EP-FILTER): one by one, or by groups that filter them. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
@@ -46,14 +46,11 @@ async function endpointsOfGroup(db: Db, group: EndpointGroupRow): Promise<Endpoi
 }
 
 const face = Type.Union([Type.Literal('public'), Type.Literal('internal'), Type.Literal('admin')]);
-const filters = Type.Object(
-  {
-    service_id: Type.Optional(Type.String({ maxLength: 64 })),
-    region_id: Type.Optional(Type.String({ maxLength: 255 })),
-    interface: Type.Optional(face),
-  },
-  { additionalProperties: false },
-);
+const filters = closedObject({
+  service_id: Type.Optional(Type.String({ maxLength: 64 })),
+  region_id: Type.Optional(Type.String({ maxLength: 255 })),
+  interface: Type.Optional(face),
+});
 const shared = { description: Type.Optional(fields.nullable(fields.text)) };
 
 const groupRoutes = (core: IdentityCore) =>

@@ -1,7 +1,7 @@
 /** Application credentials: a secret that stands for a user in one project, with some of the user's roles there. */
 
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { isoMicros, parseIsoTime } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
@@ -32,15 +32,12 @@ const createBody = Type.Object({
     ),
     access_rules: Type.Optional(
       Type.Array(
-        Type.Object(
-          {
-            id: Type.Optional(fields.id),
-            service: Type.Optional(fields.id),
-            method: Type.Optional(Type.String({ pattern: '^(POST|GET|HEAD|PATCH|PUT|DELETE)$' })),
-            path: Type.Optional(Type.String({ maxLength: 225, pattern: '^/.*' })),
-          },
-          { additionalProperties: false },
-        ),
+        closedObject({
+          id: Type.Optional(fields.id),
+          service: Type.Optional(fields.id),
+          method: Type.Optional(Type.String({ pattern: '^(POST|GET|HEAD|PATCH|PUT|DELETE)$' })),
+          path: Type.Optional(Type.String({ maxLength: 225, pattern: '^/.*' })),
+        }),
         { maxItems: 100 },
       ),
     ),

@@ -1,6 +1,6 @@
 /** Protocols of identity providers (OS-FEDERATION), and the log-in by one. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
@@ -15,13 +15,10 @@ import { mappingRoutes } from './mappings.ts';
 const base = '/v3/OS-FEDERATION';
 const closed = { additionalProperties: false } as const;
 
-const newProtocol = Type.Object(
-  {
-    mapping_id: Type.String({ minLength: 1, maxLength: 64, pattern: '^[a-zA-Z0-9_-]+$' }),
-    remote_id_attribute: Type.Optional(Type.String({ maxLength: 64 })),
-  },
-  closed,
-);
+const newProtocol = closedObject({
+  mapping_id: Type.String({ minLength: 1, maxLength: 64, pattern: '^[a-zA-Z0-9_-]+$' }),
+  remote_id_attribute: Type.Optional(Type.String({ maxLength: 64 })),
+});
 
 function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;

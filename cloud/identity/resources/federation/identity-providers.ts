@@ -1,7 +1,7 @@
 /** Identity providers (OS-FEDERATION): who may vouch for users, by which issuers, in which domain. */
 import { sql } from 'kysely';
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -26,10 +26,10 @@ const sharedOfProvider = {
     ),
   ),
 };
-const newProvider = Type.Object(
-  { ...sharedOfProvider, domain_id: Type.Optional(fields.nullable(fields.id)) },
-  closed,
-);
+const newProvider = closedObject({
+  ...sharedOfProvider,
+  domain_id: Type.Optional(fields.nullable(fields.id)),
+});
 
 function providerView(row: ProviderRow): View {
   return {

@@ -1,6 +1,6 @@
 /** Mappings (OS-FEDERATION): how a provider's claims are read. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -12,15 +12,11 @@ import { linked, type View } from '../views.ts';
 
 const mappings = rowsOf('identity_mapping', 'mapping');
 const base = '/v3/OS-FEDERATION';
-const closed = { additionalProperties: false } as const;
 
-const newMapping = Type.Object(
-  {
-    rules: mappingRules,
-    schema_version: Type.Optional(Type.Literal('1.0')),
-  },
-  closed,
-);
+const newMapping = closedObject({
+  rules: mappingRules,
+  schema_version: Type.Optional(Type.Literal('1.0')),
+});
 
 const mappingView = (row: MappingRow): View => ({ ...row, rules: JSON.parse(row.rules) });
 

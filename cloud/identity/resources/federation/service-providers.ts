@@ -1,6 +1,6 @@
 /** Service providers (OS-FEDERATION): other clouds that take this one's users. Listed in tokens, for clients to find. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import type { ServiceProviderRow } from '../../tables.ts';
@@ -26,10 +26,7 @@ const shared = {
   enabled: Type.Optional(fields.flag),
   relay_state_prefix: Type.Optional(fields.nullable(Type.String({ maxLength: 255 }))),
 };
-const create = Type.Object(
-  { ...shared, auth_url: fields.url, sp_url: fields.url },
-  { additionalProperties: false },
-);
+const create = closedObject({ ...shared, auth_url: fields.url, sp_url: fields.url });
 const view = (row: ServiceProviderRow): View => ({ ...row, enabled: row.enabled === 1 });
 
 export function serviceProviderRoutes(core: IdentityCore): Route<IdentityCaller>[] {

@@ -1,6 +1,6 @@
 /** Limits: how much of a service's resource a project or domain may have, of which `registered_limits` are the defaults. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -52,18 +52,15 @@ export async function limitViewsOf(db: Db, targetId: string): Promise<View[]> {
 export const limitValue = Type.Integer({ minimum: -1, maximum: 0x7fff_ffff });
 export const resourceName = Type.String({ minLength: 1, maxLength: 255 });
 
-const newLimit = Type.Object(
-  {
-    project_id: Type.Optional(fields.id),
-    domain_id: Type.Optional(fields.id),
-    service_id: fields.id,
-    region_id: Type.Optional(fields.nullable(Type.String({ maxLength: 255 }))),
-    resource_name: resourceName,
-    resource_limit: limitValue,
-    description: Type.Optional(fields.nullable(fields.text)),
-  },
-  { additionalProperties: false },
-);
+const newLimit = closedObject({
+  project_id: Type.Optional(fields.id),
+  domain_id: Type.Optional(fields.id),
+  service_id: fields.id,
+  region_id: Type.Optional(fields.nullable(Type.String({ maxLength: 255 }))),
+  resource_name: resourceName,
+  resource_limit: limitValue,
+  description: Type.Optional(fields.nullable(fields.text)),
+});
 
 export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
@@ -152,14 +149,11 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       path: '/v3/limits/:limit_id',
       policy: 'identity:update_limit',
       body: Type.Object({
-        limit: Type.Object(
-          {
-            id: Type.Optional(fields.id),
-            resource_limit: Type.Optional(limitValue),
-            description: Type.Optional(fields.nullable(fields.text)),
-          },
-          { additionalProperties: false },
-        ),
+        limit: closedObject({
+          id: Type.Optional(fields.id),
+          resource_limit: Type.Optional(limitValue),
+          description: Type.Optional(fields.nullable(fields.text)),
+        }),
       }),
       handle: async (request) => {
         const { limit } = request.body;

@@ -1,6 +1,6 @@
 /** Registered limits: what everybody may have of a resource, unless a limit says otherwise. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -19,20 +19,19 @@ const shared = {
   region_id: Type.Optional(fields.nullable(Type.String({ maxLength: 255 }))),
   description: Type.Optional(fields.nullable(fields.text)),
 };
-const newOne = Type.Object(
-  { ...shared, service_id: fields.id, resource_name: resourceName, default_limit: limitValue },
-  { additionalProperties: false },
-);
-const change = Type.Object(
-  {
-    ...shared,
-    id: Type.Optional(fields.id),
-    service_id: Type.Optional(fields.id),
-    resource_name: Type.Optional(resourceName),
-    default_limit: Type.Optional(limitValue),
-  },
-  { additionalProperties: false },
-);
+const newOne = closedObject({
+  ...shared,
+  service_id: fields.id,
+  resource_name: resourceName,
+  default_limit: limitValue,
+});
+const change = closedObject({
+  ...shared,
+  id: Type.Optional(fields.id),
+  service_id: Type.Optional(fields.id),
+  resource_name: Type.Optional(resourceName),
+  default_limit: Type.Optional(limitValue),
+});
 
 const view = (row: RegisteredLimitRow): View => ({
   ...row,

@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { isFailure } from '#common';
 import { backedUpVolume } from '../../backed-up-volume.ts';
 import {
@@ -118,19 +118,16 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'backup:update',
       versions: { from: '3.9' },
       target,
-      body: Type.Object(
-        {
-          backup: Type.Object(
-            {
-              name: fields.optional(fields.text),
-              description: fields.optional(fields.text),
-              metadata: fields.optional(fields.metadata),
-            },
-            { additionalProperties: false, minProperties: 1 },
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        backup: Type.Object(
+          {
+            name: fields.optional(fields.text),
+            description: fields.optional(fields.text),
+            metadata: fields.optional(fields.metadata),
+          },
+          { additionalProperties: false, minProperties: 1 },
+        ),
+      }),
       handle: async (request) => {
         const row = await theBackup(request);
         const wanted = request.body.backup;
@@ -167,17 +164,14 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path: '/backups/:backup_id/restore',
       policy: 'backup:restore',
       target,
-      body: Type.Object(
-        {
-          restore: fields.nullable(
-            Type.Object(
-              { name: fields.optional(fields.text), volume_id: fields.optional(fields.uuid) },
-              { additionalProperties: false },
-            ),
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        restore: fields.nullable(
+          closedObject({
+            name: fields.optional(fields.text),
+            volume_id: fields.optional(fields.uuid),
+          }),
+        ),
+      }),
       handle: async (request) => {
         const row = await theBackup(request);
         const volume = await beginRestore(core, request, row, request.body.restore ?? {});
@@ -198,18 +192,12 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       method: 'POST',
       path: '/backups/import_record',
       policy: 'backup:backup-import',
-      body: Type.Object(
-        {
-          'backup-record': Type.Object(
-            {
-              backup_service: Type.String({ minLength: 1, maxLength: 255 }),
-              backup_url: Type.String({ minLength: 1, maxLength: 262_144 }),
-            },
-            { additionalProperties: false },
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        'backup-record': closedObject({
+          backup_service: Type.String({ minLength: 1, maxLength: 255 }),
+          backup_url: Type.String({ minLength: 1, maxLength: 262_144 }),
+        }),
+      }),
       handle: async (request) => {
         const row = await importRecord(core, request, request.body['backup-record']);
         return { status: 201, body: { backup: backupSummary(request, row) } };

@@ -1,5 +1,6 @@
 /** Making a backup: whole, or what changed since the newest one of the volume. */
 import Type, { type Static } from 'typebox';
+import { closedObject } from '#cloud/api';
 import { isFailure } from '#common';
 import { keptOf } from '../../backed-up-volume.ts';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
@@ -15,25 +16,19 @@ import type { BackupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { factsOf } from '../../volume-facts.ts';
 
-export const createBackupBody = Type.Object(
-  {
-    backup: Type.Object(
-      {
-        volume_id: fields.uuid,
-        container: fields.optional(Type.String({ maxLength: 255, pattern: '^[^/]*$' })),
-        name: fields.optional(fields.text),
-        description: fields.optional(fields.text),
-        incremental: Type.Optional(fields.flagOrNull),
-        force: Type.Optional(fields.flagOrNull),
-        snapshot_id: fields.optional(fields.uuid),
-        metadata: fields.optional(fields.metadata),
-        availability_zone: fields.optional(fields.text),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+export const createBackupBody = closedObject({
+  backup: closedObject({
+    volume_id: fields.uuid,
+    container: fields.optional(Type.String({ maxLength: 255, pattern: '^[^/]*$' })),
+    name: fields.optional(fields.text),
+    description: fields.optional(fields.text),
+    incremental: Type.Optional(fields.flagOrNull),
+    force: Type.Optional(fields.flagOrNull),
+    snapshot_id: fields.optional(fields.uuid),
+    metadata: fields.optional(fields.metadata),
+    availability_zone: fields.optional(fields.text),
+  }),
+});
 type Wanted = Static<typeof createBackupBody>['backup'];
 
 export async function beginBackup(

@@ -1,6 +1,6 @@
 /** Snapshots of all volumes of a group. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';
@@ -54,15 +54,9 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path,
       policy: 'group:create_group_snapshot',
       versions,
-      body: Type.Object(
-        {
-          group_snapshot: Type.Object(
-            { group_id: fields.uuid, ...described },
-            { additionalProperties: false },
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        group_snapshot: closedObject({ group_id: fields.uuid, ...described }),
+      }),
       handle: async (request) => ({
         status: 202,
         body: {
@@ -89,12 +83,9 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'group:update_group_snapshot',
       versions,
       target,
-      body: Type.Object(
-        {
-          group_snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        group_snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }),
+      }),
       handle: async (request) => {
         const row = await theSnapshot(request);
         const { name, description } = request.body.group_snapshot;

@@ -1,6 +1,6 @@
 /** Group types and their specs. */
 import Type from 'typebox';
-import { propertyRoutes, type Route } from '#cloud/api';
+import { closedObject, propertyRoutes, type Route } from '#cloud/api';
 import {
   callerOf,
   collection,
@@ -57,10 +57,7 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       () => volumeFailure('refused-conflict', { why: `Group Type ${row.name} already exists.` }),
       () => db.updateTable('volume_group_type').set(row).where('id', '=', row.id).execute(),
     );
-  const body = Type.Object(
-    { group_type: Type.Object(typeFields, { additionalProperties: false }) },
-    { additionalProperties: false },
-  );
+  const body = closedObject({ group_type: closedObject(typeFields) });
   const types = collection({
     route: (one) => scoped({ ...one, versions, policy: `group:group_types:${one.policy}` }),
     path,

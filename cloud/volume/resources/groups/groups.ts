@@ -1,6 +1,6 @@
 /** Generic volume groups. */
 import Type, { type Static } from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -17,39 +17,30 @@ import { beginGroupDelete, changeGroup, createGroup, volumesOf } from './group-c
 
 const versions = { from: '3.13' };
 const uuids = Type.String({ maxLength: 65_536 });
-const createBody = Type.Object(
-  {
-    group: Type.Object(
-      {
-        name: fields.optional(fields.text),
-        description: fields.optional(fields.text),
-        group_type: fields.requiredName,
-        volume_types: Type.Array(fields.requiredName, {
-          minItems: 1,
-          maxItems: 64,
-          uniqueItems: true,
-        }),
-        availability_zone: fields.optional(fields.text),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
-const updateBody = Type.Object(
-  {
-    group: Type.Object(
-      {
-        name: fields.optional(fields.text),
-        description: fields.optional(fields.text),
-        add_volumes: fields.optional(uuids),
-        remove_volumes: fields.optional(uuids),
-      },
-      { additionalProperties: false, minProperties: 1 },
-    ),
-  },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  group: closedObject({
+    name: fields.optional(fields.text),
+    description: fields.optional(fields.text),
+    group_type: fields.requiredName,
+    volume_types: Type.Array(fields.requiredName, {
+      minItems: 1,
+      maxItems: 64,
+      uniqueItems: true,
+    }),
+    availability_zone: fields.optional(fields.text),
+  }),
+});
+const updateBody = closedObject({
+  group: Type.Object(
+    {
+      name: fields.optional(fields.text),
+      description: fields.optional(fields.text),
+      add_volumes: fields.optional(uuids),
+      remove_volumes: fields.optional(uuids),
+    },
+    { additionalProperties: false, minProperties: 1 },
+  ),
+});
 
 export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
@@ -128,20 +119,14 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path: '/groups/action',
       policy: 'group:create',
       versions: { from: '3.14' },
-      body: Type.Object(
-        {
-          'create-from-src': Type.Object(
-            {
-              name: fields.optional(fields.text),
-              description: fields.optional(fields.text),
-              group_snapshot_id: fields.optional(fields.uuid),
-              source_group_id: fields.optional(fields.uuid),
-            },
-            { additionalProperties: false },
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        'create-from-src': closedObject({
+          name: fields.optional(fields.text),
+          description: fields.optional(fields.text),
+          group_snapshot_id: fields.optional(fields.uuid),
+          source_group_id: fields.optional(fields.uuid),
+        }),
+      }),
       handle: async (request) => ({
         status: 202,
         body: { group: summary(await copyVolumes(core, request, request.body['create-from-src'])) },

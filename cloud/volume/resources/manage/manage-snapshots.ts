@@ -1,6 +1,6 @@
 /** Snapshots of the engine taken over by the service, and given up by it. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -17,21 +17,15 @@ import { refuseCopied } from '../volumes.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';
 import { adopted, manageableRoutes } from './manageable-routes.ts';
 
-const body = Type.Object(
-  {
-    snapshot: Type.Object(
-      {
-        ref: Type.Unknown(),
-        volume_id: fields.uuid,
-        name: fields.optional(fields.text),
-        description: fields.optional(fields.text),
-        metadata: fields.optional(fields.metadata),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const body = closedObject({
+  snapshot: closedObject({
+    ref: Type.Unknown(),
+    volume_id: fields.uuid,
+    name: fields.optional(fields.text),
+    description: fields.optional(fields.text),
+    metadata: fields.optional(fields.metadata),
+  }),
+});
 type Wanted = Static<typeof body>['snapshot'];
 
 export function manageSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {

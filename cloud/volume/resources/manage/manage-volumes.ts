@@ -1,6 +1,6 @@
 /** Volumes of the engine taken over by the service, and given up by it: no byte moves. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -22,25 +22,19 @@ import { refuseCopied } from '../volumes.ts';
 import { bootableOf, byReference, checkHost, manageableVolumes } from './manageable.ts';
 import { adopted, manageableRoutes } from './manageable-routes.ts';
 
-const body = Type.Object(
-  {
-    volume: Type.Object(
-      {
-        ref: Type.Unknown(),
-        host: fields.optional(fields.text),
-        cluster: fields.optional(fields.text),
-        name: fields.optional(fields.text),
-        description: fields.optional(fields.text),
-        volume_type: fields.optional(fields.text),
-        availability_zone: fields.optional(fields.text),
-        metadata: fields.optional(fields.metadata),
-        bootable: Type.Optional(fields.flagOrNull),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const body = closedObject({
+  volume: closedObject({
+    ref: Type.Unknown(),
+    host: fields.optional(fields.text),
+    cluster: fields.optional(fields.text),
+    name: fields.optional(fields.text),
+    description: fields.optional(fields.text),
+    volume_type: fields.optional(fields.text),
+    availability_zone: fields.optional(fields.text),
+    metadata: fields.optional(fields.metadata),
+    bootable: Type.Optional(fields.flagOrNull),
+  }),
+});
 type Wanted = Static<typeof body>['volume'];
 
 export function manageVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {

@@ -1,6 +1,6 @@
 /** QoS specs: limits that volume types give their volumes. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -52,7 +52,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       method: 'POST',
       path,
       policy: `${policy}:create`,
-      body: Type.Object({ qos_specs: specsOf }, { additionalProperties: false }),
+      body: closedObject({ qos_specs: specsOf }),
       handle: async (request) => {
         const { name, consumer = 'back-end', ...specs } = request.body.qos_specs;
         if (typeof name !== 'string' || name.trim() === '')
@@ -83,7 +83,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       method: 'PUT',
       path: `${path}/:qos_id`,
       policy: `${policy}:update`,
-      body: Type.Object({ qos_specs: specsOf }, { additionalProperties: false }),
+      body: closedObject({ qos_specs: specsOf }),
       handle: async (request) => {
         const row = await theSpec(request);
         const { consumer, ...specs } = request.body.qos_specs;

@@ -1,6 +1,6 @@
 /** Which projects may use a private volume type, and which type a project's volumes get when none is asked for. */
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -96,10 +96,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       path: '/default-types/:target_id',
       versions: { from: '3.62' },
       policy: 'volume_extension:default_set_or_update',
-      body: Type.Object(
-        { default_type: Type.Object({ volume_type: fields.requiredName }) },
-        { additionalProperties: false },
-      ),
+      body: closedObject({ default_type: Type.Object({ volume_type: fields.requiredName }) }),
       handle: async (request) => {
         const projectId = parameter(request, 'target_id');
         const type = await visibleType(db, request, request.body.default_type.volume_type);

@@ -1,6 +1,6 @@
 /** Encryption of the volumes of a type. */
 import Type, { type Static } from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -19,19 +19,10 @@ const encryptionFields = {
   cipher: fields.optional(fields.text),
   key_size: fields.optional(keySizes),
 };
-const createBody = Type.Object(
-  {
-    encryption: Type.Object(
-      { ...encryptionFields, provider: Type.String({ maxLength: 255 }) },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
-const updateBody = Type.Object(
-  { encryption: Type.Object(encryptionFields, { additionalProperties: false }) },
-  { additionalProperties: false },
-);
+const createBody = closedObject({
+  encryption: closedObject({ ...encryptionFields, provider: Type.String({ maxLength: 255 }) }),
+});
+const updateBody = closedObject({ encryption: closedObject(encryptionFields) });
 type Encryption = Static<typeof updateBody>['encryption'] & { encryption_id?: string };
 
 /**

@@ -1,7 +1,7 @@
 /** Volume types: what kinds of volume there are, and who may use them. */
 import { sql } from 'kysely';
 import Type from 'typebox';
-import type { Route } from '#cloud/api';
+import { closedObject, type Route } from '#cloud/api';
 import {
   callerOf,
   collection,
@@ -81,20 +81,14 @@ export function typeView(request: Request, row: TypeRow): View {
   };
 }
 
-const typeBody = Type.Object(
-  {
-    volume_type: Type.Object(
-      {
-        name: fields.requiredName,
-        description: fields.optional(fields.text),
-        extra_specs: fields.optional(fields.specs),
-        [accessKey]: Type.Optional(fields.flag),
-      },
-      { additionalProperties: false },
-    ),
-  },
-  { additionalProperties: false },
-);
+const typeBody = closedObject({
+  volume_type: closedObject({
+    name: fields.requiredName,
+    description: fields.optional(fields.text),
+    extra_specs: fields.optional(fields.specs),
+    [accessKey]: Type.Optional(fields.flag),
+  }),
+});
 
 export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
@@ -159,19 +153,13 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       },
     },
     update: {
-      body: Type.Object(
-        {
-          volume_type: Type.Object(
-            {
-              name: fields.optional(fields.text),
-              description: fields.optional(fields.text),
-              is_public: Type.Optional(fields.flagOrNull),
-            },
-            { additionalProperties: false },
-          ),
-        },
-        { additionalProperties: false },
-      ),
+      body: closedObject({
+        volume_type: closedObject({
+          name: fields.optional(fields.text),
+          description: fields.optional(fields.text),
+          is_public: Type.Optional(fields.flagOrNull),
+        }),
+      }),
       run: ({ body: { volume_type: wanted } }, before) => {
         if (wanted.name !== undefined && wanted.name !== null && wanted.name.trim() === '')
           throw volumeFailure('refused', { why: 'Volume type name can not be empty.' });
