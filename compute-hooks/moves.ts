@@ -1,4 +1,6 @@
 /** Records of servers' moves from host to host. One has the id of the operation that moves, and is written in that one's transactions. */
+
+import { findRow, insertRows } from '#cloud/state';
 import type { ComputeCore, Tx } from './core.ts';
 import type { MigrationRow } from './tables.ts';
 
@@ -25,16 +27,13 @@ export async function recordMove(
     .select(({ fn }) => fn.max<number | null>('number').as('number'))
     .executeTakeFirst();
   const now = core.clock.nowUs();
-  await transaction
-    .insertInto('compute_migration')
-    .values({
-      ...move,
-      number: Number(last?.number ?? 0) + 1,
-      status: words[move.kind][0],
-      created_at_us: now,
-      updated_at_us: now,
-    })
-    .execute();
+  await insertRows(transaction, 'compute_migration', {
+    ...move,
+    number: Number(last?.number ?? 0) + 1,
+    status: words[move.kind][0],
+    created_at_us: now,
+    updated_at_us: now,
+  });
 }
 
 /** At the end of its operation. */
@@ -43,11 +42,7 @@ export async function endMove(
   transaction: Tx,
   operation: { readonly id: string; readonly state: string },
 ): Promise<void> {
-  const move = await transaction
-    .selectFrom('compute_migration')
-    .select('kind')
-    .where('id', '=', operation.id)
-    .executeTakeFirst();
+  const move = await findRow(transaction, 'compute_migration', { id: operation.id }, ['kind']);
   if (move === undefined) return;
   const { state } = operation;
   const [, done] = words[move.kind as MoveKind];

@@ -1,6 +1,7 @@
 /** How a request begins a long change of a server, and how the change ends: the row is taken and set free in the operation's own transactions. */
 import type { ExpressionBuilder } from 'kysely';
 import type { Operation } from '#cloud/operations';
+import { insertRows } from '#cloud/state';
 import { type ComputeCaller, callerOf, type Request } from './caller.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import { computeFailure } from './failures.ts';
@@ -47,22 +48,19 @@ export async function begin(
     transaction,
   );
   await take(transaction, beginning, operation.id);
-  await transaction
-    .insertInto('compute_action')
-    .values({
-      id: operation.id,
-      server_id: server.id,
-      request_id: request.requestId,
-      action: beginning.action,
-      project_id: callerOf(request).projectId ?? server.project_id,
-      user_id: userId,
-      host: server.host,
-      message: null,
-      detail: kind,
-      started_at_us: core.clock.nowUs(),
-      ended_at_us: null,
-    })
-    .execute();
+  await insertRows(transaction, 'compute_action', {
+    id: operation.id,
+    server_id: server.id,
+    request_id: request.requestId,
+    action: beginning.action,
+    project_id: callerOf(request).projectId ?? server.project_id,
+    user_id: userId,
+    host: server.host,
+    message: null,
+    detail: kind,
+    started_at_us: core.clock.nowUs(),
+    ended_at_us: null,
+  });
   return operation.id;
 }
 
@@ -106,22 +104,19 @@ export async function record(
   action: string,
 ): Promise<void> {
   const now = core.clock.nowUs();
-  await transaction
-    .insertInto('compute_action')
-    .values({
-      id: core.newId(),
-      server_id: server.id,
-      request_id: request.requestId,
-      action,
-      project_id: callerOf(request).projectId ?? server.project_id,
-      user_id: callerOf(request).userId,
-      host: server.host,
-      message: null,
-      detail: null,
-      started_at_us: now,
-      ended_at_us: now,
-    })
-    .execute();
+  await insertRows(transaction, 'compute_action', {
+    id: core.newId(),
+    server_id: server.id,
+    request_id: request.requestId,
+    action,
+    project_id: callerOf(request).projectId ?? server.project_id,
+    user_id: callerOf(request).userId,
+    host: server.host,
+    message: null,
+    detail: null,
+    started_at_us: now,
+    ended_at_us: now,
+  });
 }
 
 export const failureOf = (operation: Operation): string | null =>

@@ -1,4 +1,6 @@
 /** Finding rows for requests: what a caller may not know of is not there. */
+
+import { findRows, sortedRows } from '#cloud/state';
 import { callerOf, parameter, type Request } from './caller.ts';
 import type { ComputeCore, Db, Tx } from './core.ts';
 import { computeFailure } from './failures.ts';
@@ -39,13 +41,7 @@ export function serverTarget(core: ComputeCore) {
 }
 
 export async function disksOf(db: Reader, serverId: string): Promise<DiskRow[]> {
-  return db
-    .selectFrom('compute_disk')
-    .selectAll()
-    .where('server_id', '=', serverId)
-    .orderBy('created_at_us')
-    .orderBy('device')
-    .execute();
+  return sortedRows(db, 'compute_disk', { server_id: serverId }, ['created_at_us', 'device']);
 }
 
 export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> {
@@ -54,11 +50,7 @@ export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> 
 
 /** How many servers have the volume. */
 export async function holdersOf(db: Reader, volumeId: string): Promise<number> {
-  const found = await db
-    .selectFrom('compute_disk')
-    .select('id')
-    .where('volume_id', '=', volumeId)
-    .execute();
+  const found = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
   return found.length;
 }
 
@@ -88,10 +80,5 @@ export const attachmentOf = (disk: Pick<DiskRow, 'id' | 'attachment_id'>): strin
   disk.attachment_id ?? disk.id;
 
 export async function portsOf(db: Reader, serverId: string): Promise<PortRow[]> {
-  return db
-    .selectFrom('compute_port')
-    .selectAll()
-    .where('server_id', '=', serverId)
-    .orderBy('position')
-    .execute();
+  return sortedRows(db, 'compute_port', { server_id: serverId }, ['position']);
 }

@@ -1,5 +1,6 @@
 /** Users and projects as operators and the object front door speak of them: by name, in the default domain. */
 
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { Authenticator, Issued } from './authenticate/authenticator.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
@@ -91,17 +92,14 @@ export class Accounts {
         passwordHash,
         defaultProjectId: projectId,
       });
-      await transaction
-        .insertInto('identity_assignment')
-        .values({
-          actor_type: 'user',
-          actor_id: user.id,
-          target_type: 'project',
-          target_id: projectId,
-          role_id: roleId,
-          inherited: 0,
-        })
-        .execute();
+      await insertRows(transaction, 'identity_assignment', {
+        actor_type: 'user',
+        actor_id: user.id,
+        target_type: 'project',
+        target_id: projectId,
+        role_id: roleId,
+        inherited: 0,
+      });
       if (pair !== undefined)
         await insertKeyPair(this.core, transaction, { userId: user.id, projectId }, pair);
       return {
@@ -195,7 +193,7 @@ export class Accounts {
     await this.core.change(async (transaction) => {
       const userId = await userNamed(transaction, userName);
       await removeActor(transaction, 'user', userId);
-      await transaction.deleteFrom('identity_user').where('id', '=', userId).execute();
+      await deleteRows(transaction, 'identity_user', { id: userId });
     });
   }
 }
@@ -205,24 +203,14 @@ export const projectIdOf = (db: Db, name: string): Promise<string | undefined> =
   projectNamed(db, name);
 
 async function roleNamed(transaction: Tx, name: string): Promise<string> {
-  const row = await transaction
-    .selectFrom('identity_role')
-    .select('id')
-    .where('name', '=', name)
-    .where('domain_id', '=', '')
-    .executeTakeFirst();
+  const row = await findRow(transaction, 'identity_role', { name, domain_id: '' }, ['id']);
   if (row === undefined)
     throw identityFailure('schema-invalid', { detail: `There is no role ${name}.` });
   return row.id;
 }
 
 async function projectNamed(db: Db, name: string): Promise<string | undefined> {
-  const row = await db
-    .selectFrom('identity_project')
-    .select('id')
-    .where('name', '=', name)
-    .where('domain_id', '=', defaultDomainId)
-    .executeTakeFirst();
+  const row = await findRow(db, 'identity_project', { name, domain_id: defaultDomainId }, ['id']);
   return row?.id;
 }
 
@@ -233,11 +221,6 @@ async function userNamed(db: Db, name: string): Promise<string> {
 }
 
 async function findUser(db: Db, name: string): Promise<string | undefined> {
-  const row = await db
-    .selectFrom('identity_user')
-    .select('id')
-    .where('name', '=', name)
-    .where('domain_id', '=', defaultDomainId)
-    .executeTakeFirst();
+  const row = await findRow(db, 'identity_user', { name, domain_id: defaultDomainId }, ['id']);
   return row?.id;
 }

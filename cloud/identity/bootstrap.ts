@@ -1,5 +1,6 @@
 /** The first start: the default domain, the projects and roles everybody expects, and one administrator. */
 import { dirname } from 'node:path';
+import { findRow, insertRows } from '#cloud/state';
 import { type Disk, Failure, isFailure, type Random, readWhole, replaceWhole } from '#common';
 import type { IdentityCore, Tx } from './core.ts';
 import { insertUser } from './resources/actors/users.ts';
@@ -132,10 +133,10 @@ async function fill(
     const implied = roleIds.get(roleChain[at + 1] ?? '');
     const priorId = roleIds.get(prior);
     if (implied === undefined || priorId === undefined) continue;
-    await transaction
-      .insertInto('identity_implied_role')
-      .values({ prior_role_id: priorId, implied_role_id: implied })
-      .execute();
+    await insertRows(transaction, 'identity_implied_role', {
+      prior_role_id: priorId,
+      implied_role_id: implied,
+    });
   }
   const projectIds = new Map<string, string>();
   for (const project of projects) {
@@ -159,7 +160,7 @@ async function fill(
     { ...grant, target_type: 'domain', target_id: defaultDomainId },
     { ...grant, target_type: 'system', target_id: 'system' },
   ];
-  await transaction.insertInto('identity_assignment').values(grants).execute();
+  await insertRows(transaction, 'identity_assignment', grants);
   await insertKeyPair(core, transaction, { userId: user.id, projectId: adminProjectId }, admin);
 }
 
@@ -185,19 +186,23 @@ export async function publishCatalog(
 const faces = ['public', 'internal', 'admin'] as const;
 
 async function publish(core: IdentityCore, transaction: Tx, entry: CatalogEntry): Promise<void> {
-  const known = await transaction
-    .selectFrom('identity_service')
-    .select('id')
-    .where('type', '=', entry.type)
-    .where('name', '=', entry.name)
-    .executeTakeFirst();
+  const known = await findRow(
+    transaction,
+    'identity_service',
+    { type: entry.type, name: entry.name },
+    ['id'],
+  );
   const serviceId = known?.id ?? core.newId();
   if (known === undefined) {
     const { type, name, description = null } = entry;
-    await transaction
-      .insertInto('identity_service')
-      .values({ id: serviceId, type, name, description, enabled: 1, extra: '{}' })
-      .execute();
+    await insertRows(transaction, 'identity_service', {
+      id: serviceId,
+      type,
+      name,
+      description,
+      enabled: 1,
+      extra: '{}',
+    });
   }
   for (const face of faces) {
     const changed = await transaction
@@ -208,18 +213,15 @@ async function publish(core: IdentityCore, transaction: Tx, entry: CatalogEntry)
       .where('region_id', '=', regionId)
       .executeTakeFirst();
     if (changed.numUpdatedRows > 0n) continue;
-    await transaction
-      .insertInto('identity_endpoint')
-      .values({
-        id: core.newId(),
-        service_id: serviceId,
-        interface: face,
-        region_id: regionId,
-        url: entry.url,
-        enabled: 1,
-        extra: '{}',
-      })
-      .execute();
+    await insertRows(transaction, 'identity_endpoint', {
+      id: core.newId(),
+      service_id: serviceId,
+      interface: face,
+      region_id: regionId,
+      url: entry.url,
+      enabled: 1,
+      extra: '{}',
+    });
   }
 }
 

@@ -1,5 +1,6 @@
 /** Images made on this machine, by the program or its operator: the format is what the content is found to be. */
 
+import { updateRows } from '#cloud/state';
 import { Failure, type FailureKind } from '#common';
 import { takeIn } from './content/intake.ts';
 import { activate, beginTransfer, carry, renewal, settleTransfer } from './content/transfers.ts';
@@ -183,11 +184,7 @@ async function createLocal(
     await core.change(async (tx) => {
       await settleTransfer(core, tx, transfer);
       await activate(core, tx, { imageId: image.id, contentId: transfer.contentId, taken });
-      await tx
-        .updateTable('image_image')
-        .set(declaredAs(taken.inspection.format))
-        .where('id', '=', image.id)
-        .execute();
+      await updateRows(tx, 'image_image', { id: image.id }, declaredAs(taken.inspection.format));
     });
   });
   return viewOf(await getImage(core, image.id));

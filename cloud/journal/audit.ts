@@ -4,7 +4,7 @@
  */
 import type { Kysely } from 'kysely';
 import type { AuditRecord } from '#cloud/api';
-import type { State } from '#cloud/state';
+import { findRow, insertRows, type State } from '#cloud/state';
 import {
   type Clock,
   isFailure,
@@ -83,7 +83,7 @@ export class AuditTrail {
     while (this.waiting.length > 0) {
       const group = this.waiting.splice(0, groupMax);
       try {
-        await this.db.insertInto('audit').values(group).execute();
+        await insertRows(this.db, 'audit', group);
         reportSuccess(this.options.log, { name: 'audit trail' });
       } catch (error) {
         reportFailure(this.options.log, { name: 'audit trail' }, error);
@@ -128,11 +128,7 @@ export class AuditTrail {
     if (filter.untilUs !== undefined) query = query.where('at_us', '<=', filter.untilUs);
     if (filter.failed !== undefined) query = query.where('status', filter.failed ? '>=' : '<', 400);
     if (filter.marker !== undefined) {
-      const marker = await this.db
-        .selectFrom('audit')
-        .select(['at_us', 'id'])
-        .where('id', '=', filter.marker)
-        .executeTakeFirst();
+      const marker = await findRow(this.db, 'audit', { id: filter.marker }, ['at_us', 'id']);
       if (marker === undefined) return [];
       query = query.where((where) =>
         where.or([

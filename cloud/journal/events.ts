@@ -6,7 +6,7 @@
  * (transaction, number) and shown only once every earlier transaction has ended, which makes the order final.
  */
 import { type Kysely, type RawBuilder, sql } from 'kysely';
-import { type AnyTransaction, isPostgres, roomOf, type State } from '#cloud/state';
+import { type AnyTransaction, insertRows, isPostgres, roomOf, type State } from '#cloud/state';
 import { type Clock, Failure, type Random, randomUuid } from '#common';
 import type { EventRow, JournalTables } from './migrations.ts';
 
@@ -61,20 +61,17 @@ export class Events {
       throw new Failure('bug', 'event-too-large', 'An event says too much', {
         facts: { type: event.type },
       });
-    await roomOf<{ event: Omit<EventRow, 'seq' | 'xid'> }>(transaction)
-      .insertInto('event')
-      .values({
-        id: randomUuid(this.random),
-        type: event.type,
-        resource_type: event.resource?.type ?? null,
-        resource_id: event.resource?.id ?? null,
-        project_id: event.projectId ?? null,
-        user_id: event.userId ?? null,
-        request_id: event.requestId ?? null,
-        at_us: this.clock.nowUs(),
-        payload,
-      })
-      .execute();
+    await insertRows(roomOf<{ event: Omit<EventRow, 'seq' | 'xid'> }>(transaction), 'event', {
+      id: randomUuid(this.random),
+      type: event.type,
+      resource_type: event.resource?.type ?? null,
+      resource_id: event.resource?.id ?? null,
+      project_id: event.projectId ?? null,
+      user_id: event.userId ?? null,
+      request_id: event.requestId ?? null,
+      at_us: this.clock.nowUs(),
+      payload,
+    });
   }
 
   async list(filter: EventFilter): Promise<CloudEvent[]> {

@@ -1,4 +1,6 @@
 /** Deletes the measures of metrics that are gone. What is to go is noted in the transaction that deletes them, so a crash forgets nothing. */
+
+import { deleteRows } from '#cloud/state';
 import { type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from './core.ts';
 
@@ -31,9 +33,6 @@ export async function forgetOne(core: MeteringCore): Promise<boolean> {
     .limit(1)
     .executeTakeFirst();
   if (user === undefined) await core.measures.forget(next.series_group);
-  await core.db
-    .deleteFrom('metering_forgotten')
-    .where('series_group', '=', next.series_group)
-    .execute();
+  await deleteRows(core.db, 'metering_forgotten', { series_group: next.series_group });
   return true;
 }

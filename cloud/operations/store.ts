@@ -5,7 +5,7 @@
  * that lost it (slow, paused, believed dead) changes nothing any more.
  */
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
-import type { State } from '#cloud/state';
+import { findRow, type State, sortedRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { CountedGroup } from './pools.ts';
 import { holds, type OperationRow, type OperationStepRow, type OperationTables } from './record.ts';
@@ -53,16 +53,11 @@ export class OperationStore {
   }
 
   find(id: string): Promise<OperationRow | undefined> {
-    return this.db.selectFrom('operation').selectAll().where('id', '=', id).executeTakeFirst();
+    return findRow(this.db, 'operation', { id });
   }
 
   steps(id: string): Promise<OperationStepRow[]> {
-    return this.db
-      .selectFrom('operation_step')
-      .selectAll()
-      .where('operation_id', '=', id)
-      .orderBy('number')
-      .execute();
+    return sortedRows(this.db, 'operation_step', { operation_id: id }, ['number']);
   }
 
   /** Operations that are due and belong to nobody alive. */
@@ -204,12 +199,7 @@ export class OperationStore {
   }
 
   async hasBegun(tx: Tx, id: string, step: number): Promise<boolean> {
-    const row = await tx
-      .selectFrom('operation_step')
-      .select('number')
-      .where('operation_id', '=', id)
-      .where('number', '=', step)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'operation_step', { operation_id: id, number: step }, ['number']);
     return row !== undefined;
   }
 

@@ -3,7 +3,15 @@
  * and what is counted can therefore not differ, and reserving or releasing twice is reserving or releasing once.
  */
 import type { Transaction } from 'kysely';
-import { type AnyTransaction, roomOf, type State } from '#cloud/state';
+import {
+  type AnyTransaction,
+  deleteRows,
+  findRow,
+  findRows,
+  roomOf,
+  type State,
+  sortedRows,
+} from '#cloud/state';
 import { Failure } from '#common';
 import type { QuotaTables } from './migrations.ts';
 
@@ -128,12 +136,7 @@ class QuotaRoom implements Quotas {
     amount: number,
   ): Promise<void> {
     this.check(resource, amount);
-    const held = await tx
-      .selectFrom('quota_reservation')
-      .select(['amount', 'scope'])
-      .where('holder', '=', holder)
-      .where('resource', '=', resource)
-      .executeTakeFirst();
+    const held = await findRow(tx, 'quota_reservation', { holder, resource }, ['amount', 'scope']);
     if (held?.scope.startsWith(asidePrefix) === true) {
       await this.reinstate(tx, holder);
       return await this.reserveOne(tx, { scope, holder }, resource, amount);
@@ -160,12 +163,9 @@ class QuotaRoom implements Quotas {
     if (multiple === 0 || rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
     for (const { scope, resource, amount } of rows) {
       const limit = await this.limitOf(tx, scope, resource);
-      const aside = await tx
-        .selectFrom('quota_usage')
-        .select('used')
-        .where('scope', '=', asidePrefix + scope)
-        .where('resource', '=', resource)
-        .executeTakeFirst();
+      const aside = await findRow(tx, 'quota_usage', { scope: asidePrefix + scope, resource }, [
+        'used',
+      ]);
       if (limit !== unlimited && (aside?.used ?? 0) + amount > limit * multiple) return;
     }
     await this.release(tx, holder);
@@ -223,11 +223,7 @@ class QuotaRoom implements Quotas {
 
   async usage(scope: string, service?: string): Promise<Record<string, QuotaUsage>> {
     const limits = await this.limits(scope, service);
-    const rows = await this.db
-      .selectFrom('quota_usage')
-      .selectAll()
-      .where('scope', '=', scope)
-      .execute();
+    const rows = await findRows(this.db, 'quota_usage', { scope });
     const used = new Map(rows.map((row) => [row.resource, row.used]));
     return Object.fromEntries(
       Object.entries(limits).map(([resource, limit]) => [
@@ -276,11 +272,7 @@ class QuotaRoom implements Quotas {
       const tx = roomOf<QuotaTables>(untyped);
       for (const [resource, amount] of Object.entries(limits)) {
         if (amount === undefined) {
-          await tx
-            .deleteFrom('quota_limit')
-            .where('scope', '=', scope)
-            .where('resource', '=', resource)
-            .execute();
+          await deleteRows(tx, 'quota_limit', { scope, resource });
           continue;
         }
         if (amount !== unlimited) this.check(resource, amount);
@@ -306,12 +298,7 @@ class QuotaRoom implements Quotas {
 }
 
 const reservationsOf = (tx: Tx, holder: string): Promise<Reservation[]> =>
-  tx
-    .selectFrom('quota_reservation')
-    .selectAll()
-    .where('holder', '=', holder)
-    .orderBy('resource')
-    .execute();
+  sortedRows(tx, 'quota_reservation', { holder }, ['resource']);
 
 /** Writes a reservation that is larger by `more` than before; returns what its scope uses now. */
 async function count(tx: Tx, reservation: Reservation, more: number): Promise<number> {

@@ -1,5 +1,5 @@
 /** Keys of encrypted volumes: secrets of the volume's project, held by whatever needs them, gone with the last that does. */
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, deleteRows, roomOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
 import {
@@ -141,7 +141,7 @@ async function releaseKey(core: SecretCore, id: string, holder: KeyHolder): Prom
       await deleteSecret(core, tx, row);
       return;
     }
-    await tx.deleteFrom('secret_consumer').where('id', '=', own.id).execute();
+    await deleteRows(tx, 'secret_consumer', { id: own.id });
     await core.quotas.release(tx, own.id);
   });
 }
@@ -153,20 +153,12 @@ async function moveKey(core: SecretCore, tx: Tx, id: string, to: NewOwner): Prom
   await core.quotas.release(tx, id);
   await core.quotas.reserve(tx, { scope: projectId, holder: id }, { 'secret.secrets': 1 });
   await markCopyStale(core, tx, id);
-  await tx.deleteFrom('secret_acl').where('owner_id', '=', id).execute();
-  await tx
-    .updateTable('secret')
-    .set({ project_id: projectId, creator_id: userId })
-    .where('id', '=', id)
-    .execute();
+  await deleteRows(tx, 'secret_acl', { owner_id: id });
+  await updateRows(tx, 'secret', { id }, { project_id: projectId, creator_id: userId });
   for (const consumer of await consumersOf(tx, id)) {
     const holder = consumer.id;
     await core.quotas.release(tx, holder);
     await core.quotas.reserve(tx, { scope: projectId, holder }, { 'secret.consumers': 1 });
   }
-  await tx
-    .updateTable('secret_consumer')
-    .set({ project_id: projectId })
-    .where('owner_id', '=', id)
-    .execute();
+  await updateRows(tx, 'secret_consumer', { owner_id: id }, { project_id: projectId });
 }

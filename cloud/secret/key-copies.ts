@@ -5,6 +5,8 @@
  *  2. The transaction that deletes or transfers a secret also writes a row of `secret_stale_copy`. While that row exists the copy is not read.
  *  3. The request then updates the copy and removes the row. After a crash or a store outage, `staleCopyWork` does.
  */
+
+import { findRow, findRows, insertRows } from '#cloud/state';
 import { type BackgroundWork, Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
 import type { SecretRow } from './tables.ts';
@@ -25,10 +27,7 @@ export const keyBits = 256;
 const batchMax = 100;
 
 export async function markCopyStale(core: SecretCore, tx: Tx, secretId: string): Promise<void> {
-  await tx
-    .insertInto('secret_stale_copy')
-    .values({ id: core.newId(), secret_id: secretId })
-    .execute();
+  await insertRows(tx, 'secret_stale_copy', { id: core.newId(), secret_id: secretId });
 }
 
 /** The copy of a key that the database does not know, unless that is because it was deleted. */
@@ -108,13 +107,9 @@ async function updateCopy(core: SecretCore, id: string): Promise<void> {
 
 /** Expired ones too. */
 const rowOf = (core: SecretCore, id: string): Promise<SecretRow | undefined> =>
-  core.db.selectFrom('secret').selectAll().where('id', '=', id).executeTakeFirst();
+  findRow(core.db, 'secret', { id });
 
 async function marksOf(core: SecretCore, id: string): Promise<string[]> {
-  const marks = await core.db
-    .selectFrom('secret_stale_copy')
-    .select('id')
-    .where('secret_id', '=', id)
-    .execute();
+  const marks = await findRows(core.db, 'secret_stale_copy', { secret_id: id }, ['id']);
   return marks.map((mark) => mark.id);
 }

@@ -1,5 +1,6 @@
 /** Finding rows for requests: what a caller may not know of is not there, whether or not it is. */
 import type { PolicyTarget } from '#cloud/api';
+import { findRow, sortedRows } from '#cloud/state';
 import { callerOf, isUuid, parameter, type Request } from './caller.ts';
 import type { Db, SecretCore, Tx } from './core.ts';
 import { missing } from './failures.ts';
@@ -20,39 +21,26 @@ export async function findSecret(
   db: Reader,
   id: string,
 ): Promise<SecretRow | undefined> {
-  const row = await db.selectFrom('secret').selectAll().where('id', '=', id).executeTakeFirst();
+  const row = await findRow(db, 'secret', { id });
   if (row === undefined) return undefined;
   return row.expires_at_us !== null && row.expires_at_us <= core.nowUs() ? undefined : row;
 }
 
 export async function aclOf(db: Reader, ownerId: string): Promise<AclRow | undefined> {
-  return await db
-    .selectFrom('secret_acl')
-    .selectAll()
-    .where('owner_id', '=', ownerId)
-    .executeTakeFirst();
+  return await findRow(db, 'secret_acl', { owner_id: ownerId });
 }
 
 export const usersOf = (acl: AclRow): readonly string[] => JSON.parse(acl.users_json) as string[];
 
 export async function consumersOf(db: Reader, ownerId: string): Promise<ConsumerRow[]> {
-  return await db
-    .selectFrom('secret_consumer')
-    .selectAll()
-    .where('owner_id', '=', ownerId)
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .execute();
+  return await sortedRows(db, 'secret_consumer', { owner_id: ownerId }, ['created_at_us', 'id']);
 }
 
 export async function membersOf(db: Reader, containerId: string): Promise<MemberRow[]> {
-  return await db
-    .selectFrom('secret_container_member')
-    .selectAll()
-    .where('container_id', '=', containerId)
-    .orderBy('name')
-    .orderBy('secret_id')
-    .execute();
+  return await sortedRows(db, 'secret_container_member', { container_id: containerId }, [
+    'name',
+    'secret_id',
+  ]);
 }
 
 interface Owned {
@@ -122,11 +110,7 @@ export async function containerOf(
 ): Promise<ContainerRow> {
   const id = parameter(request, 'container_id');
   if (!isUuid(id)) throw missing('Not Found. Provided container id is invalid.');
-  const row = await db
-    .selectFrom('secret_container')
-    .selectAll()
-    .where('id', '=', id.toLowerCase())
-    .executeTakeFirst();
+  const row = await findRow(db, 'secret_container', { id: id.toLowerCase() });
   if (row === undefined) throw noContainer();
   return row;
 }
@@ -143,11 +127,9 @@ export async function orderOf(
   request: Request,
   db: Reader = core.db,
 ): Promise<OrderRow> {
-  const row = await db
-    .selectFrom('secret_order')
-    .selectAll()
-    .where('id', '=', parameter(request, 'order_id').toLowerCase())
-    .executeTakeFirst();
+  const row = await findRow(db, 'secret_order', {
+    id: parameter(request, 'order_id').toLowerCase(),
+  });
   if (row === undefined || row.project_id !== callerOf(request).projectId)
     throw missing('Order not found.');
   return row;

@@ -1,5 +1,6 @@
 /** The control plane's database: opened once, handed to every service. */
 export type { Migration, RoomMigrations } from './migrations.ts';
+export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
 export {
   type AnyTransaction,

@@ -3,7 +3,7 @@
  * costs and usage are told apart by them.
  */
 import type { Kysely, Transaction } from 'kysely';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, deleteRows, roomOf } from '#cloud/state';
 import type { UsageTables } from './migrations.ts';
 import type { UsageSpan } from './reading.ts';
 import type { UsedResource } from './spans.ts';
@@ -43,11 +43,7 @@ export async function relabelUsage(
   labels: Labels,
 ): Promise<void> {
   const tx: Transaction<UsageTables> = roomOf(transaction);
-  await tx
-    .deleteFrom('usage_label')
-    .where('kind', '=', resource.kind)
-    .where('resource_id', '=', resource.id)
-    .execute();
+  await deleteRows(tx, 'usage_label', { kind: resource.kind, resource_id: resource.id });
   await labelUsage(transaction, resource, labels);
 }
 

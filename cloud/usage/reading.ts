@@ -1,5 +1,6 @@
 /** What was used in a period. */
 import { type ExpressionBuilder, type Kysely, sql } from 'kysely';
+import { findRow } from '#cloud/state';
 import type { SpanRow, UsageTables } from './migrations.ts';
 import type { UsageFacts, UsageKind } from './spans.ts';
 
@@ -123,12 +124,7 @@ export async function usageSince(
   db: Kysely<unknown>,
   kind: UsageKind,
 ): Promise<number | undefined> {
-  const row = await db
-    .$extendTables<UsageTables>()
-    .selectFrom('usage_kind')
-    .select('since_us')
-    .where('kind', '=', kind)
-    .executeTakeFirst();
+  const row = await findRow(db.$extendTables<UsageTables>(), 'usage_kind', { kind }, ['since_us']);
   return row?.since_us;
 }
 

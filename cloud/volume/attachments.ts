@@ -2,6 +2,8 @@
  * Attachments: who may reach a volume, in three stages (reserved, connected, in use). A connection is an attachment of the engine with the
  * same id, so it can be made again after a crash and ends for good with the row.
  */
+
+import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
@@ -62,13 +64,9 @@ export async function reserve(
     created_at_us: core.clock.nowUs(),
     attached_at_us: null,
   };
-  await transaction.insertInto('volume_attachment').values(row).execute();
+  await insertRows(transaction, 'volume_attachment', row);
   // Two reservations in the same instant have both seen a free volume: the row that is locked last sees both.
-  const rivals = await transaction
-    .selectFrom('volume_attachment')
-    .select('id')
-    .where('volume_id', '=', volume.id)
-    .execute();
+  const rivals = await findRows(transaction, 'volume_attachment', { volume_id: volume.id }, ['id']);
   if (volume.multiattach === 0 && rivals.length > 1)
     throw volumeFailure('invalid-volume', { why: `Volume ${volume.id} has just been reserved.` });
   return row;
@@ -191,7 +189,7 @@ export async function disconnect(
 ): Promise<void> {
   await endConnection(core, row, options);
   await core.change(async (transaction) => {
-    await transaction.deleteFrom('volume_attachment').where('id', '=', row.id).execute();
+    await deleteRows(transaction, 'volume_attachment', { id: row.id });
     // It shows that the volume was used (`for-servers.ts`).
     await transaction
       .updateTable('volume')
@@ -216,9 +214,5 @@ export async function setStage(
   stage: AttachmentRow['stage'],
   more: Partial<AttachmentRow> = {},
 ): Promise<void> {
-  await core.db
-    .updateTable('volume_attachment')
-    .set({ ...more, stage })
-    .where('id', '=', row.id)
-    .execute();
+  await updateRows(core.db, 'volume_attachment', { id: row.id }, { ...more, stage });
 }

@@ -3,6 +3,7 @@
  * hold their hashes.
  */
 import { createHash } from 'node:crypto';
+import { insertRows } from '#cloud/state';
 import { randomUuid } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { ConsoleRow } from '../tables.ts';
@@ -22,16 +23,13 @@ export async function createConsoleToken(
   const now = core.clock.nowUs();
   await core.change(async (transaction) => {
     await transaction.deleteFrom('compute_console').where('until_us', '<=', now).execute();
-    await transaction
-      .insertInto('compute_console')
-      .values({
-        id: hashOf(token),
-        server_id: serverId,
-        kind,
-        standing,
-        until_us: now + core.settings.consoleTokenMs * 1000,
-      })
-      .execute();
+    await insertRows(transaction, 'compute_console', {
+      id: hashOf(token),
+      server_id: serverId,
+      kind,
+      standing,
+      until_us: now + core.settings.consoleTokenMs * 1000,
+    });
   });
   return token;
 }

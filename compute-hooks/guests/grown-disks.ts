@@ -1,4 +1,6 @@
 /** A volume that has grown while a server has it: its guest sees the new size at once. */
+
+import { insertRows, updateRows } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { findServer } from '../rows.ts';
@@ -21,11 +23,7 @@ export async function diskGrown(
   // Hypervisors hear of a size when they connect, and come back by themselves.
   if (disks.length > 0) core.engine.reconnect(volumeId);
   for (const { id, server, host } of disks) {
-    await core.db
-      .updateTable('compute_disk')
-      .set({ size_gib: sizeGib })
-      .where('id', '=', id)
-      .execute();
+    await updateRows(core.db, 'compute_disk', { id }, { size_gib: sizeGib });
     // One that is off or asleep finds the size when it starts.
     if (host === null) continue;
     const startedUs = core.clock.nowUs();
@@ -43,22 +41,19 @@ async function record(
   const server = await findServer(core.db, serverId);
   if (server === undefined) return;
   const id = core.newId();
-  await core.db
-    .insertInto('compute_action')
-    .values({
-      id,
-      server_id: serverId,
-      request_id: `req-${id}`,
-      action: 'extend_volume',
-      project_id: server.project_id,
-      user_id: server.user_id,
-      host: server.host,
-      message,
-      detail: null,
-      started_at_us: startedUs,
-      ended_at_us: core.clock.nowUs(),
-    })
-    .execute();
+  await insertRows(core.db, 'compute_action', {
+    id,
+    server_id: serverId,
+    request_id: `req-${id}`,
+    action: 'extend_volume',
+    project_id: server.project_id,
+    user_id: server.user_id,
+    host: server.host,
+    message,
+    detail: null,
+    started_at_us: startedUs,
+    ended_at_us: core.clock.nowUs(),
+  });
 }
 
 /** The volume has grown already: a hypervisor that is away, or cannot grow a disk that it has open, does not take that back. */

@@ -1,5 +1,6 @@
 /** A server's disks against the store, after a restore of the database. */
 import { unlessMissing } from '#cloud/operations';
+import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { attachmentOf, disksOf, findServer, unswapped } from '../rows.ts';
@@ -44,7 +45,7 @@ export async function diskChange(
     // With the row, deleting the server could delete a volume that is used elsewhere by now.
     const repair = () =>
       whileIdle(core, server, async (transaction) => {
-        await transaction.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
+        await deleteRows(transaction, 'compute_disk', { id: disk.id });
         if (disk.kind === 'rescue')
           await changeServers(
             core,
@@ -61,11 +62,7 @@ export async function diskChange(
   if (volumeId === undefined) return 'lost';
   const repair = () =>
     whileIdle(core, server, async (transaction) => {
-      await transaction
-        .updateTable('compute_disk')
-        .set({ volume_id: volumeId })
-        .where('id', '=', disk.id)
-        .execute();
+      await updateRows(transaction, 'compute_disk', { id: disk.id }, { volume_id: volumeId });
     }).then(() => `its disk ${disk.device} is now volume ${volumeId}`);
   return { detail: 'was rebuilt', repair };
 }
@@ -108,7 +105,7 @@ export async function attachedSince(
           connected: 0,
           created_at_us: core.clock.nowUs(),
         };
-        await transaction.insertInto('compute_disk').values(disk).execute();
+        await insertRows(transaction, 'compute_disk', disk);
       }).then(() => 'the volume is listed on the server again'),
   }));
 }

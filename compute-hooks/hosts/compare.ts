@@ -1,5 +1,6 @@
 /** Servers against the store and the hosts, after a restore of the database. */
 import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/operations';
+import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
@@ -223,11 +224,7 @@ async function deleteServer(
   await whileIdle(core, server, async (transaction) => {
     // A boot volume that the server no longer holds may be in use elsewhere.
     for (const { id } of lostDisks)
-      await transaction
-        .updateTable('compute_disk')
-        .set({ delete_on_termination: 0 })
-        .where('id', '=', id)
-        .execute();
+      await updateRows(transaction, 'compute_disk', { id }, { delete_on_termination: 0 });
     await beginDelete(core, transaction, asker, server);
   });
   return 'it is being deleted, with its remaining disks';

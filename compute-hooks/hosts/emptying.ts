@@ -3,6 +3,7 @@
  * preview: it places one server after the other in a transaction that is taken back.
  */
 
+import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure } from '../failures.ts';
@@ -111,11 +112,7 @@ async function placed(
 }
 
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
-  const found = await core.db
-    .selectFrom('compute_host')
-    .select('id')
-    .where('name', '=', name)
-    .executeTakeFirst();
+  const found = await findRow(core.db, 'compute_host', { name }, ['id']);
   if (found === undefined)
     throw computeFailure('missing', { why: `There is no compute host ${name.slice(0, 255)}` });
 }

@@ -1,5 +1,5 @@
 /** The compute hosts in other processes that may join: their names, their addresses among one another, and the one certificate of each that counts. */
-import { roomOf, type State } from '#cloud/state';
+import { deleteRows, insertRows, roomOf, type State } from '#cloud/state';
 import type { ComputeTables, MemberRow } from '../tables.ts';
 
 export type Member = Omit<MemberRow, 'created_at_us'>;
@@ -29,11 +29,8 @@ export function membersOf(state: State): Members {
         const transaction = roomOf<ComputeTables>(untyped);
         const known = await transaction.selectFrom('compute_member').select(columns).execute();
         const member = choose(known);
-        await transaction.deleteFrom('compute_member').where('name', '=', member.name).execute();
-        await transaction
-          .insertInto('compute_member')
-          .values({ ...member, created_at_us: nowUs })
-          .execute();
+        await deleteRows(transaction, 'compute_member', { name: member.name });
+        await insertRows(transaction, 'compute_member', { ...member, created_at_us: nowUs });
         return member;
       }),
     remove: async (name) => {

@@ -1,5 +1,6 @@
 /** `/allocations`, `/reshaper` and `/usages`: what consumers take, written and read. */
 import type { Route } from '#cloud/api';
+import { findRows } from '#cloud/state';
 import { take } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
@@ -171,11 +172,9 @@ export function sumOf(rows: readonly AllocationRow[]): Record<string, number> {
 
 async function consumerView(core: ComputeCore, request: Request) {
   const { minor } = request;
-  const rows = await core.db
-    .selectFrom('compute_allocation')
-    .selectAll()
-    .where('consumer_id', '=', idOf(parameter(request, 'uuid')))
-    .execute();
+  const rows = await findRows(core.db, 'compute_allocation', {
+    consumer_id: idOf(parameter(request, 'uuid')),
+  });
   const { providers } = await readWorld(core, core.db);
   const found = [...Map.groupBy(rows, ({ provider_id }) => provider_id)].map(([id, mine]) => [
     id,

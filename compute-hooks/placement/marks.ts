@@ -1,5 +1,6 @@
 /** Traits and aggregates of a provider. What a host is by itself it stays, whatever list is written. */
 import type { Route } from '#cloud/api';
+import { deleteRows, insertRows } from '#cloud/state';
 import { countChange } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
@@ -108,17 +109,14 @@ async function replace(core: ComputeCore, transaction: Tx, request: Request, wri
       "Resource provider's generation already changed. Please update the generation and try again.",
     );
   if (kind === 'trait') refuseUnknown(world, names);
-  await transaction
-    .deleteFrom('compute_provider_mark')
-    .where('provider_id', '=', provider.id)
-    .where('kind', '=', kind)
-    .execute();
+  await deleteRows(transaction, 'compute_provider_mark', { provider_id: provider.id, kind });
   const added = names.filter((name) => !ownOf(provider, kind).includes(name));
   if (added.length > 0)
-    await transaction
-      .insertInto('compute_provider_mark')
-      .values(added.map((name) => ({ provider_id: provider.id, kind, name })))
-      .execute();
+    await insertRows(
+      transaction,
+      'compute_provider_mark',
+      added.map((name) => ({ provider_id: provider.id, kind, name })),
+    );
   await countChange(transaction, [provider.id]);
 }
 

@@ -1,5 +1,6 @@
 /** Traits and classes of resources by name: the standard ones, and others' own, which begin with `CUSTOM_`. */
 import type { Route } from '#cloud/api';
+import { deleteRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
@@ -197,22 +198,9 @@ async function rename(core: ComputeCore, transaction: Tx, from: string, to: stri
   if (!from.startsWith('CUSTOM_')) throw refused(`Cannot update standard resource class ${from}`);
   if (classes.has(to)) throw conflicting(`Resource class already exists: ${to}`);
   const set = { resource_class: to };
-  await transaction
-    .updateTable('compute_custom_name')
-    .set({ name: to })
-    .where('kind', '=', 'class')
-    .where('name', '=', from)
-    .execute();
-  await transaction
-    .updateTable('compute_inventory')
-    .set(set)
-    .where('resource_class', '=', from)
-    .execute();
-  await transaction
-    .updateTable('compute_allocation')
-    .set(set)
-    .where('resource_class', '=', from)
-    .execute();
+  await updateRows(transaction, 'compute_custom_name', { kind: 'class', name: from }, { name: to });
+  await updateRows(transaction, 'compute_inventory', { resource_class: from }, set);
+  await updateRows(transaction, 'compute_allocation', { resource_class: from }, set);
 }
 
 async function remove(core: ComputeCore, request: Request, kind: Kind) {
@@ -227,11 +215,7 @@ async function remove(core: ComputeCore, request: Request, kind: Kind) {
     );
     if (isUsed)
       throw conflicting(`Cannot delete ${what} ${name}: it is in use by a resource provider.`);
-    await transaction
-      .deleteFrom('compute_custom_name')
-      .where('kind', '=', kind)
-      .where('name', '=', name)
-      .execute();
+    await deleteRows(transaction, 'compute_custom_name', { kind, name });
   });
   return done;
 }

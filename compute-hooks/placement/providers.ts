@@ -1,5 +1,6 @@
 /** `/resource_providers`: hosts, and what others make beside and below them. */
 import type { ApiReply, Route } from '#cloud/api';
+import { deleteRows, insertRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
@@ -163,10 +164,12 @@ async function insert(
       `Conflicting resource provider uuid: ${uuid} already exists.`,
     );
   refuseTaken(world, name, uuid);
-  await transaction
-    .insertInto('compute_provider')
-    .values({ id: uuid, name, parent_id: parent ? idOf(parent) : null, generation: 0 })
-    .execute();
+  await insertRows(transaction, 'compute_provider', {
+    id: uuid,
+    name,
+    parent_id: parent ? idOf(parent) : null,
+    generation: 0,
+  });
 }
 
 async function update(
@@ -228,12 +231,12 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
       'resource_provider.inuse',
       `${why} it is a compute host, which goes with its compute service.`,
     );
-  await transaction.deleteFrom('compute_provider').where('id', '=', provider.id).execute();
+  await deleteRows(transaction, 'compute_provider', { id: provider.id });
   await forget(transaction, provider.id);
 }
 
 /** What was written of a provider that is gone. */
 export async function forget(transaction: Tx, id: string): Promise<void> {
-  await transaction.deleteFrom('compute_inventory').where('provider_id', '=', id).execute();
-  await transaction.deleteFrom('compute_provider_mark').where('provider_id', '=', id).execute();
+  await deleteRows(transaction, 'compute_inventory', { provider_id: id });
+  await deleteRows(transaction, 'compute_provider_mark', { provider_id: id });
 }

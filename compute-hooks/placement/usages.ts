@@ -1,5 +1,6 @@
 /** Who takes how much: at a provider, and of a project. */
 import type { Route } from '#cloud/api';
+import { findRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
@@ -32,11 +33,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'placement:resource_providers:allocations:list',
       handle: async (request) => {
         const { id, generation } = await provider(request);
-        const rows = await core.db
-          .selectFrom('compute_allocation')
-          .selectAll()
-          .where('provider_id', '=', id)
-          .execute();
+        const rows = await findRows(core.db, 'compute_allocation', { provider_id: id });
         return fresh(core, request, {
           allocations: byConsumer(request, rows),
           resource_provider_generation: generation,

@@ -1,6 +1,7 @@
 /** Host aggregates: groups of hosts with metadata, some of which are availability zones. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, collection, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure } from '../failures.ts';
@@ -16,7 +17,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const policy = (name: string) => `os_compute_api:os-aggregates:${name}`;
   const write = async (row: AggregateRow, set: Partial<AggregateRow>): Promise<AggregateRow> => {
     const after = { ...row, ...set, updated_at_us: core.clock.nowUs() };
-    await core.db.updateTable('compute_aggregate').set(after).where('id', '=', row.id).execute();
+    await updateRows(core.db, 'compute_aggregate', { id: row.id }, after);
     return after;
   };
   return [
@@ -72,7 +73,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
             throw computeFailure('refused', {
               why: `Cannot remove host from aggregate ${row.number}. Reason: Host aggregate is not empty.`,
             });
-          await core.db.deleteFrom('compute_aggregate').where('id', '=', row.id).execute();
+          await deleteRows(core.db, 'compute_aggregate', { id: row.id });
         },
       },
     }),
@@ -119,11 +120,9 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 }
 
 async function findAggregate(core: ComputeCore, id: string): Promise<AggregateRow> {
-  const row = await core.db
-    .selectFrom('compute_aggregate')
-    .selectAll()
-    .where('number', '=', /^\d{1,10}$/.test(id) ? Number(id) : -1)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'compute_aggregate', {
+    number: /^\d{1,10}$/.test(id) ? Number(id) : -1,
+  });
   if (row !== undefined) return row;
   throw computeFailure('missing', { why: `Aggregate ${id} could not be found.` });
 }
@@ -146,17 +145,13 @@ async function create(core: ComputeCore, name: string, zone: string | null): Pro
       created_at_us: core.clock.nowUs(),
       updated_at_us: null,
     };
-    await transaction.insertInto('compute_aggregate').values(row).execute();
+    await insertRows(transaction, 'compute_aggregate', row);
     return row;
   });
 }
 
 async function added(core: ComputeCore, row: AggregateRow, host: string) {
-  const known = await core.db
-    .selectFrom('compute_host')
-    .select('id')
-    .where('name', '=', host)
-    .executeTakeFirst();
+  const known = await findRow(core.db, 'compute_host', { name: host }, ['id']);
   if (known === undefined)
     throw computeFailure('missing', { why: `Compute host ${host} could not be found.` });
   const hosts = hostsIn(row);

@@ -1,6 +1,7 @@
 /** Flavors: sizes of servers, their extra specs, and who may use those that are not public. */
 import Type from 'typebox';
 import { propertyRoutes, type Route, type Sort } from '#cloud/api';
+import { deleteRows, findRow, findRows, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import {
   type ComputeCaller,
@@ -65,11 +66,7 @@ export async function findFlavor(
   ref: string,
 ): Promise<FlavorRow> {
   const id = ref.split('/').at(-1) ?? ref;
-  const row = await core.db
-    .selectFrom('compute_flavor')
-    .selectAll()
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'compute_flavor', { id });
   if (row !== undefined && (await mayUse(core, request, row))) return row;
   throw computeFailure('missing', { why: `Flavor ${id.slice(0, 64)} could not be found.` });
 }
@@ -91,12 +88,12 @@ export async function wantedFlavor(
 async function mayUse(core: ComputeCore, request: Request, row: FlavorRow): Promise<boolean> {
   const caller = callerOf(request);
   if (row.is_public === 1 || caller.isAdmin) return true;
-  const access = await core.db
-    .selectFrom('compute_flavor_access')
-    .select('flavor_id')
-    .where('flavor_id', '=', row.id)
-    .where('project_id', '=', caller.projectId ?? '')
-    .executeTakeFirst();
+  const access = await findRow(
+    core.db,
+    'compute_flavor_access',
+    { flavor_id: row.id, project_id: caller.projectId ?? '' },
+    ['flavor_id'],
+  );
   return access !== undefined;
 }
 
@@ -196,11 +193,7 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const row = await theFlavor(request);
         const { description } = request.body.flavor;
-        await core.db
-          .updateTable('compute_flavor')
-          .set({ description })
-          .where('id', '=', row.id)
-          .execute();
+        await updateRows(core.db, 'compute_flavor', { id: row.id }, { description });
         return { body: { flavor: flavorView(request, { ...row, description }) } };
       },
     }),
@@ -211,11 +204,8 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { id } = await theFlavor(request);
         await core.change(async (transaction) => {
-          await transaction
-            .deleteFrom('compute_flavor_access')
-            .where('flavor_id', '=', id)
-            .execute();
-          await transaction.deleteFrom('compute_flavor').where('id', '=', id).execute();
+          await deleteRows(transaction, 'compute_flavor_access', { flavor_id: id });
+          await deleteRows(transaction, 'compute_flavor', { id });
         });
         return { status: 202 };
       },
@@ -255,11 +245,7 @@ async function createFlavor(
     .onConflict((conflict) => conflict.doNothing())
     .executeTakeFirst();
   if (made.numInsertedOrUpdatedRows !== 1n) {
-    const same = await core.db
-      .selectFrom('compute_flavor')
-      .select('id')
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const same = await findRow(core.db, 'compute_flavor', { id }, ['id']);
     throw computeFailure('refused-conflict', {
       why:
         same === undefined
@@ -342,11 +328,7 @@ function specRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCalle
     change: async (request, after) => {
       const { id, specs_json } = await theFlavor(request);
       const specs = after(fields.parseMap(specs_json));
-      await core.db
-        .updateTable('compute_flavor')
-        .set({ specs_json: JSON.stringify(specs) })
-        .where('id', '=', id)
-        .execute();
+      await updateRows(core.db, 'compute_flavor', { id }, { specs_json: JSON.stringify(specs) });
       return specs;
     },
     missing: (request, key) =>
@@ -359,11 +341,7 @@ function specRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCalle
 
 function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCaller>[] {
   const list = async (id: string) => {
-    const rows = await core.db
-      .selectFrom('compute_flavor_access')
-      .selectAll()
-      .where('flavor_id', '=', id)
-      .execute();
+    const rows = await findRows(core.db, 'compute_flavor_access', { flavor_id: id });
     return {
       body: {
         flavor_access: rows.map((row) => ({ flavor_id: row.flavor_id, tenant_id: row.project_id })),

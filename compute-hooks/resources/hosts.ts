@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import { nextLinks, nextQuery, type Route } from '#cloud/api';
+import { deleteRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
@@ -329,13 +330,9 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 /** What others made below it is on its own from now on. */
 async function removeHost(transaction: Tx, id: string): Promise<void> {
-  await transaction.deleteFrom('compute_host').where('id', '=', id).execute();
+  await deleteRows(transaction, 'compute_host', { id });
   await forget(transaction, id);
-  await transaction
-    .updateTable('compute_provider')
-    .set({ parent_id: null })
-    .where('parent_id', '=', id)
-    .execute();
+  await updateRows(transaction, 'compute_provider', { parent_id: id }, { parent_id: null });
 }
 
 /** `PUT /os-services/enable` and its like, where the host is in the body. */

@@ -1,6 +1,7 @@
 /** Key pairs: a user's public keys, made here or brought along. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow } from '#cloud/state';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Db } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
@@ -16,12 +17,7 @@ export async function findKeypair(
   userId: string,
   name: string,
 ): Promise<KeypairRow | undefined> {
-  return db
-    .selectFrom('compute_keypair')
-    .selectAll()
-    .where('user_id', '=', userId)
-    .where('name', '=', name)
-    .executeTakeFirst();
+  return findRow(db, 'compute_keypair', { user_id: userId, name });
 }
 
 const createBody = fields.object({
@@ -103,7 +99,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const row = await theKey(request);
         await core.change(async (transaction) => {
-          await transaction.deleteFrom('compute_keypair').where('id', '=', row.id).execute();
+          await deleteRows(transaction, 'compute_keypair', { id: row.id });
           await core.quotas.release(transaction, row.id);
         });
         return { status: request.minor >= 2 ? 204 : 202 };

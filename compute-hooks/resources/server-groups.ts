@@ -1,6 +1,7 @@
 /** Server groups: servers that belong on one host, or on different ones. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import {
   type ComputeCaller,
   callerOf,
@@ -83,7 +84,7 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
             { scope: row.project_id, holder: row.id },
             { server_groups: 1 },
           );
-          await transaction.insertInto('compute_group').values(row).execute();
+          await insertRows(transaction, 'compute_group', row);
         });
         return row;
       },
@@ -91,7 +92,7 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     delete: {
       run: async (_request, row) => {
         await core.change(async (transaction) => {
-          await transaction.deleteFrom('compute_group').where('id', '=', row.id).execute();
+          await deleteRows(transaction, 'compute_group', { id: row.id });
           const alone = { group_id: null };
           await updateServers(transaction, (server) => server('group_id', '=', row.id), alone);
           await core.quotas.release(transaction, row.id);
@@ -103,11 +104,7 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 async function findGroup(core: ComputeCore, request: Request, id: string): Promise<GroupRow> {
   const caller = callerOf(request);
-  const row = await core.db
-    .selectFrom('compute_group')
-    .selectAll()
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'compute_group', { id });
   if (row === undefined || (!caller.isAdmin && row.project_id !== caller.projectId))
     throw computeFailure('missing', { why: `Instance group ${id} could not be found.` });
   return row;

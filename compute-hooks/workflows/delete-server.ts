@@ -1,7 +1,7 @@
 /** Taking a server away, whatever is at work on it: the guest, its ports, its disks, its row. */
 import Type from 'typebox';
 import { askAgain, declareWorkflow, hasEnded, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { findRow, roomOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { finish } from '../operations.ts';
 import { attachmentOf, disksOf } from '../rows.ts';
@@ -83,11 +83,8 @@ async function deleteVolume(core: ComputeCore, server: ServerRow, disk: DiskRow)
 }
 
 async function creationEndUs({ db }: ComputeCore, server: ServerRow): Promise<number> {
-  const action = await db
-    .selectFrom('compute_action')
-    .select('ended_at_us')
-    .where('server_id', '=', server.id)
-    .where('action', '=', 'create')
-    .executeTakeFirst();
+  const action = await findRow(db, 'compute_action', { server_id: server.id, action: 'create' }, [
+    'ended_at_us',
+  ]);
   return action?.ended_at_us ?? server.created_at_us;
 }

@@ -1,4 +1,6 @@
 /** The pieces that workflows are made of: a server's disks and ports, made or taken away. Each may be repeated. */
+
+import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { guestSpec, unplugPorts } from '../guests/guest-spec.ts';
@@ -104,11 +106,7 @@ export async function makePorts(core: ComputeCore, server: ServerRow): Promise<v
         securityGroups: JSON.parse(server.groups_json) as string[],
         ...(row.fixed_ip === null ? {} : { fixedIps: [{ ipAddress: row.fixed_ip }] }),
       });
-    await core.db
-      .updateTable('compute_port')
-      .set({ made: 1 })
-      .where('port_id', '=', row.port_id)
-      .execute();
+    await updateRows(core.db, 'compute_port', { port_id: row.port_id }, { made: 1 });
   }
 }
 

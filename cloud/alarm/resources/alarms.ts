@@ -1,6 +1,7 @@
 /** Alarms: made, listed, changed, deleted, and set into a state by hand. */
 
 import { type Route, readPage } from '#cloud/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import {
   type AlarmCaller,
   askerOf,
@@ -106,7 +107,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       handle: async (request) => {
         const alarm = await alarmOf(core, request);
         await core.change(async (tx) => {
-          await tx.deleteFrom('alarm').where('id', '=', alarm.id).execute();
+          await deleteRows(tx, 'alarm', { id: alarm.id });
           await core.quotas.release(tx, alarm.id);
           await note(core, tx, request, {
             alarm,
@@ -165,11 +166,7 @@ async function note(
 }
 
 async function findAlarm(core: AlarmCore, request: Request): Promise<AlarmRow | undefined> {
-  const row = await core.db
-    .selectFrom('alarm')
-    .selectAll()
-    .where('id', '=', parameter(request, 'alarm_id'))
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'alarm', { id: parameter(request, 'alarm_id') });
   const isVisible = row?.project_id === askerOf(request).projectId || isAdmin(request);
   return isVisible ? row : undefined;
 }
@@ -259,7 +256,7 @@ async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
     async (tx) => {
       const holder = { scope: row.project_id, holder: row.id };
       await core.quotas.reserve(tx, holder, { [alarmQuota]: 1 });
-      await tx.insertInto('alarm').values(row).execute();
+      await insertRows(tx, 'alarm', row);
       if (cursor !== undefined) await followFeed(tx, cursor);
       await note(core, tx, request, { alarm: row, type: 'creation', detail: changeableView(row) });
       return row;
@@ -298,7 +295,7 @@ async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
     ),
   );
   return await core.change(async (tx) => {
-    await tx.updateTable('alarm').set(row).where('id', '=', row.id).execute();
+    await updateRows(tx, 'alarm', { id: row.id }, row);
     if (cursor !== undefined) await followFeed(tx, cursor);
     if (Object.keys(detail).length > 0)
       await note(core, tx, request, { alarm: row, type: 'rule change', detail });

@@ -1,6 +1,7 @@
 /** The operation `alarm.act`: tells one address what has become of an alarm, until it is taken. The address is read when it is called: it may hold secrets, and inputs are shown. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
+import { findRow } from '#cloud/state';
 import type { AlarmCore } from '../core.ts';
 
 export const actionWorkflow = 'alarm.act';
@@ -33,11 +34,7 @@ export function actWorkflow(core: AlarmCore): Workflow {
         timeoutMs: 60_000,
         retriesMax: 40,
         run: async ({ input: { alarmId, kind, action, body }, signal }) => {
-          const alarm = await core.db
-            .selectFrom('alarm')
-            .selectAll()
-            .where('id', '=', alarmId)
-            .executeTakeFirst();
+          const alarm = await findRow(core.db, 'alarm', { id: alarmId });
           const url = (JSON.parse(alarm?.[kind] ?? '[]') as readonly string[])[action];
           // Whoever deleted the alarm or its action wants nobody to be told.
           if (alarm === undefined || url === undefined) return undefined;

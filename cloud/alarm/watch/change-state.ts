@@ -1,4 +1,6 @@
 /** An alarm's state changes together with its history, and with the operations that tell so. */
+
+import { insertRows } from '#cloud/state';
 import type { AlarmCore, Tx } from '../core.ts';
 import type { AlarmState, Verdict } from '../rules/judge.ts';
 import type { AlarmRow } from '../tables.ts';
@@ -75,18 +77,15 @@ export interface Change {
 
 export async function noteChange(core: AlarmCore, tx: Tx, change: Change): Promise<void> {
   const { alarm, type, detail, userId, projectId } = change;
-  await tx
-    .insertInto('alarm_change')
-    .values({
-      id: core.newId(),
-      alarm_id: alarm.id,
-      type,
-      detail: JSON.stringify(detail),
-      user_id: userId,
-      project_id: projectId,
-      on_behalf_of: alarm.project_id,
-      severity: alarm.severity,
-      at_us: core.nowUs(),
-    })
-    .execute();
+  await insertRows(tx, 'alarm_change', {
+    id: core.newId(),
+    alarm_id: alarm.id,
+    type,
+    detail: JSON.stringify(detail),
+    user_id: userId,
+    project_id: projectId,
+    on_behalf_of: alarm.project_id,
+    severity: alarm.severity,
+    at_us: core.nowUs(),
+  });
 }

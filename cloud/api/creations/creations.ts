@@ -11,10 +11,14 @@
 import { createHash } from 'node:crypto';
 import type { Transaction } from 'kysely';
 import {
+  deleteRows,
+  findRow,
   type InsertedRow,
+  insertRows,
   roomOf,
   type State,
   unwitnessed,
+  updateRows,
   type Witness,
   witnessed,
 } from '#cloud/state';
@@ -131,19 +135,12 @@ export class Creations {
     return this.change(async (tx) => {
       const nowUs = clock.nowUs();
       await forgetOld(tx, nowUs - keptUs);
-      const known = await tx
-        .selectFrom('api_creation')
-        .selectAll()
-        .where('id', '=', id)
-        .executeTakeFirst();
+      const known = await findRow(tx, 'api_creation', { id });
       const held = { owner, until_us: this.leaseEndUs() };
       if (known === undefined) {
         const word = this.newWord();
         const fresh = { id, request: sealer.seal(id, digest), epoch: 1, begun_at_us: nowUs, word };
-        await tx
-          .insertInto('api_creation')
-          .values({ ...fresh, ...held, inserted: '[]', answer: null })
-          .execute();
+        await insertRows(tx, 'api_creation', { ...fresh, ...held, inserted: '[]', answer: null });
         return { id, epoch: 1, inserted: [], word };
       }
       if (sealer.open(id, known.request) !== digest) throw commonFailure('idempotency-key-reused');
@@ -151,11 +148,7 @@ export class Creations {
       if (known.owner !== owner && known.until_us > nowUs)
         throw commonFailure('creation-under-way');
       const epoch = known.epoch + 1;
-      await tx
-        .updateTable('api_creation')
-        .set({ ...held, epoch })
-        .where('id', '=', id)
-        .execute();
+      await updateRows(tx, 'api_creation', { id }, { ...held, epoch });
       return { id, epoch, inserted: JSON.parse(known.inserted), word: known.word };
     });
   }
@@ -180,18 +173,8 @@ export class Creations {
   private async giveUp({ id, epoch }: Begun): Promise<void> {
     await this.quietly(() =>
       this.change(async (tx) => {
-        await tx
-          .deleteFrom('api_creation')
-          .where('id', '=', id)
-          .where('epoch', '=', epoch)
-          .where('inserted', '=', '[]')
-          .execute();
-        await tx
-          .updateTable('api_creation')
-          .set({ until_us: 0, word: this.newWord() })
-          .where('id', '=', id)
-          .where('epoch', '=', epoch)
-          .execute();
+        await deleteRows(tx, 'api_creation', { id, epoch, inserted: '[]' });
+        await updateRows(tx, 'api_creation', { id, epoch }, { until_us: 0, word: this.newWord() });
       }),
     );
   }

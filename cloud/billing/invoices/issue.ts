@@ -4,6 +4,7 @@
  * What is kept of one is its number, its digests, the price book that was in force and its terms; the lines follow from the usage, which is kept for good.
  */
 import { createHash } from 'node:crypto';
+import { findRow, insertRows, updateRows } from '#cloud/state';
 import type { BillingCore, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { decimalText } from '../money/exact.ts';
@@ -74,21 +75,13 @@ export async function correct(core: BillingCore, number: number): Promise<Invoic
       throw conflict(`Credit note ${row.corrected_by} has taken it back already`);
     await payBack(tx, terms.credits);
     const note = await add(core, tx, { content, terms });
-    await tx
-      .updateTable('billing_invoice')
-      .set({ corrected_by: note.number })
-      .where('number', '=', number)
-      .execute();
+    await updateRows(tx, 'billing_invoice', { number }, { corrected_by: note.number });
     return note;
   });
 }
 
 export async function found(db: BillingCore['db'] | Tx, number: number): Promise<InvoiceRow> {
-  const row = await db
-    .selectFrom('billing_invoice')
-    .selectAll()
-    .where('number', '=', number)
-    .executeTakeFirst();
+  const row = await findRow(db, 'billing_invoice', { number });
   if (row === undefined) throw missing(`There is no invoice ${number}`);
   return row;
 }
@@ -121,7 +114,7 @@ async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Prom
     issued_at_us: core.nowUs(),
     terms: JSON.stringify(terms),
   };
-  await tx.insertInto('billing_invoice').values(row).execute();
+  await insertRows(tx, 'billing_invoice', row);
   return row;
 }
 

@@ -1,4 +1,6 @@
 /** Whom a project's invoices are for, and the credits that pay for them. */
+
+import { findRow, updateRows } from '#cloud/state';
 import type { BillingCore, Tx } from '../core.ts';
 import { decimalText } from '../money/exact.ts';
 import { type Content, type Customer, monthOf, type PaidByCredit, unitsOf } from './content.ts';
@@ -6,11 +8,13 @@ import { type Content, type Customer, monthOf, type PaidByCredit, unitsOf } from
 type Db = BillingCore['db'] | Tx;
 
 export const customerOf = async (db: Db, projectId: string): Promise<Customer | undefined> =>
-  await db
-    .selectFrom('billing_customer')
-    .select(['name', 'address', 'tax_id', 'tax_free', 'note'])
-    .where('project_id', '=', projectId)
-    .executeTakeFirst();
+  await findRow(db, 'billing_customer', { project_id: projectId }, [
+    'name',
+    'address',
+    'tax_id',
+    'tax_free',
+    'note',
+  ]);
 
 /** What credits would pay of an invoice: those first that end first. One that ends within a month still pays for it. */
 export async function payable(db: Db, content: Content): Promise<readonly PaidByCredit[]> {
@@ -52,18 +56,10 @@ const places = 6;
 
 async function changeAll(tx: Tx, credits: readonly PaidByCredit[], sign: bigint): Promise<void> {
   for (const { id, amount } of credits) {
-    const row = await tx
-      .selectFrom('billing_credit')
-      .select('remaining')
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'billing_credit', { id }, ['remaining']);
     // One that was withdrawn gets nothing back.
     if (row === undefined) continue;
     const left = unitsOf(row.remaining, places) + sign * unitsOf(amount, places);
-    await tx
-      .updateTable('billing_credit')
-      .set({ remaining: decimalText(left, places) })
-      .where('id', '=', id)
-      .execute();
+    await updateRows(tx, 'billing_credit', { id }, { remaining: decimalText(left, places) });
   }
 }

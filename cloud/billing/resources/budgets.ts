@@ -1,6 +1,7 @@
 /** Budgets: each project sets its own. */
 import Type from 'typebox';
 import { closedObject, collectionsFor, type Route, refuseUnknownArguments } from '#cloud/api';
+import { deleteRows, findRow, findRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { type Spending, spendingOf, spendingView } from '../budgets.ts';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -46,11 +47,7 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
     },
     // The policy is checked here, so that a refusal does not reveal that the budget exists.
     find: async (request, id): Promise<BudgetRow> => {
-      const row = await core.db
-        .selectFrom('billing_budget')
-        .selectAll()
-        .where('id', '=', id)
-        .executeTakeFirst();
+      const row = await findRow(core.db, 'billing_budget', { id });
       const rule = ['GET', 'HEAD'].includes(request.method) ? 'budget:get' : 'budget:set';
       if (row !== undefined && request.may(rule, { project_id: row.project_id })) return row;
       throw missing(`There is no budget ${id.slice(0, 64)}`);
@@ -62,12 +59,9 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
     list: async (request) => {
       refuseUnknownArguments(request.query, ['project_id']);
       const projectId = String(ofProject(request).project_id ?? '');
-      const rows = await core.db
-        .selectFrom('billing_budget')
-        .selectAll()
-        .where('project_id', '=', projectId)
-        .orderBy('created_at_us')
-        .execute();
+      const rows = await sortedRows(core.db, 'billing_budget', { project_id: projectId }, [
+        'created_at_us',
+      ]);
       return { rows };
     },
     create: {
@@ -85,14 +79,10 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
           created_at_us: core.nowUs(),
         };
         await core.change(async (tx) => {
-          const there = await tx
-            .selectFrom('billing_budget')
-            .select('id')
-            .where('project_id', '=', projectId)
-            .execute();
+          const there = await findRows(tx, 'billing_budget', { project_id: projectId }, ['id']);
           if (there.length >= budgetsMax)
             throw conflict(`A project has ${budgetsMax} budgets at most`);
-          await tx.insertInto('billing_budget').values(row).execute();
+          await insertRows(tx, 'billing_budget', row);
         });
         return row;
       },
@@ -102,15 +92,13 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
       run: async ({ body: { name, amount, warn_at = usualWarnings } }, row) => {
         // A changed budget sends its warnings again.
         const changed = { name, amount: amountIn(amount), warn_at: sorted(warn_at), told: '{}' };
-        await core.change((tx) =>
-          tx.updateTable('billing_budget').set(changed).where('id', '=', row.id).execute(),
-        );
+        await core.change((tx) => updateRows(tx, 'billing_budget', { id: row.id }, changed));
         return { ...row, ...changed };
       },
     },
     delete: {
       run: async (_request, { id }) => {
-        await core.change((tx) => tx.deleteFrom('billing_budget').where('id', '=', id).execute());
+        await core.change((tx) => deleteRows(tx, 'billing_budget', { id }));
       },
     },
   });

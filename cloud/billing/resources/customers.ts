@@ -1,6 +1,7 @@
 /** Whom invoices are for, and credits that pay for them: set by operators, seen by the project. */
 import Type from 'typebox';
 import { closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
+import { findRow, insertRows, sortedRows } from '#cloud/state';
 import { isoDate, parseIsoTime } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
@@ -54,11 +55,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       target: ofPath,
       handle: async (request) => {
         const { project_id } = ofPath(request);
-        const row = await core.db
-          .selectFrom('billing_customer')
-          .selectAll()
-          .where('project_id', '=', project_id)
-          .executeTakeFirst();
+        const row = await findRow(core.db, 'billing_customer', { project_id });
         if (row === undefined) throw missing('Nobody said whom these invoices are for');
         return { body: { customer: customerView(row) } };
       },
@@ -95,13 +92,12 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       target: ofProject,
       handle: async (request) => {
         refuseUnknownArguments(request.query, ['project_id']);
-        const rows = await core.db
-          .selectFrom('billing_credit')
-          .selectAll()
-          .where('project_id', '=', String(ofProject(request).project_id ?? ''))
-          .orderBy('created_at_us')
-          .orderBy('id')
-          .execute();
+        const rows = await sortedRows(
+          core.db,
+          'billing_credit',
+          { project_id: String(ofProject(request).project_id ?? '') },
+          ['created_at_us', 'id'],
+        );
         return { body: { credits: rows.map(creditView) } };
       },
     }),
@@ -122,7 +118,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
           valid_until_us: untilUs,
           created_at_us: core.nowUs(),
         };
-        await core.change((tx) => tx.insertInto('billing_credit').values(row).execute());
+        await core.change((tx) => insertRows(tx, 'billing_credit', row));
         return { status: 201, body: { credit: creditView(row) } };
       },
     }),

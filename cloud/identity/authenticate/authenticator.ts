@@ -9,6 +9,7 @@
  * exists, or which of them was wrong.
  */
 import { timingSafeEqual } from 'node:crypto';
+import { findRows } from '#cloud/state';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
 import { identityFailure } from '../failures.ts';
@@ -241,12 +242,7 @@ export class Authenticator {
     const user = await findUserBy(db, reference);
     // Six digits are soon guessed: failures count towards the same lock as wrong passwords.
     if (user === undefined || user.enabled === 0 || this.passwords.isLocked(user)) throw refused();
-    const rows = await db
-      .selectFrom('identity_credential')
-      .selectAll()
-      .where('user_id', '=', user.id)
-      .where('type', '=', 'totp')
-      .execute();
+    const rows = await findRows(db, 'identity_credential', { user_id: user.id, type: 'totp' });
     const right = rows.some((row) => {
       const secret = decodeBase32(secretOf(this.core, row));
       if (secret === undefined) return false;

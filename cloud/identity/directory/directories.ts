@@ -3,6 +3,7 @@
  * seen there, under an id made of the domain and the directory's own id, so that roles can be given; passwords stay there.
  */
 import { createHash } from 'node:crypto';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Reference } from '../authenticate/references.ts';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
@@ -129,11 +130,9 @@ export class Directories {
     reference: Reference,
   ): Promise<DirectoryUser | undefined> {
     if (reference.id === undefined) return directory.findByName(reference.name ?? '');
-    const row = await this.core.db
-      .selectFrom('identity_directory_user')
-      .select('external_id')
-      .where('user_id', '=', reference.id)
-      .executeTakeFirst();
+    const row = await findRow(this.core.db, 'identity_directory_user', { user_id: reference.id }, [
+      'external_id',
+    ]);
     return row && directory.findById(row.external_id);
   }
 
@@ -159,10 +158,10 @@ export class Directories {
     };
     if (before === undefined) {
       await users.insert(transaction, row, row.name);
-      await transaction
-        .insertInto('identity_directory_user')
-        .values({ user_id: id, external_id: entry.externalId })
-        .execute();
+      await insertRows(transaction, 'identity_directory_user', {
+        user_id: id,
+        external_id: entry.externalId,
+      });
     } else await users.update(transaction, row, row.name);
     if (before?.enabled === 1 && enabled === 0) await this.core.revokeUser(transaction, id);
     return row;
@@ -176,7 +175,7 @@ async function copyGroups(
   user: UserRow,
   groups: readonly DirectoryGroup[],
 ): Promise<void> {
-  await transaction.deleteFrom('identity_membership').where('user_id', '=', user.id).execute();
+  await deleteRows(transaction, 'identity_membership', { user_id: user.id });
   for (const { externalId, name, description } of groups) {
     const id = idOf(domainId, 'group', externalId);
     const row = { id, domain_id: domainId, name, description: description ?? '', extra: '{}' };
@@ -187,9 +186,6 @@ async function copyGroups(
         conflict.column('id').doUpdateSet({ name, description: row.description }),
       )
       .execute();
-    await transaction
-      .insertInto('identity_membership')
-      .values({ user_id: user.id, group_id: id })
-      .execute();
+    await insertRows(transaction, 'identity_membership', { user_id: user.id, group_id: id });
   }
 }

@@ -1,5 +1,6 @@
 /** Users whom a provider vouches for, as users of this cloud: made at their first log-in, known again at the next. */
 import { createHash } from 'node:crypto';
+import { findRow, insertRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import { insertUser, users } from '../resources/actors/users.ts';
@@ -43,22 +44,23 @@ export async function ensureShadowUser(
     domainId: of.provider.domain_id,
     extra: of.email === undefined ? {} : { email: of.email },
   });
-  await transaction
-    .insertInto('identity_federated_user')
-    .values({ ...key, user_id: made.id, display_name: of.displayName })
-    .execute();
+  await insertRows(transaction, 'identity_federated_user', {
+    ...key,
+    user_id: made.id,
+    display_name: of.displayName,
+  });
   return made;
 }
 
 /** The name a provider gives, unless somebody else has it: being called like an administrator makes nobody one. */
 async function freeName(db: Db, of: ShadowOf, ownId: string | undefined): Promise<string> {
   const wanted = of.displayName.slice(0, 200);
-  const taken = await db
-    .selectFrom('identity_user')
-    .select('id')
-    .where('domain_id', '=', of.provider.domain_id)
-    .where('name', '=', wanted)
-    .executeTakeFirst();
+  const taken = await findRow(
+    db,
+    'identity_user',
+    { domain_id: of.provider.domain_id, name: wanted },
+    ['id'],
+  );
   if (taken === undefined || taken.id === ownId) return wanted;
   const mark = createHash('sha256').update(`${of.provider.id} ${of.uniqueId}`).digest('hex');
   return `${wanted} (${mark.slice(0, 16)})`;
@@ -81,15 +83,12 @@ export async function renewMemberships(
   if (minutes === 0) return;
   const nowUs = core.clock.nowUs();
   for (const groupId of groupIds)
-    await transaction
-      .insertInto('identity_expiring_membership')
-      .values({
-        ...key,
-        group_id: groupId,
-        verified_at_us: nowUs,
-        expires_at_us: nowUs + minutes * 60e6,
-      })
-      .execute();
+    await insertRows(transaction, 'identity_expiring_membership', {
+      ...key,
+      group_id: groupId,
+      verified_at_us: nowUs,
+      expires_at_us: nowUs + minutes * 60e6,
+    });
 }
 
 /** Projects that a mapping names are made in the provider's domain, and the user gets the roles it names there. */
@@ -100,12 +99,12 @@ export async function provisionProjects(
   { provider, projects }: { readonly provider: ProviderRow; readonly projects: Mapped['projects'] },
 ): Promise<void> {
   for (const { name, roles } of projects) {
-    const known = await transaction
-      .selectFrom('identity_project')
-      .select('id')
-      .where('domain_id', '=', provider.domain_id)
-      .where('name', '=', name)
-      .executeTakeFirst();
+    const known = await findRow(
+      transaction,
+      'identity_project',
+      { domain_id: provider.domain_id, name },
+      ['id'],
+    );
     const projectId =
       known?.id ??
       (await insertProject(core, transaction, { name, domainId: provider.domain_id })).id;

@@ -1,4 +1,6 @@
 /** What goes with a thing that is deleted, and names that are taken. */
+
+import { deleteRows } from '#cloud/state';
 import { type Failure, isFailure } from '#common';
 import type { Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
@@ -21,11 +23,7 @@ export async function onDuplicate<T>(
 
 /** Assignments name actors and targets of several kinds, so no foreign key removes them. */
 export async function removeActor(transaction: Tx, type: ActorType, id: string): Promise<void> {
-  await transaction
-    .deleteFrom('identity_assignment')
-    .where('actor_type', '=', type)
-    .where('actor_id', '=', id)
-    .execute();
+  await deleteRows(transaction, 'identity_assignment', { actor_type: type, actor_id: id });
 }
 
 export async function removeTarget(
@@ -33,17 +31,10 @@ export async function removeTarget(
   type: 'project' | 'domain',
   id: string,
 ): Promise<void> {
-  await transaction
-    .deleteFrom('identity_assignment')
-    .where('target_type', '=', type)
-    .where('target_id', '=', id)
-    .execute();
-  await transaction.deleteFrom('identity_credential').where('project_id', '=', id).execute();
-  await transaction.deleteFrom('identity_trust').where('project_id', '=', id).execute();
-  await transaction
-    .deleteFrom('identity_application_credential')
-    .where('project_id', '=', id)
-    .execute();
+  await deleteRows(transaction, 'identity_assignment', { target_type: type, target_id: id });
+  await deleteRows(transaction, 'identity_credential', { project_id: id });
+  await deleteRows(transaction, 'identity_trust', { project_id: id });
+  await deleteRows(transaction, 'identity_application_credential', { project_id: id });
   await transaction
     .updateTable('identity_user')
     .set({ default_project_id: null })

@@ -7,6 +7,7 @@ import {
   orUnchecked,
   unlessMissing,
 } from '#cloud/operations';
+import { findRow } from '#cloud/state';
 import type { ImageCore } from '../core.ts';
 import { reserve } from '../images/quotas.ts';
 import { localImages } from '../local.ts';
@@ -41,11 +42,7 @@ export async function* compareImages(core: ImageCore, comparison: ImageCompariso
     );
   const restoredUs = (await core.operations.restore.recovery())?.sinceUs ?? 0;
   for await (const id of comparison.storedIds) {
-    const row = await core.db
-      .selectFrom('image_content')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(core.db, 'image_content', { id });
     const isUnfinished = row?.size === null && row.created_at_us < restoredUs;
     if (row === undefined || isUnfinished)
       yield* unknownContent(core, comparison, { id, isUnfinished });

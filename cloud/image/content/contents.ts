@@ -4,6 +4,8 @@
  * Invariant: the bytes of a content are deleted only in the state `dropping`, which it enters in a transaction that has
  * locked its row and then seen that no image and no transfer refers to it; from there it never comes back.
  */
+
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { isFailure, reportFailure, reportSuccess } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
@@ -11,11 +13,7 @@ import type { StoredContent } from './interfaces.ts';
 
 /** The bytes of a content, wherever they are: an object of the store, or a volume that was made an image. */
 export async function openContent(core: ImageCore, contentId: string): Promise<StoredContent> {
-  const row = await core.db
-    .selectFrom('image_content')
-    .select('source')
-    .where('id', '=', contentId)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);
   if (row?.source === null || row === undefined || core.volumes === undefined)
     return await core.store.open(contentId);
   return await core.volumes.open(contentId);
@@ -50,11 +48,7 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
     .limit(1)
     .executeTakeFirst();
   if (user !== undefined) return;
-  await tx
-    .updateTable('image_content')
-    .set({ state: 'dropping' })
-    .where('id', '=', contentId)
-    .execute();
+  await updateRows(tx, 'image_content', { id: contentId }, { state: 'dropping' });
 }
 
 /** A content that takes the place of another with the same bytes: the one stored first stays. */
@@ -78,11 +72,7 @@ export async function settleContent(
     .returning('id')
     .executeTakeFirst();
   if (same !== undefined) {
-    await tx
-      .updateTable('image_content')
-      .set({ state: 'dropping' })
-      .where('id', '=', filled.id)
-      .execute();
+    await updateRows(tx, 'image_content', { id: filled.id }, { state: 'dropping' });
     return same.id;
   }
   await tx
@@ -102,23 +92,20 @@ export async function settleContent(
 
 export async function insertFilling(core: ImageCore, tx: Tx): Promise<string> {
   const id = core.newId();
-  await tx
-    .insertInto('image_content')
-    .values({
-      id,
-      state: 'filling',
-      size: null,
-      md5: null,
-      sha512: null,
-      format: null,
-      virtual_size: null,
-      volume_state: 'none',
-      volume_id: null,
-      volume_reason: '',
-      source: null,
-      created_at_us: core.nowUs(),
-    })
-    .execute();
+  await insertRows(tx, 'image_content', {
+    id,
+    state: 'filling',
+    size: null,
+    md5: null,
+    sha512: null,
+    format: null,
+    virtual_size: null,
+    volume_state: 'none',
+    volume_id: null,
+    volume_reason: '',
+    source: null,
+    created_at_us: core.nowUs(),
+  });
   return id;
 }
 
@@ -159,9 +146,5 @@ async function deleteOne(
 ): Promise<void> {
   if (volume_state !== 'none') await core.volumes?.delete(id);
   await core.store.delete(id);
-  await core.db
-    .deleteFrom('image_content')
-    .where('id', '=', id)
-    .where('state', '=', 'dropping')
-    .execute();
+  await deleteRows(core.db, 'image_content', { id, state: 'dropping' });
 }

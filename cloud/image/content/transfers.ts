@@ -6,6 +6,8 @@
  *  image refers to it, the transfer row goes; all in one transaction. Whatever fails before it: the content is dropped and
  *  the image is what it was.
  */
+
+import { findRow, updateRows } from '#cloud/state';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
 import { reserve, roomFor } from '../images/quotas.ts';
@@ -157,11 +159,7 @@ export async function carry(
 
 /** Another process took this one for dead and deleted what there was: bytes that were stored after that are ours to delete. */
 async function deleteUnknown(core: ImageCore, contentId: string): Promise<void> {
-  const row = await core.db
-    .selectFrom('image_content')
-    .select('id')
-    .where('id', '=', contentId)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'image_content', { id: contentId }, ['id']);
   if (row === undefined) await core.store.delete(contentId);
 }
 
@@ -256,11 +254,7 @@ export async function refer(
     .where('state', '=', 'stored')
     .returningAll()
     .executeTakeFirstOrThrow();
-  const image = await tx
-    .selectFrom('image_image')
-    .select(['owner', 'size', 'staged_id'])
-    .where('id', '=', imageId)
-    .executeTakeFirst();
+  const image = await findRow(tx, 'image_image', { id: imageId }, ['owner', 'size', 'staged_id']);
   if (image === undefined) throw goneMeanwhile(imageId);
   const held = { size_total: content.size ?? 0, stage_total: 0 };
   await reserve(core, tx, { id: imageId, owner: image.owner }, held);
@@ -275,7 +269,7 @@ export async function refer(
     staged_id: null,
     updated_at_us: core.nowUs(),
   };
-  await tx.updateTable('image_image').set(columns).where('id', '=', imageId).execute();
+  await updateRows(tx, 'image_image', { id: imageId }, columns);
   await follow(core, tx, imageId);
   if (volume === 'now') await wantVolume(core, tx, content, image.owner);
   await core.tell(tx, 'upload', { id: imageId, owner: image.owner });

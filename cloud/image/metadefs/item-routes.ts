@@ -1,5 +1,6 @@
 /** Objects, properties and tags of a namespace: one set of routes each, of the same making. */
 import type { Route } from '#cloud/api';
+import { deleteRows } from '#cloud/state';
 import { type ImageCaller, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
@@ -50,11 +51,7 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
       handle: async (request) => {
         await core.change(async (tx) => {
           const { id } = await getNamespace(request, 'delete_metadef_namespace', tx);
-          await tx
-            .deleteFrom('image_metadef_item')
-            .where('namespace_id', '=', id)
-            .where('kind', '=', kind)
-            .execute();
+          await deleteRows(tx, 'image_metadef_item', { namespace_id: id, kind });
         });
         return { status: 204 };
       },
@@ -84,12 +81,7 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
         await core.change(async (tx) => {
           const { id: namespaceId } = await getNamespace(request, removeRule, tx);
           const { name } = await getItem(tx, request, { namespaceId, kind });
-          await tx
-            .deleteFrom('image_metadef_item')
-            .where('namespace_id', '=', namespaceId)
-            .where('kind', '=', kind)
-            .where('name', '=', name)
-            .execute();
+          await deleteRows(tx, 'image_metadef_item', { namespace_id: namespaceId, kind, name });
         });
         return { status: 204 };
       },
@@ -146,11 +138,7 @@ function tagMakers(core: ImageCore, all: string, one: string): Route<ImageCaller
         await core.change(async (tx) => {
           const { id: namespaceId } = await getNamespace(request, 'add_metadef_tags', tx);
           if (!append)
-            await tx
-              .deleteFrom('image_metadef_item')
-              .where('namespace_id', '=', namespaceId)
-              .where('kind', '=', kind)
-              .execute();
+            await deleteRows(tx, 'image_metadef_item', { namespace_id: namespaceId, kind });
           for (const name of names)
             await insertItem(core, tx, { namespaceId, kind, document: { name } });
         });

@@ -1,5 +1,6 @@
 /** `/v2/metadefs/namespaces`. */
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow, updateRows } from '#cloud/state';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden } from '../failures.ts';
@@ -66,7 +67,7 @@ export function namespaceRoutes(core: ImageCore): Route<ImageCaller>[] {
             throw forbidden(
               `Metadata definition namespace ${row.namespace} is protected and cannot be deleted.`,
             );
-          await tx.deleteFrom('image_metadef_namespace').where('id', '=', row.id).execute();
+          await deleteRows(tx, 'image_metadef_namespace', { id: row.id });
         });
         return { status: 204 };
       },
@@ -101,15 +102,13 @@ async function updateNamespace(core: ImageCore, request: Request<Body>) {
     const wanted = rowOf(core, request.body, before.owner);
     const { id, created_at_us } = before;
     if (wanted.namespace !== before.namespace) {
-      const other = await tx
-        .selectFrom('image_metadef_namespace')
-        .select('id')
-        .where('namespace', '=', wanted.namespace)
-        .executeTakeFirst();
+      const other = await findRow(tx, 'image_metadef_namespace', { namespace: wanted.namespace }, [
+        'id',
+      ]);
       if (other !== undefined) throw taken(wanted.namespace);
     }
     const row = { ...wanted, id, created_at_us };
-    await tx.updateTable('image_metadef_namespace').set(row).where('id', '=', id).execute();
+    await updateRows(tx, 'image_metadef_namespace', { id }, row);
     return row;
   });
   return { body: namespaceView(after) };

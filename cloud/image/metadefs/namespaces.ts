@@ -1,6 +1,7 @@
 /** Namespaces of metadata definitions: found for a caller, shown, made, changed. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { isoSeconds } from '#common';
 import { callerOf, isAdmin, parameter, type Request } from '../caller.ts';
 import type { Db, ImageCore, Tx } from '../core.ts';
@@ -25,11 +26,7 @@ export const targetOf = (row: NamespaceRow) => ({
 /** The namespace of the path, which the caller may do `rule` to; 404 when he may not see it. */
 export async function getNamespace(request: Request, rule: string, db: Db): Promise<NamespaceRow> {
   const name = parameter(request, 'namespace');
-  const row = await db
-    .selectFrom('image_metadef_namespace')
-    .selectAll()
-    .where('namespace', '=', name)
-    .executeTakeFirst();
+  const row = await findRow(db, 'image_metadef_namespace', { namespace: name });
   const absent = missing(`Namespace ${name.slice(0, 80)} not found`);
   if (row === undefined) throw absent;
   if (!request.may('get_metadef_namespace', targetOf(row))) throw absent;

@@ -1,6 +1,7 @@
 /** Members: the projects that a shared image is shared with, and whether they want it. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { findRows, insertRows } from '#cloud/state';
 import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, isAdmin, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
@@ -99,11 +100,7 @@ function addMember(core: ImageCore, request: Request, memberId: string) {
   return core.change(async (tx) => {
     const image = await sharedImage(core, request, 'add_member', tx);
     if (memberId.trim() === '') throw invalid("Member can't be empty");
-    const members = await tx
-      .selectFrom('image_member')
-      .select('member_id')
-      .where('image_id', '=', image.id)
-      .execute();
+    const members = await findRows(tx, 'image_member', { image_id: image.id }, ['member_id']);
     if (members.some((member) => member.member_id === memberId))
       throw conflict(`Member ${memberId} is duplicated for image ${image.id}`);
     const { membersMax } = core.settings;
@@ -119,7 +116,7 @@ function addMember(core: ImageCore, request: Request, memberId: string) {
       created_at_us: nowUs,
       updated_at_us: nowUs,
     };
-    await tx.insertInto('image_member').values(row).execute();
+    await insertRows(tx, 'image_member', row);
     return { body: memberView(row) };
   });
 }

@@ -1,5 +1,6 @@
 /** Tags of an image, one at a time. */
 import type { Route } from '#cloud/api';
+import { deleteRows, updateRows } from '#cloud/state';
 import { type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';
@@ -9,11 +10,7 @@ import { checkImage } from '../images/schema.ts';
 
 export function tagRoutes(core: ImageCore): Route<ImageCaller>[] {
   const touch = (tx: Tx, id: string) =>
-    tx
-      .updateTable('image_image')
-      .set({ updated_at_us: core.nowUs() })
-      .where('id', '=', id)
-      .execute();
+    updateRows(tx, 'image_image', { id }, { updated_at_us: core.nowUs() });
   return [
     route({
       method: 'PUT',
@@ -44,11 +41,7 @@ export function tagRoutes(core: ImageCore): Route<ImageCaller>[] {
           const value = parameter(request, 'tag_value');
           const image = await getImage(core, request, 'modify_image', tx);
           if (!image.tags.includes(value)) throw imageFailure('route-missing');
-          await tx
-            .deleteFrom('image_tag')
-            .where('image_id', '=', image.id)
-            .where('value', '=', value)
-            .execute();
+          await deleteRows(tx, 'image_tag', { image_id: image.id, value });
           await touch(tx, image.id);
           return { status: 204 };
         }),

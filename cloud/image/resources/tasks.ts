@@ -1,6 +1,7 @@
 /** The tasks API, for administrators: what imports ran, and imports by task as older clients make them. */
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { isoSeconds } from '#common';
 import {
   callerOf,
@@ -77,11 +78,7 @@ export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
       policy: 'tasks_api_access',
       handle: async (request) => {
         const id = parameter(request, 'task_id');
-        const row = await core.db
-          .selectFrom('image_task')
-          .selectAll()
-          .where('id', '=', id)
-          .executeTakeFirst();
+        const row = await findRow(core.db, 'image_task', { id });
         if (row === undefined)
           throw missing(`Failed to find task ${id.slice(0, 64)} to get task info.`);
         return { body: taskView(row) };

@@ -6,7 +6,7 @@
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { findRow, roomOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, startsPacked } from '../content/decompress.ts';
@@ -195,12 +195,11 @@ async function failImport(
 ): Promise<void> {
   const reason = reasonOf(operation).slice(0, 1_000);
   await endTask(core, tx, input.taskId, { status: 'failure', message: reason });
-  const image = await tx
-    .selectFrom('image_image')
-    .select(['id', 'owner', 'staged_id'])
-    .where('id', '=', input.imageId)
-    .where('state', '=', 'queued')
-    .executeTakeFirst();
+  const image = await findRow(tx, 'image_image', { id: input.imageId, state: 'queued' }, [
+    'id',
+    'owner',
+    'staged_id',
+  ]);
   if (image === undefined) return;
   const keepsStaged = image.staged_id !== null && operation.error?.kind !== 'invalid';
   const emptied = keepsStaged ? {} : { staged_id: null, size: null };

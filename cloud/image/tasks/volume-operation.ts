@@ -1,7 +1,7 @@
 /** The operation `image.volume`: makes the volume of a content, once, whoever uploaded it. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { findRow, roomOf } from '#cloud/state';
 import { hasObject } from '../content/contents.ts';
 import type { Converter } from '../content/qemu-img.ts';
 import type { ImageCore, Tx } from '../core.ts';
@@ -90,11 +90,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
 
 /** Whether the content's volume may be deleted: no later operation has made it, and the bytes are still in their object. */
 async function isSpare(core: ImageCore, contentId: string): Promise<boolean> {
-  const row = await core.db
-    .selectFrom('image_content')
-    .select('volume_state')
-    .where('id', '=', contentId)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'image_content', { id: contentId }, ['volume_state']);
   if (row === undefined) return true;
   return row.volume_state === 'wanted' && (await hasObject(core, contentId));
 }
@@ -123,10 +119,6 @@ async function forgetWish(tx: Tx, contentId: string): Promise<void> {
 
 /** Bytes that the volume holds as they are need no object beside it: a raw image is kept once, and its zeros not at all. */
 async function releaseObject(core: ImageCore, contentId: string): Promise<void> {
-  const row = await core.db
-    .selectFrom('image_content')
-    .select('source')
-    .where('id', '=', contentId)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);
   if (row !== undefined && row.source !== null) await core.store.delete(contentId);
 }

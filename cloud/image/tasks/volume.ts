@@ -1,4 +1,6 @@
 /** Makes a volume of a content: what a guest would see of the image, once for all images with the same bytes. */
+
+import { findRow } from '#cloud/state';
 import { Failure } from '#common';
 import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
@@ -25,11 +27,7 @@ export async function makeVolume(
   contentId: string,
   signal: AbortSignal,
 ): Promise<MadeVolume | undefined> {
-  const content = await core.db
-    .selectFrom('image_content')
-    .selectAll()
-    .where('id', '=', contentId)
-    .executeTakeFirst();
+  const content = await findRow(core.db, 'image_content', { id: contentId });
   if (content?.state !== 'stored' || content.volume_state !== 'wanted') return undefined;
   // The database may have been restored from a backup that was taken before the object was deleted.
   if (!(await hasObject(core, contentId)) && (await holds(core, content)))

@@ -4,6 +4,7 @@
  * What is known of a resource is cached, so a sweep of the same things writes one row for each. `refresh` notices deletions.
  */
 import { LRUCache } from 'lru-cache';
+import { insertRows } from '#cloud/state';
 import type { Creator } from '../caller.ts';
 import type { Db, MeteringCore, Tx } from '../core.ts';
 import { findArchivePolicy } from '../resources/archive-rows.ts';
@@ -192,19 +193,16 @@ export class Recorder {
     { creator, ...own }: Pick<ResourceRow, 'type' | 'original_id'> & Pick<Owned, 'creator'>,
     facts: ReturnType<typeof changing>,
   ): Promise<void> {
-    await tx
-      .insertInto('metering_resource')
-      .values({
-        id,
-        revision: 0,
-        ...own,
-        ...facts,
-        creator_user_id: creator.userId,
-        creator_project_id: creator.projectId,
-        revision_start_us: facts.started_at_us,
-        revision_end_us: null,
-      })
-      .execute();
+    await insertRows(tx, 'metering_resource', {
+      id,
+      revision: 0,
+      ...own,
+      ...facts,
+      creator_user_id: creator.userId,
+      creator_project_id: creator.projectId,
+      revision_start_us: facts.started_at_us,
+      revision_end_us: null,
+    });
   }
 
   /** Those that there are, and new ones behind them. */

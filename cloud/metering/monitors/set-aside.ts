@@ -1,4 +1,6 @@
 /** Users choose the ids of their resources, so one may hold an id that the recorder needs. */
+
+import { findRow, updateRows } from '#cloud/state';
 import type { Creator } from '../caller.ts';
 import type { Tx } from '../core.ts';
 import { creatorOfRow, derivedIdOf, presentResource } from '../resources/resource-rows.ts';
@@ -15,12 +17,7 @@ export async function isRightful(tx: Tx, row: ResourceRow, claim: Claim): Promis
   if (row.creator_project_id === claim.creator.projectId) return true;
   if (claim.projectId === null || row.creator_project_id === claim.projectId) return false;
   // Earlier versions wrote the project into any row that they found, so only the first revision tells.
-  const first = await tx
-    .selectFrom('metering_resource')
-    .select('project_id')
-    .where('id', '=', row.id)
-    .where('revision', '=', 1)
-    .executeTakeFirst();
+  const first = await findRow(tx, 'metering_resource', { id: row.id, revision: 1 }, ['project_id']);
   return (first ?? row).project_id === claim.projectId;
 }
 
@@ -29,7 +26,7 @@ export async function setAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<
   let id = row.id;
   do id = derivedIdOf(id, creatorOfRow(row));
   while ((await presentResource(tx, id)) !== undefined);
-  await tx.updateTable('metering_resource').set({ id }).where('id', '=', row.id).execute();
+  await updateRows(tx, 'metering_resource', { id: row.id }, { id });
   if (claim.projectId !== null)
     await tx
       .updateTable('metering_resource')

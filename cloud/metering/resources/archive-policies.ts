@@ -1,6 +1,7 @@
 /** Archive policies, and the rules that choose one by a metric's name. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow } from '#cloud/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { conflict, explained, invalid, invalidInput, missing } from '../failures.ts';
@@ -171,7 +172,7 @@ async function deletePolicy(core: MeteringCore, request: Request): Promise<ApiRe
       .executeTakeFirst();
     if (metric !== undefined || rule !== undefined)
       throw invalid(`Archive policy ${policy} is still in use`);
-    await tx.deleteFrom('metering_archive_policy').where('name', '=', policy).execute();
+    await deleteRows(tx, 'metering_archive_policy', { name: policy });
   });
   return { status: 204 };
 }
@@ -234,11 +235,9 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         const before = await ruleOf(request);
         const changed = { ...before, name: request.body.name };
         await core.change(async (tx) => {
-          const taken = await tx
-            .selectFrom('metering_archive_rule')
-            .select('name')
-            .where('name', '=', changed.name)
-            .executeTakeFirst();
+          const taken = await findRow(tx, 'metering_archive_rule', { name: changed.name }, [
+            'name',
+          ]);
           if (taken !== undefined)
             throw invalid(
               `Archive policy rule ${before.name} does not support change: Archive policy rule ${changed.name} already exists.`,
@@ -258,7 +257,7 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       policy: 'delete archive policy rule',
       handle: async (request) => {
         const { name: rule } = await ruleOf(request);
-        await core.db.deleteFrom('metering_archive_rule').where('name', '=', rule).execute();
+        await deleteRows(core.db, 'metering_archive_rule', { name: rule });
         return { status: 204 };
       },
     }),

@@ -1,4 +1,6 @@
 /** Archive policies and their rules as rows. */
+
+import { findRow } from '#cloud/state';
 import type { Db, Tx } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { type ArchivePolicy, keepUsOf } from '../series/archive.ts';
@@ -16,11 +18,7 @@ export async function findArchivePolicy(
   db: Db | Tx,
   name: string,
 ): Promise<ArchivePolicy | undefined> {
-  const row = await db
-    .selectFrom('metering_archive_policy')
-    .selectAll()
-    .where('name', '=', name)
-    .executeTakeFirst();
+  const row = await findRow(db, 'metering_archive_policy', { name });
   return row === undefined ? undefined : policyOfRow(row);
 }
 

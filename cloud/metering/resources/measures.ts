@@ -1,6 +1,7 @@
 /** Measures: added to one metric or to many at once, and read by period and method. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { findRow, findRows } from '#cloud/state';
 import {
   type Asking,
   creatorOf,
@@ -197,11 +198,7 @@ async function addToResources(
   const nowhere = new Map<string, string>();
   for (const [text, named] of Object.entries(given)) {
     const resourceId = resourceIdOf(text, creator);
-    const rows = await core.db
-      .selectFrom('metering_metric')
-      .selectAll()
-      .where('resource_id', '=', resourceId)
-      .execute();
+    const rows = await findRows(core.db, 'metering_metric', { resource_id: resourceId });
     const seen = new Map(
       (await withResources(core.db, rows))
         .filter(
@@ -253,12 +250,7 @@ async function newMetric(
     if (resource === undefined || !request.may('update resource', resourceTarget(resource)))
       return undefined;
     // Another request may have been quicker.
-    const there = await tx
-      .selectFrom('metering_metric')
-      .selectAll()
-      .where('resource_id', '=', resourceId)
-      .where('name', '=', name)
-      .executeTakeFirst();
+    const there = await findRow(tx, 'metering_metric', { resource_id: resourceId, name });
     return there ?? (await insertMetric(core, tx, creator, { name, unit, policy, resourceId }));
   });
 }

@@ -2,6 +2,7 @@
 import { type RawBuilder, sql } from 'kysely';
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route, readPage } from '#cloud/api';
+import { findRow, sortedRows } from '#cloud/state';
 import {
   creatorOf,
   json,
@@ -127,12 +128,7 @@ async function shown(core: MeteringCore, found: FoundMetric) {
 
 /** `first` stand before the others: clients take the first for the one that they have made. */
 async function metricsBelow(core: MeteringCore, resourceId: string, first: readonly string[] = []) {
-  const rows = await core.db
-    .selectFrom('metering_metric')
-    .selectAll()
-    .where('resource_id', '=', resourceId)
-    .orderBy('name')
-    .execute();
+  const rows = await sortedRows(core.db, 'metering_metric', { resource_id: resourceId }, ['name']);
   const isFirst = ({ name }: { readonly name: string | null }) => first.includes(name ?? '');
   return [...rows.filter(isFirst), ...rows.filter((row) => !isFirst(row))].map(shortMetricView);
 }
@@ -170,12 +166,7 @@ async function checkPlace(
   const resource = await presentResource(tx, resourceId);
   if (resource === undefined || !request.may('update resource', resourceTarget(resource)))
     throw noResource(resourceId);
-  const clash = await tx
-    .selectFrom('metering_metric')
-    .select('id')
-    .where('resource_id', '=', resourceId)
-    .where('name', '=', name)
-    .executeTakeFirst();
+  const clash = await findRow(tx, 'metering_metric', { resource_id: resourceId, name }, ['id']);
   if (clash !== undefined) throw conflict(`Named metric ${name} already exists`);
 }
 

@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { PolicyTarget } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import {
   type Asking,
   type Creator,
@@ -51,12 +52,7 @@ export function derivedIdOf(text: string, creator: Creator): string {
 export const noResource = (id: string) => missing(`Resource ${id} does not exist`);
 
 export async function presentResource(db: Db | Tx, id: string): Promise<ResourceRow | undefined> {
-  return await db
-    .selectFrom('metering_resource')
-    .selectAll()
-    .where('id', '=', id)
-    .where('revision', '=', 0)
-    .executeTakeFirst();
+  return await findRow(db, 'metering_resource', { id, revision: 0 });
 }
 
 export const creatorOfRow = (row: {

@@ -1,6 +1,7 @@
 /** Types of resources: which attributes they have. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRows } from '#cloud/state';
 import { isFailure } from '#common';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
@@ -117,7 +118,7 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
             .executeTakeFirst();
           if (used !== undefined || name === 'generic')
             throw invalid(`Resource type ${name} is still in use`);
-          await tx.deleteFrom('metering_resource_type').where('name', '=', name).execute();
+          await deleteRows(tx, 'metering_resource_type', { name });
         });
         return { status: 204 };
       },
@@ -240,11 +241,7 @@ async function refit(
   attributes: ResourceType['attributes'],
   fills: Readonly<Record<string, KeptValue>>,
 ): Promise<void> {
-  const rows = await tx
-    .selectFrom('metering_resource')
-    .select(['id', 'revision', 'attributes'])
-    .where('type', '=', type)
-    .execute();
+  const rows = await findRows(tx, 'metering_resource', { type }, ['id', 'revision', 'attributes']);
   for (const row of rows) {
     const present = JSON.parse(row.attributes) as Record<string, KeptValue>;
     const kept = Object.entries({ ...fills, ...present }).filter(([name]) =>

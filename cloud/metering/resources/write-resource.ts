@@ -1,4 +1,6 @@
 /** Making, changing and deleting resources; each change of what a resource is leaves the former revision behind. */
+
+import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import { type Creator, uuidOf } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, invalidInput } from '../failures.ts';
@@ -100,7 +102,7 @@ export async function createResource(
   await core.changeOf(creator.projectId, async (tx) => {
     if ((await presentResource(tx, id)) !== undefined)
       throw conflict(`Resource ${id} already exists`);
-    await tx.insertInto('metering_resource').values(row).execute();
+    await insertRows(tx, 'metering_resource', row);
     await addMetrics(core, tx, creator, row, given.metrics ?? {});
   });
   return row;
@@ -119,11 +121,7 @@ export async function updateResource(
     const after = changed(type, given, before, core.nowUs());
     if (given.metrics !== undefined) {
       // The metrics that are given are all that it has from now on.
-      await tx
-        .updateTable('metering_metric')
-        .set({ resource_id: null })
-        .where('resource_id', '=', id)
-        .execute();
+      await updateRows(tx, 'metering_metric', { resource_id: id }, { resource_id: null });
       await addMetrics(core, tx, creator, before, given.metrics);
     }
     return await revise(core, tx, before, after);
@@ -146,10 +144,11 @@ export async function revise(
     .executeTakeFirstOrThrow();
   // Two changes within one tick of the clock still follow one another.
   const nowUs = Math.max(core.nowUs(), before.revision_start_us + 1);
-  await tx
-    .insertInto('metering_resource')
-    .values({ ...before, revision: Number(newest) + 1, revision_end_us: nowUs })
-    .execute();
+  await insertRows(tx, 'metering_resource', {
+    ...before,
+    revision: Number(newest) + 1,
+    revision_end_us: nowUs,
+  });
   const row = { ...before, ...after, revision_start_us: nowUs };
   await tx
     .updateTable('metering_resource')
@@ -169,12 +168,7 @@ export async function addMetrics(
   given: GivenMetrics,
 ): Promise<void> {
   for (const [name, wanted] of Object.entries(given)) {
-    const clash = await tx
-      .selectFrom('metering_metric')
-      .select('id')
-      .where('resource_id', '=', resource.id)
-      .where('name', '=', name)
-      .executeTakeFirst();
+    const clash = await findRow(tx, 'metering_metric', { resource_id: resource.id, name }, ['id']);
     if (clash !== undefined) throw conflict(`Named metric ${name} already exists`);
     if (typeof wanted !== 'string') {
       await insertMetric(core, tx, creator, {
@@ -198,11 +192,7 @@ export async function addMetrics(
 
 /** With all its revisions and metrics. */
 export async function deleteResource(core: MeteringCore, tx: Tx, id: string): Promise<void> {
-  const metrics = await tx
-    .selectFrom('metering_metric')
-    .selectAll()
-    .where('resource_id', '=', id)
-    .execute();
+  const metrics = await findRows(tx, 'metering_metric', { resource_id: id });
   await deleteMetrics(core, tx, metrics);
-  await tx.deleteFrom('metering_resource').where('id', '=', id).execute();
+  await deleteRows(tx, 'metering_resource', { id });
 }

@@ -1,4 +1,6 @@
 /** Resource types: what attributes their resources have, how these are checked, kept and shown. */
+
+import { findRow } from '#cloud/state';
 import { uuidOf } from '../caller.ts';
 import type { Db, Tx } from '../core.ts';
 import { invalidInput, missing } from '../failures.ts';
@@ -22,11 +24,7 @@ export interface ResourceType {
 export type KeptValue = string | number | null;
 
 export async function resourceTypeOf(db: Db | Tx, name: string): Promise<ResourceType> {
-  const row = await db
-    .selectFrom('metering_resource_type')
-    .selectAll()
-    .where('name', '=', name)
-    .executeTakeFirst();
+  const row = await findRow(db, 'metering_resource_type', { name });
   if (row === undefined) throw missing(`Resource type ${name} does not exist`);
   return { name, attributes: JSON.parse(row.attributes) as ResourceType['attributes'] };
 }

@@ -1,5 +1,6 @@
 /** Documents in the database: read by id or by a value they are indexed by, written whole. */
 import type { Kysely, Transaction } from 'kysely';
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import type { NetworkTables } from '../migrations.ts';
 import type { Kind, Kinds, NewDocument } from './documents.ts';
 import { type Lookup, lookupsOf } from './lookups.ts';
@@ -35,12 +36,7 @@ export async function find<K extends Kind>(
   kind: K,
   id: string,
 ): Promise<Kinds[K] | undefined> {
-  const row = await db
-    .selectFrom('network_object')
-    .selectAll()
-    .where('id', '=', id)
-    .where('kind', '=', kind)
-    .executeTakeFirst();
+  const row = await findRow(db, 'network_object', { id, kind });
   return row === undefined ? undefined : documentOf<K>(row);
 }
 
@@ -94,10 +90,12 @@ export async function insert<K extends Kind>(
   nowUs: number,
 ): Promise<Kinds[K]> {
   const document = { ...fresh, revision: 0, createdAtUs: nowUs, updatedAtUs: nowUs } as Kinds[K];
-  await tx
-    .insertInto('network_object')
-    .values({ ...columnsOf(document), id: document.id, kind, created_at_us: nowUs })
-    .execute();
+  await insertRows(tx, 'network_object', {
+    ...columnsOf(document),
+    id: document.id,
+    kind,
+    created_at_us: nowUs,
+  });
   await writeLookups(tx, document.id, lookupsOf(kind, document));
   return document;
 }
@@ -116,15 +114,11 @@ export async function update<K extends Kind>(
     revision: before.revision + 1,
     updatedAtUs: nowUs,
   };
-  await tx
-    .updateTable('network_object')
-    .set(columnsOf(document))
-    .where('id', '=', before.id)
-    .execute();
+  await updateRows(tx, 'network_object', { id: before.id }, columnsOf(document));
   const old = lookupsOf(kind, before);
   const fresh = lookupsOf(kind, document);
   if (JSON.stringify(old) !== JSON.stringify(fresh)) {
-    await tx.deleteFrom('network_lookup').where('object_id', '=', before.id).execute();
+    await deleteRows(tx, 'network_lookup', { object_id: before.id });
     await writeLookups(tx, before.id, fresh);
   }
   return document;
@@ -147,9 +141,9 @@ export async function touch<K extends Kind>(
 
 /** Its claims and index go with it. */
 export async function remove(tx: Tx, id: string): Promise<void> {
-  await tx.deleteFrom('network_lookup').where('object_id', '=', id).execute();
-  await tx.deleteFrom('network_claim').where('object_id', '=', id).execute();
-  await tx.deleteFrom('network_object').where('id', '=', id).execute();
+  await deleteRows(tx, 'network_lookup', { object_id: id });
+  await deleteRows(tx, 'network_claim', { object_id: id });
+  await deleteRows(tx, 'network_object', { id });
 }
 
 function columnsOf(document: Kinds[Kind]) {
@@ -178,22 +172,12 @@ export async function claim(tx: Tx, scope: string, value: string, id: string): P
 }
 
 export async function claimant(db: Db, scope: string, value: string): Promise<string | undefined> {
-  const row = await db
-    .selectFrom('network_claim')
-    .select('object_id')
-    .where('scope', '=', scope)
-    .where('value', '=', value)
-    .executeTakeFirst();
+  const row = await findRow(db, 'network_claim', { scope, value }, ['object_id']);
   return row?.object_id;
 }
 
 export async function unclaim(tx: Tx, scope: string, value: string, id: string): Promise<void> {
-  await tx
-    .deleteFrom('network_claim')
-    .where('scope', '=', scope)
-    .where('value', '=', value)
-    .where('object_id', '=', id)
-    .execute();
+  await deleteRows(tx, 'network_claim', { scope, value, object_id: id });
 }
 
 /** Which of these values are taken. */

@@ -1,5 +1,6 @@
 /** The deployment that a resource is: it has the resource's id, and a configuration of its own with the values for its server. */
 import { createHash } from 'node:crypto';
+import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { configRow } from '../things/configs.ts';
@@ -23,8 +24,8 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
   const configId = `${hash.slice(0, 8)}-${hash.slice(8, 12)}-${hash.slice(12, 16)}-${hash.slice(16, 20)}-${hash.slice(20, 32)}`;
   const forget = async (config: string, withRow: boolean) =>
     await core.change(async (tx) => {
-      await tx.deleteFrom('stack_config').where('id', '=', config).execute();
-      if (withRow) await tx.deleteFrom('stack_deployment').where('id', '=', id).execute();
+      await deleteRows(tx, 'stack_config', { id: config });
+      if (withRow) await deleteRows(tx, 'stack_deployment', { id });
     });
   return {
     ensure: async ({ serverId, transport, inputs, config }) => {
@@ -47,10 +48,11 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
       };
       const { id: _, created_at_us: _created, ...changing } = row;
       await core.change(async (tx) => {
-        await tx
-          .insertInto('stack_config')
-          .values(configRow(core, projectId, configId, withValues(config, inputs, place)))
-          .execute();
+        await insertRows(
+          tx,
+          'stack_config',
+          configRow(core, projectId, configId, withValues(config, inputs, place)),
+        );
         await tx
           .insertInto('stack_deployment')
           .values(row)

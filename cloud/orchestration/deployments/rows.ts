@@ -1,5 +1,6 @@
 /** Deployments: which configuration a server is to be set up with, by whom it was asked, and what came of it. */
 import { sql } from 'kysely';
+import { findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
@@ -28,12 +29,7 @@ export const findDeployment = (
   projectId: string,
   id: string,
 ): Promise<DeploymentRow | undefined> =>
-  db
-    .selectFrom('stack_deployment')
-    .selectAll()
-    .where('id', '=', id)
-    .where('project_id', '=', projectId)
-    .executeTakeFirst();
+  findRow(db, 'stack_deployment', { id, project_id: projectId });
 
 const ofServer = (db: Db, projectId: string, serverId: string | undefined) => {
   const mine = db.selectFrom('stack_deployment as d').where('d.project_id', '=', projectId);

@@ -1,6 +1,7 @@
 /** Actions on a stack: over all that is there, or against a change that is under way. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';
@@ -57,12 +58,7 @@ async function cancel(core: StackCore, request: Request, goesBack: boolean): Pro
     });
   refuseUnlessUnderWay(stack, ['UPDATE', 'CREATE']);
   await core.change(async (tx) => {
-    await tx
-      .updateTable('stack')
-      .set({ failure: `Stack ${action} cancelled` })
-      .where('id', '=', id)
-      .where('wanted', '=', wanted)
-      .execute();
+    await updateRows(tx, 'stack', { id, wanted }, { failure: `Stack ${action} cancelled` });
   });
 }
 

@@ -2,6 +2,7 @@
 
 import { sql } from 'kysely';
 import { type Route, readPage } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
@@ -53,13 +54,11 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
       handle: async (request) => {
         const stack = await stackOf(core, request);
         const id = parameter(request, 'event_id');
-        const event = await core.db
-          .selectFrom('stack_event')
-          .selectAll()
-          .where('stack_id', '=', stack.id)
-          .where('resource_name', '=', parameter(request, 'resource_name'))
-          .where('id', '=', id)
-          .executeTakeFirst();
+        const event = await findRow(core.db, 'stack_event', {
+          stack_id: stack.id,
+          resource_name: parameter(request, 'resource_name'),
+          id,
+        });
         if (event === undefined)
           throw stackFailure('page-missing', { why: `No event ${id} found` });
         const views = [eventView(request, stack, event, {})];

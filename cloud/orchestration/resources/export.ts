@@ -1,6 +1,7 @@
 /** A stack as data: to be looked at, or to let its resources go on without it; and what has no stack, as data for one. */
 
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow, findRows } from '#cloud/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
@@ -93,9 +94,7 @@ async function abandon(core: StackCore, request: Request) {
   const stack = await liveStackOf(core, request);
   const body = await exported(await viewFor(core, request));
   await core.change(async (tx) => {
-    const now = numbered(
-      await tx.selectFrom('stack').selectAll().where('id', '=', stack.id).executeTakeFirst(),
-    );
+    const now = numbered(await findRow(tx, 'stack', { id: stack.id }));
     // Its operation may be there a little longer than it has anything to do.
     if (now !== undefined && statusOf(now) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
@@ -108,14 +107,10 @@ async function abandon(core: StackCore, request: Request) {
 }
 
 async function forget(core: StackCore, tx: Tx, id: string): Promise<void> {
-  for (const nested of await tx
-    .selectFrom('stack')
-    .select('id')
-    .where('parent_id', '=', id)
-    .execute())
+  for (const nested of await findRows(tx, 'stack', { parent_id: id }, ['id']))
     await forget(core, tx, nested.id);
-  await tx.deleteFrom('stack_resource').where('stack_id', '=', id).execute();
-  await tx.deleteFrom('stack_snapshot').where('stack_id', '=', id).execute();
+  await deleteRows(tx, 'stack_resource', { stack_id: id });
+  await deleteRows(tx, 'stack_snapshot', { stack_id: id });
   await tx
     .updateTable('stack')
     .set({ action: 'DELETE', failure: null, deleted_at_us: core.nowUs() })

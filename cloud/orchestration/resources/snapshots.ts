@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { findRow, findRows } from '#cloud/state';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
@@ -117,7 +118,7 @@ async function take(
   const contentFor = await visitedContent(core, callerOf(request), seen);
   const delegation = await core.delegations.delegate(callerOf(request).token);
   return await core.change(async (tx) => {
-    const found = await tx.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst();
+    const found = await findRow(tx, 'stack', { id });
     const stack = numbered(found);
     if (stack === undefined || stack.deleted_at_us !== null) throw notFound('Stack', id);
     if (statusOf(stack) === 'IN_PROGRESS')
@@ -139,13 +140,12 @@ async function take(
 
 /** A change that came in between has ended the snapshot, but not yet what was being made for it. */
 async function isBeingWritten(core: StackCore, stackId: string, id: string): Promise<boolean> {
-  const rows = await core.db
-    .selectFrom('stack_resource')
-    .select('revision')
-    .where('stack_id', '=', stackId)
-    .where('action', '=', 'SNAPSHOT')
-    .where('status', '=', 'IN_PROGRESS')
-    .execute();
+  const rows = await findRows(
+    core.db,
+    'stack_resource',
+    { stack_id: stackId, action: 'SNAPSHOT', status: 'IN_PROGRESS' },
+    ['revision'],
+  );
   return rows.some(({ revision }) => snapshotIdOf(stackId, Number(revision)) === id);
 }
 

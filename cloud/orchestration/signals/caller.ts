@@ -1,5 +1,6 @@
 /** Guests signal with a token of the resource that waits for them: it is good for that and nothing else. */
 import { timingSafeEqual } from 'node:crypto';
+import { findRow } from '#cloud/state';
 import type { StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
@@ -37,11 +38,7 @@ export function signalAddresses(
     return stack && (await viewOf(core, stack));
   };
   return async (resourceId) => {
-    const row = await core.db
-      .selectFrom('stack_resource')
-      .select('stack_id')
-      .where('id', '=', resourceId)
-      .executeTakeFirst();
+    const row = await findRow(core.db, 'stack_resource', { id: resourceId }, ['stack_id']);
     if (row === undefined) return undefined;
     const looked = views.get(row.stack_id) ?? look(row.stack_id);
     views.set(row.stack_id, looked);

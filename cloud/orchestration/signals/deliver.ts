@@ -1,5 +1,6 @@
 /** Gives a signal to the resource that waits for it, and wakes its stack. */
 
+import { findRow, updateRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { notFound, stackFailure } from '../failures.ts';
@@ -33,18 +34,14 @@ export async function deliverSignal(
       feature: `Signal resource during ${thing.action}: ${thing.row.type}`,
     });
   await core.change(async (tx) => {
-    const row = await tx
-      .selectFrom('stack_resource')
-      .selectAll()
-      .where('id', '=', thing.id)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'stack_resource', { id: thing.id });
     if (row === undefined) throw notFound('Resource', thing.name);
     const now = openThing(core.sealer, row);
     const { data, reason } = receive(now.state.data, details);
     if (JSON.stringify(data).length > signalBytesMax)
       throw limitExceeded(`The signals to ${thing.name} have more than ${signalBytesMax} bytes.`);
     const { state } = sealedRow(core.sealer, withChange(now, {}, { data }));
-    await tx.updateTable('stack_resource').set({ state }).where('id', '=', thing.id).execute();
+    await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
     await tellOf(core, tx, row, reason);
   });
 }
@@ -55,11 +52,7 @@ async function deliverDeployment(
   details: Value,
 ): Promise<void> {
   await core.change(async (tx) => {
-    const row = await tx
-      .selectFrom('stack_deployment')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'stack_deployment', { id });
     const said = row === undefined ? undefined : await signalDeployment(core, tx, row, details);
     if (said !== undefined) await tellOf(core, tx, resource, said);
   });

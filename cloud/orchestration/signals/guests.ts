@@ -1,4 +1,6 @@
 /** Signals that come by the metadata address, which every guest reaches whatever its network is. */
+
+import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { deploymentPrefix, type Guest } from '../deployments/guests.ts';
 import { findDeployment } from '../deployments/rows.ts';
@@ -47,11 +49,7 @@ async function takeAnswer(
     if (row === undefined || row.server_id !== serverId) throw notFound('Software deployment', id);
     const said = await signalDeployment(core, tx, row, details);
     // One that was made by hand is no resource of a stack.
-    const resource = await tx
-      .selectFrom('stack_resource')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const resource = await findRow(tx, 'stack_resource', { id });
     if (said !== undefined && resource !== undefined) await tellOf(core, tx, resource, said);
   });
 }

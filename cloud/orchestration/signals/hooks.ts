@@ -1,4 +1,6 @@
 /** Where an environment wants it, a resource waits before or after a change until somebody lets it go on: `openstack stack hook clear`. */
+
+import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { writeEvents } from '../stacks/events.ts';
@@ -19,11 +21,7 @@ export async function clearHook(
   if (found === undefined) throw badRequest(`The "${hook}" hook is not defined on the resource`);
   const { id, name } = found;
   await core.change(async (tx) => {
-    const row = await tx
-      .selectFrom('stack_resource')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'stack_resource', { id });
     if (row === undefined) throw notFound('Resource', name);
     const thing = openThing(core.sealer, row);
     // Cleared twice at once is cleared.

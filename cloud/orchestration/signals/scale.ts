@@ -1,5 +1,6 @@
 /** A signal to a scaling policy is a new revision of the group's stack. An event tells what came of it, also when nothing did. */
 
+import { findRow, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { rootAuthor } from '../stacks/authors.ts';
@@ -89,11 +90,7 @@ function groupOf(view: StackView, policy: ThingRecord): ThingRecord {
 }
 
 async function read(core: StackCore, tx: Tx, { id, name }: ThingRecord): Promise<ThingRecord> {
-  const row = await tx
-    .selectFrom('stack_resource')
-    .selectAll()
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const row = await findRow(tx, 'stack_resource', { id });
   if (row === undefined) throw notFound('Resource', name);
   return openThing(core.sealer, row);
 }
@@ -237,5 +234,5 @@ async function write(core: StackCore, tx: Tx, thing: ThingRecord, data: ValueMap
     { data: { ...thing.state.data, ...data }, undo: undefined },
   );
   const { state } = sealedRow(core.sealer, changed);
-  await tx.updateTable('stack_resource').set({ state }).where('id', '=', thing.id).execute();
+  await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
 }

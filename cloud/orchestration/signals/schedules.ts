@@ -5,6 +5,7 @@
  * is made up for, the last one of each policy.
  */
 import { LRUCache } from 'lru-cache';
+import { findRow } from '#cloud/state';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
 import { findStack, viewOf } from '../stacks/view.ts';
@@ -100,11 +101,7 @@ async function withThing<T>(
 }
 
 async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undefined> {
-  const row = await core.db
-    .selectFrom('stack_resource')
-    .selectAll()
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'stack_resource', { id });
   return row && scheduleOf(propertiesOf(openThing(core.sealer, row)));
 }
 

@@ -1,4 +1,6 @@
 /** An event says that there was a signal, and the stack looks at what it has changed. */
+
+import { findRow } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { writeEvents } from '../stacks/events.ts';
 import type { ResourceRow } from '../tables.ts';
@@ -24,10 +26,6 @@ export async function tellOf(
 }
 
 export async function wakeStack(core: StackCore, tx: Tx, id: string): Promise<void> {
-  const stack = await tx
-    .selectFrom('stack')
-    .select('operation_id')
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const stack = await findRow(tx, 'stack', { id }, ['operation_id']);
   if (stack?.operation_id) await core.operations.hasten(stack.operation_id, tx);
 }

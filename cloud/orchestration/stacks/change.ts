@@ -1,5 +1,6 @@
 /** Every change of a stack is a new revision and an operation that brings the resources to it: creating, updating, deleting, going back. */
 import type { Operations } from '#cloud/operations';
+import { insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
@@ -69,7 +70,7 @@ export async function createStack(
     deleted_at_us: null,
     begun_at_us: now,
   };
-  await tx.insertInto('stack').values(row).execute();
+  await insertRows(tx, 'stack', row);
   return await revise(core, tx, row, {
     action: stack.isAdopted ? 'ADOPT' : 'CREATE',
     content: { author: stack.delegation, ...content },
@@ -106,15 +107,12 @@ export async function revise(
   const { action, content } = revision;
   if (stack.action === 'SNAPSHOT')
     await endSnapshot(tx, stack.id, 'FAILED', 'The stack was changed before it was whole');
-  await tx
-    .insertInto('stack_revision')
-    .values({
-      stack_id: stack.id,
-      number,
-      action,
-      content: sealContent(core.sealer, stack.id, number, content),
-    })
-    .execute();
+  await insertRows(tx, 'stack_revision', {
+    stack_id: stack.id,
+    number,
+    action,
+    content: sealContent(core.sealer, stack.id, number, content),
+  });
   const changed: StackRow = {
     ...stack,
     cause: null,
@@ -127,7 +125,7 @@ export async function revise(
     delegation: revision.delegation ?? stack.delegation,
     operation_id: await awake(core, tx, stack),
   };
-  await tx.updateTable('stack').set(changed).where('id', '=', stack.id).execute();
+  await updateRows(tx, 'stack', { id: stack.id }, changed);
   await writeEvents(core, tx, [
     ofStack(stack, { action, status: 'IN_PROGRESS', reason: reasonOf(changed) }),
   ]);

@@ -1,4 +1,6 @@
 /** What has happened to a stack and its resources, in order; the oldest are forgotten. */
+
+import { insertRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import type { StackEventRow } from '../tables.ts';
 
@@ -22,17 +24,16 @@ export async function writeEvents(
   const from = Number(last?.number ?? 0) + 1;
   // Lists go by time first: what happened later is later, though the clock says the same.
   const atUs = Math.max(core.nowUs(), Number(last?.at_us ?? 0) + 1);
-  await tx
-    .insertInto('stack_event')
-    .values(
-      events.map((event, index) => ({
-        ...event,
-        id: core.newId(),
-        number: from + index,
-        at_us: atUs + index,
-      })),
-    )
-    .execute();
+  await insertRows(
+    tx,
+    'stack_event',
+    events.map((event, index) => ({
+      ...event,
+      id: core.newId(),
+      number: from + index,
+      at_us: atUs + index,
+    })),
+  );
   const oldest = from + events.length - core.settings.eventsPerStack;
   if (oldest > 1)
     await tx

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
@@ -64,7 +65,7 @@ export async function beginSnapshot(
     content: sealed(core, id, { content, resources: {} }),
     created_at_us: core.nowUs(),
   };
-  await tx.insertInto('stack_snapshot').values(row).execute();
+  await insertRows(tx, 'stack_snapshot', row);
   return row;
 }
 
@@ -99,11 +100,7 @@ export async function writeKept(
     const [id, path] = isMap(outer)
       ? [textOf(outer.id ?? ''), textOf(outer.path ?? '')]
       : [snapshotIdOf(stackId, thing.revision), ''];
-    const row = await tx
-      .selectFrom('stack_snapshot')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(tx, 'stack_snapshot', { id });
     if (row === undefined) continue;
     const { content, resources } = openSnapshot(core, row);
     const more = { ...resources, [path + thing.name]: { type, physicalId, kept } };
@@ -153,14 +150,8 @@ export async function discardSnapshot(
           { ...place, method: 'DELETE', path: `${path}/${textOf(id)}` },
         );
     }
-  await core.db.deleteFrom('stack_snapshot').where('id', '=', row.id).execute();
+  await deleteRows(core.db, 'stack_snapshot', { id: row.id });
 }
 
 export const snapshotsOf = (core: StackCore, stackId: string): Promise<SnapshotRow[]> =>
-  core.db
-    .selectFrom('stack_snapshot')
-    .selectAll()
-    .where('stack_id', '=', stackId)
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .execute();
+  sortedRows(core.db, 'stack_snapshot', { stack_id: stackId }, ['created_at_us', 'id']);

@@ -1,4 +1,6 @@
 /** A stack as it is at one moment: its row, what its newest revision wants, and its resources. */
+
+import { findRow, sortedRows } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import { definedAsStored, learnTypes } from '../jobs/read-stack.ts';
 import type { StackRow } from '../tables.ts';
@@ -19,8 +21,7 @@ export interface StackView {
 export const findStack = (
   { db }: { readonly db: Db | Tx },
   id: string,
-): Promise<StackRow | undefined> =>
-  db.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst().then(numbered);
+): Promise<StackRow | undefined> => findRow(db, 'stack', { id }).then(numbered);
 
 /** PostgreSQL gives large integers as text. */
 export const numbered = <T extends StackRow | undefined>(row: T): T =>
@@ -51,13 +52,10 @@ export async function wantedOf(core: StackCore, stack: StackRow): Promise<Wanted
 
 export async function viewOf(core: StackCore, stack: StackRow): Promise<StackView> {
   const wanted = await wantedOf(core, stack);
-  const rows = await core.db
-    .selectFrom('stack_resource')
-    .selectAll()
-    .where('stack_id', '=', stack.id)
-    .orderBy('created_at_us')
-    .orderBy('id')
-    .execute();
+  const rows = await sortedRows(core.db, 'stack_resource', { stack_id: stack.id }, [
+    'created_at_us',
+    'id',
+  ]);
   const types = rows.map((row) => row.stands_for);
   await learnTypes({ core, stack }, wanted.content.files, types);
   return { core, ...wanted, things: rows.map((row) => openThing(core.sealer, row)) };

@@ -1,4 +1,6 @@
 /** Texts that servers are set up with, sealed: scripts hold passwords. */
+
+import { deleteRows, findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
@@ -31,11 +33,7 @@ export function configsOf(core: StackCore, projectId: string, id: string): Confi
       });
     },
     remove: async () => {
-      await core.db
-        .deleteFrom('stack_config')
-        .where('id', '=', id)
-        .where('project_id', '=', projectId)
-        .execute();
+      await deleteRows(core.db, 'stack_config', { id, project_id: projectId });
     },
   };
 }
@@ -45,12 +43,7 @@ export const findConfig = (
   projectId: string,
   id: string,
 ): Promise<ConfigRow | undefined> =>
-  core.db
-    .selectFrom('stack_config')
-    .selectAll()
-    .where('id', '=', id)
-    .where('project_id', '=', projectId)
-    .executeTakeFirst();
+  findRow(core.db, 'stack_config', { id, project_id: projectId });
 
 export const openConfig = (core: Pick<StackCore, 'sealer'>, { id, content }: ConfigRow): Config =>
   parseJson<Config>(core.sealer.open(id, content));

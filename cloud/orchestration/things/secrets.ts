@@ -1,4 +1,6 @@
 /** The secrets that a stack may hold. Values pass between a stack and those nested in it, so these are the secrets of the whole tree. */
+
+import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
 import { type Hidden, hiddenJob } from '../jobs/mask.ts';
@@ -65,12 +67,7 @@ async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidd
 
 /** Undefined for revision 0, and for one that has been deleted meanwhile. */
 async function readHidden(core: StackCore, stack: StackRow, number: number) {
-  const row = await core.db
-    .selectFrom('stack_revision')
-    .select('content')
-    .where('stack_id', '=', stack.id)
-    .where('number', '=', number)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'stack_revision', { stack_id: stack.id, number }, ['content']);
   if (row === undefined) return undefined;
   const content = openContent(core.sealer, stack.id, number, row.content);
   // A nested stack has the files of the root.

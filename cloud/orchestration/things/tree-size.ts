@@ -1,5 +1,6 @@
 /** How large a stack is together with the stacks nested in it. */
 import { sql } from 'kysely';
+import { findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { StackRow } from '../tables.ts';
 
@@ -52,11 +53,13 @@ type Root = Pick<StackRow, 'id' | 'parent_id' | 'begun_at_us' | 'wanted' | 'sett
 
 export async function rootOf(db: Db | Tx, stack: Root): Promise<Root> {
   if (stack.parent_id === null) return stack;
-  const parent = await db
-    .selectFrom('stack')
-    .select(['id', 'parent_id', 'begun_at_us', 'wanted', 'settled'])
-    .where('id', '=', stack.parent_id)
-    .executeTakeFirst();
+  const parent = await findRow(db, 'stack', { id: stack.parent_id }, [
+    'id',
+    'parent_id',
+    'begun_at_us',
+    'wanted',
+    'settled',
+  ]);
   return parent === undefined ? stack : await rootOf(db, parent);
 }
 

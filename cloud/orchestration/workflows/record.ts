@@ -1,4 +1,6 @@
 /** Writes what has come of a look at a stack, in the transaction of the operation's step. */
+
+import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { canRollBack, revise, rollbackOf } from '../stacks/change.ts';
 import { contentOf, lasting } from '../stacks/content.ts';
@@ -36,7 +38,7 @@ export async function record(
     .filter(({ thing }) => thing.status !== 'IN_PROGRESS' || hookOf(thing) !== undefined)
     .map(({ thing }) => eventOf(thing));
   for (const { thing, gone } of news)
-    if (gone) await tx.deleteFrom('stack_resource').where('id', '=', thing.id).execute();
+    if (gone) await deleteRows(tx, 'stack_resource', { id: thing.id });
     else await save(core, tx, thing);
   for (const { thing, expiry } of news)
     if (expiry !== undefined) {
@@ -48,11 +50,7 @@ export async function record(
     tx,
     news.map(({ thing }) => thing),
   );
-  const found = await tx
-    .selectFrom('stack')
-    .selectAll()
-    .where('id', '=', view.stack.id)
-    .executeTakeFirst();
+  const found = await findRow(tx, 'stack', { id: view.stack.id });
   const stack = numbered(found);
   // Somebody wants something else by now, or nothing any more: what was decided is of the past.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
@@ -63,24 +61,23 @@ export async function record(
   const before = new Map(acted.map(({ thing }) => [thing.id, thing]));
   const fresh = decision.things.filter(({ id }) => !known.has(id));
   if (fresh.length > 0)
-    await tx
-      .insertInto('stack_resource')
-      .values(fresh.map((one) => sealedRow(core.sealer, one)))
-      .execute();
+    await insertRows(
+      tx,
+      'stack_resource',
+      fresh.map((one) => sealedRow(core.sealer, one)),
+    );
   const old = decision.things.filter(({ id }) => known.has(id));
   const same = old.filter((thing) => isSame(thing, before.get(thing.id)));
   await saveRevision(tx, stack, same);
   for (const thing of old) if (!same.includes(thing)) await save(core, tx, thing);
-  for (const thing of decision.dropped)
-    await tx.deleteFrom('stack_resource').where('id', '=', thing.id).execute();
+  for (const thing of decision.dropped) await deleteRows(tx, 'stack_resource', { id: thing.id });
   const begun = decision.things.filter((one) => isNews(one, before.get(one.id)));
   const dropped = decision.dropped.map((one) =>
     eventOf(one, { action: 'DELETE', status: 'COMPLETE', reason: 'state changed' }),
   );
   await writeEvents(core, tx, [...events, ...begun.map((one) => eventOf(one)), ...dropped]);
   const committed = decision.commits ? stack.wanted : stack.committed;
-  if (committed !== stack.committed)
-    await tx.updateTable('stack').set({ committed }).where('id', '=', stack.id).execute();
+  if (committed !== stack.committed) await updateRows(tx, 'stack', { id: stack.id }, { committed });
   for (const nested of decision.cleanups) await beginCleanup(view, tx, nested);
   if (decision.failure !== undefined) {
     for (const thing of decision.things) await giveUpWithin(core, tx, thing);
@@ -137,11 +134,7 @@ async function saveRevision(
 async function save(core: StackCore, tx: Tx, thing: ThingRecord): Promise<void> {
   const { id, state: _, ...row } = thing.row;
   const state = thing.hasNewState ? { state: sealedRow(core.sealer, thing).state } : {};
-  await tx
-    .updateTable('stack_resource')
-    .set({ ...row, ...state, updated_at_us: core.nowUs() })
-    .where('id', '=', id)
-    .execute();
+  await updateRows(tx, 'stack_resource', { id }, { ...row, ...state, updated_at_us: core.nowUs() });
 }
 
 /** Nobody waits any more for what a guest or a stack within was asked for. */
@@ -156,23 +149,21 @@ async function giveUpWithin(
     .where('id', '=', id)
     .where('status', '=', 'IN_PROGRESS')
     .execute();
-  const found = await tx.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst();
+  const found = await findRow(tx, 'stack', { id });
   const nested = numbered(found);
   if (nested === undefined || statusOf(nested) !== 'IN_PROGRESS') return;
   const reason = `${action} aborted`;
-  const under = await tx
-    .selectFrom('stack_resource')
-    .select(['id', 'action'])
-    .where('stack_id', '=', id)
-    .where('status', '=', 'IN_PROGRESS')
-    .execute();
+  const under = await findRows(tx, 'stack_resource', { stack_id: id, status: 'IN_PROGRESS' }, [
+    'id',
+    'action',
+  ]);
   await tx
     .updateTable('stack_resource')
     .set({ status: 'FAILED', reason })
     .where('stack_id', '=', id)
     .where('status', '=', 'IN_PROGRESS')
     .execute();
-  await tx.updateTable('stack').set({ failure: reason }).where('id', '=', id).execute();
+  await updateRows(tx, 'stack', { id }, { failure: reason });
   await writeEvents(core, tx, [
     ofStack(nested, { action: nested.action, status: 'FAILED', reason }),
   ]);
@@ -219,17 +210,13 @@ export async function fail(
     await revise(core, tx, stack, await rollbackOf(core, tx, stack, failure));
     return;
   }
-  await tx.updateTable('stack').set({ failure }).where('id', '=', stack.id).execute();
+  await updateRows(tx, 'stack', { id: stack.id }, { failure });
   await endSnapshot(tx, stack.id, 'FAILED', failure);
   await tellParent(core, tx, stack);
 }
 
 async function tellParent(core: StackCore, tx: Tx, { parent_id: id }: StackRow): Promise<void> {
   if (id === null) return;
-  const parent = await tx
-    .selectFrom('stack')
-    .select('operation_id')
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const parent = await findRow(tx, 'stack', { id }, ['operation_id']);
   if (parent?.operation_id) await core.operations.hasten(parent.operation_id, tx);
 }

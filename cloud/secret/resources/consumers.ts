@@ -1,6 +1,7 @@
 /** Who uses a secret (since 1.1) or a container: registered so that nobody deletes what is in use unknowingly. */
 import Type from 'typebox';
 import type { ApiReply, PolicyTarget, Route, VersionRange } from '#cloud/api';
+import { deleteRows, insertRows } from '#cloud/state';
 import {
   callerOf,
   isUuid,
@@ -178,17 +179,14 @@ export async function registerConsumer(
     if (present !== undefined) return;
     const id = core.newId();
     await hold(core, tx, owner.projectId, 'consumers', id);
-    await tx
-      .insertInto('secret_consumer')
-      .values({
-        id,
-        owner_id: owner.id,
-        project_id: owner.projectId,
-        ...fields,
-        created_at_us: now,
-        updated_at_us: now,
-      })
-      .execute();
+    await insertRows(tx, 'secret_consumer', {
+      id,
+      owner_id: owner.id,
+      project_id: owner.projectId,
+      ...fields,
+      created_at_us: now,
+      updated_at_us: now,
+    });
   });
 }
 
@@ -222,7 +220,7 @@ async function removeConsumer(
       throw secretFailure('forbidden', {
         why: 'Not Allowed. Sorry, only the creator of a consumer can delete it.',
       });
-    await tx.deleteFrom('secret_consumer').where('id', '=', found.id).execute();
+    await deleteRows(tx, 'secret_consumer', { id: found.id });
     await core.quotas.release(tx, found.id);
   });
   return { body: await owner.whole(request) };

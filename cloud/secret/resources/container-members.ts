@@ -1,6 +1,7 @@
 /** Secrets in containers: which names a type has, and adding to and taking from generic ones. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { insertRows } from '#cloud/state';
 import { json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
@@ -114,10 +115,11 @@ async function addMember(core: SecretCore, request: Request, given: Given): Prom
       );
     if (members.length >= core.settings.membersMax)
       throw invalid(`A container may hold ${core.settings.membersMax} secrets.`);
-    await tx
-      .insertInto('secret_container_member')
-      .values({ container_id: container.id, secret_id: secret.id, name })
-      .execute();
+    await insertRows(tx, 'secret_container_member', {
+      container_id: container.id,
+      secret_id: secret.id,
+      name,
+    });
     return container.id;
   });
 }

@@ -1,6 +1,7 @@
 /** Containers: names for sets of secrets; those of type `rsa` and `certificate` have the members that these need. */
 import Type, { type Static } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
+import { deleteRows, insertRows } from '#cloud/state';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { missing } from '../failures.ts';
@@ -64,7 +65,7 @@ export function containerRoutes(core: SecretCore): Route<SecretCaller>[] {
         await core.change(async (tx) => {
           const { id } = await containerOf(core, request, tx);
           await forgetOwned(core, tx, id);
-          await tx.deleteFrom('secret_container').where('id', '=', id).execute();
+          await deleteRows(tx, 'secret_container', { id });
           await core.quotas.release(tx, id);
         });
         return { status: 204 };
@@ -106,15 +107,16 @@ export async function insertContainer(
 ): Promise<void> {
   await core.changeOf(row.project_id, async (tx) => {
     await hold(core, tx, row.project_id, 'containers', row.id);
-    await tx.insertInto('secret_container').values(row).execute();
+    await insertRows(tx, 'secret_container', row);
     for (const { name, secretId } of members) {
       const secret = await findSecret(core, tx, secretId);
       if (secret?.project_id !== row.project_id)
         throw missing(`Secret provided for '${name}' doesn't exist.`);
-      await tx
-        .insertInto('secret_container_member')
-        .values({ container_id: row.id, secret_id: secretId, name })
-        .execute();
+      await insertRows(tx, 'secret_container_member', {
+        container_id: row.id,
+        secret_id: secretId,
+        name,
+      });
     }
   });
 }

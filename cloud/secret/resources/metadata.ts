@@ -1,6 +1,7 @@
 /** Metadata that users give their secrets. Keys are lower case, whatever was written. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { json, parameter, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore, Tx } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
@@ -40,12 +41,9 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         const { id } = await secretOf(core, request);
         const wanted = checkedAll(core, request.body.metadata);
         await core.change(async (tx) => {
-          await tx.deleteFrom('secret_metadatum').where('secret_id', '=', id).execute();
+          await deleteRows(tx, 'secret_metadatum', { secret_id: id });
           for (const [name, value] of Object.entries(wanted))
-            await tx
-              .insertInto('secret_metadatum')
-              .values({ secret_id: id, name, value })
-              .execute();
+            await insertRows(tx, 'secret_metadatum', { secret_id: id, name, value });
         });
         return { status: 201, body: { metadata_ref: refTo(request, id) } };
       },
@@ -66,10 +64,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
           if (Object.hasOwn(present, key))
             throw conflict('Conflict. Key in request is already in the secret metadata');
           refuseMany(core, Object.keys(present).length + 1);
-          await tx
-            .insertInto('secret_metadatum')
-            .values({ secret_id: id, name: key, value })
-            .execute();
+          await insertRows(tx, 'secret_metadatum', { secret_id: id, name: key, value });
         });
         const headers = { Location: `${refTo(request, id)}/${key}` };
         return { status: 201, headers, body: { key, value } };
@@ -104,12 +99,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
           if (!Object.hasOwn(await metadataOf(tx, id), named)) throw noMetadata();
           if (key !== named)
             throw conflict('Key in request data does not match key in the request url.');
-          await tx
-            .updateTable('secret_metadatum')
-            .set({ value })
-            .where('secret_id', '=', id)
-            .where('name', '=', key)
-            .execute();
+          await updateRows(tx, 'secret_metadatum', { secret_id: id, name: key }, { value });
         });
         return { body: { key, value } };
       },
@@ -134,12 +124,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
 }
 
 async function metadataOf(db: SecretCore['db'] | Tx, id: string): Promise<Record<string, string>> {
-  const rows = await db
-    .selectFrom('secret_metadatum')
-    .selectAll()
-    .where('secret_id', '=', id)
-    .orderBy('name')
-    .execute();
+  const rows = await sortedRows(db, 'secret_metadatum', { secret_id: id }, ['name']);
   return Object.fromEntries(rows.map(({ name, value }) => [name, value]));
 }
 

@@ -1,5 +1,6 @@
 /** Secret stores: there is one, the cloud's own key store; a project may prefer it. */
 import type { ApiReply, Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { parameter, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { missing, secretFailure } from '../failures.ts';
@@ -95,11 +96,7 @@ async function namedStore(core: SecretCore, request: Request): Promise<StoreRow>
 const noPreferred = () => missing('Not Found. No preferred secret store defined for this project.');
 
 async function readPreferred(core: SecretCore, request: Request): Promise<ApiReply> {
-  const row = await core.db
-    .selectFrom('secret_preferred_store')
-    .selectAll()
-    .where('project_id', '=', projectOf(request))
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'secret_preferred_store', { project_id: projectOf(request) });
   if (row === undefined) throw noPreferred();
   return { body: storeView(request, await theStore(core)) };
 }

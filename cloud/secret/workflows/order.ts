@@ -1,7 +1,7 @@
 /** Filling an order: the key, or the pair and its container, and the order's row that names them, all in one transaction. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { findRow, insertRows, roomOf, updateRows } from '#cloud/state';
 import type { SecretCore, Tx } from '../core.ts';
 import { hold } from '../quotas.ts';
 import { expirationOf } from '../resources/times.ts';
@@ -31,11 +31,7 @@ export function orderWorkflow(core: SecretCore): Workflow {
         timeoutMs: 60_000,
         retriesMax: 5,
         run: async ({ input: { orderId } }) => {
-          const order = await core.db
-            .selectFrom('secret_order')
-            .selectAll()
-            .where('id', '=', orderId)
-            .executeTakeFirst();
+          const order = await findRow(core.db, 'secret_order', { id: orderId });
           // Deleted before it was filled: there is nothing to make.
           if (order === undefined) return undefined;
           const fill = order.type === 'key' ? await keyOf(core, order) : await pairOf(core, order);
@@ -124,24 +120,22 @@ async function insertPair(
   const id = core.newId();
   const now = core.nowUs();
   await hold(core, tx, order.project_id, 'containers', id);
-  await tx
-    .insertInto('secret_container')
-    .values({
-      id,
-      project_id: order.project_id,
-      creator_id: order.creator_id,
-      name: metaOf(order).name ?? null,
-      type: isRsa(order) ? 'rsa' : 'generic',
-      created_at_us: now,
-      updated_at_us: now,
-    })
-    .execute();
+  await insertRows(tx, 'secret_container', {
+    id,
+    project_id: order.project_id,
+    creator_id: order.creator_id,
+    name: metaOf(order).name ?? null,
+    type: isRsa(order) ? 'rsa' : 'generic',
+    created_at_us: now,
+    updated_at_us: now,
+  });
   const members = { private_key: keys.privateKey.id, public_key: keys.publicKey.id };
   for (const [name, secretId] of Object.entries(members))
-    await tx
-      .insertInto('secret_container_member')
-      .values({ container_id: id, secret_id: secretId, name })
-      .execute();
+    await insertRows(tx, 'secret_container_member', {
+      container_id: id,
+      secret_id: secretId,
+      name,
+    });
   return id;
 }
 
@@ -153,11 +147,7 @@ async function nameMade(
   order: OrderRow,
   made: { readonly secret_id: string } | { readonly container_id: string },
 ): Promise<void> {
-  await tx
-    .updateTable('secret_order')
-    .set({ ...made, updated_at_us: core.nowUs() })
-    .where('id', '=', order.id)
-    .execute();
+  await updateRows(tx, 'secret_order', { id: order.id }, { ...made, updated_at_us: core.nowUs() });
 }
 
 function metaOf(order: OrderRow): Meta {

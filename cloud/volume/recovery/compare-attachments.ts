@@ -1,5 +1,6 @@
 /** A volume's attachments. One that only the store has is added, not cut: a guest may be writing through it. */
 import type { Differences } from '#cloud/operations';
+import { deleteRows, findRows, insertRows } from '#cloud/state';
 import { uuidPattern } from '../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
@@ -13,12 +14,7 @@ export async function* compareAttachments(
   { core, store }: Comparison,
   volume: VolumeRow,
 ): Differences {
-  const read = () =>
-    core.db
-      .selectFrom('volume_attachment')
-      .selectAll()
-      .where('volume_id', '=', volume.id)
-      .execute();
+  const read = () => findRows(core.db, 'volume_attachment', { volume_id: volume.id });
   // Rows are read on both sides of the store, so that a request in progress is not taken for a difference.
   const before = await read();
   const stored = await store.listAttachments(volume.id);
@@ -32,7 +28,7 @@ export async function* compareAttachments(
     )
       continue;
     const repair = async () => {
-      await core.db.deleteFrom('volume_attachment').where('id', '=', id).execute();
+      await deleteRows(core.db, 'volume_attachment', { id });
       return 'removed from the database';
     };
     yield { ...about, id, kind: 'missing', detail: `of volume ${volume.id} was detached`, repair };
@@ -41,7 +37,7 @@ export async function* compareAttachments(
     const { id } = attachment;
     if ([...before, ...after].some((row) => row.id === id)) continue;
     const repair = async () => {
-      await core.db.insertInto('volume_attachment').values(rowOf(volume, attachment)).execute();
+      await insertRows(core.db, 'volume_attachment', rowOf(volume, attachment));
       return 'added to the database';
     };
     yield {

@@ -1,5 +1,6 @@
 /** A volume's snapshots, and the pins that its backups keep for the next incremental backup. */
 import type { Difference, Differences } from '#cloud/operations';
+import { findRows, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { uuidPattern } from '../fields.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
@@ -56,11 +57,7 @@ export async function* compareSnapshots(
 
 async function rowsOf({ db }: VolumeCore, volumeId: string) {
   return {
-    snapshots: await db
-      .selectFrom('volume_snapshot')
-      .selectAll()
-      .where('volume_id', '=', volumeId)
-      .execute(),
+    snapshots: await findRows(db, 'volume_snapshot', { volume_id: volumeId }),
     backups: await db
       .selectFrom('volume_backup')
       .select(['id', 'pin_id', 'snapshot_id', 'made', 'operation_id'])
@@ -78,7 +75,7 @@ function missingPin(core: VolumeCore, volume: VolumeRow, id: string): Difference
     kind: 'changed',
     detail: `has lost its pin on volume ${volume.id}`,
     repair: async () => {
-      await core.db.updateTable('volume_backup').set({ pin_id: '' }).where('id', '=', id).execute();
+      await updateRows(core.db, 'volume_backup', { id }, { pin_id: '' });
       return 'no incremental backup will be based on it';
     },
   };

@@ -1,15 +1,13 @@
 /** A back end that an administrator has frozen: guests go on reading and writing, but nothing is made, snapshot or deleted (`volume host set --disable`). */
+
+import { deleteRows, findRow } from '#cloud/state';
 import type { Db, Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 
 const idOf = (core: VolumeCore) => `frozen/${core.host}@pileus`;
 
 export async function isFrozen(core: VolumeCore, db: Db | Tx = core.db): Promise<boolean> {
-  const row = await db
-    .selectFrom('volume_disabled_service')
-    .select('id')
-    .where('id', '=', idOf(core))
-    .executeTakeFirst();
+  const row = await findRow(db, 'volume_disabled_service', { id: idOf(core) }, ['id']);
   return row !== undefined;
 }
 
@@ -30,5 +28,5 @@ export async function freeze(core: VolumeCore): Promise<void> {
 }
 
 export async function thaw(core: VolumeCore): Promise<void> {
-  await core.db.deleteFrom('volume_disabled_service').where('id', '=', idOf(core)).execute();
+  await deleteRows(core.db, 'volume_disabled_service', { id: idOf(core) });
 }

@@ -2,6 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
+import { deleteRows, findRow } from '#cloud/state';
 import { isVisible, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
@@ -143,8 +144,7 @@ async function changeService(
     throw volumeFailure('refused', {
       why: 'Disabled reason contains invalid characters or is too long.',
     });
-  if (what === 'enable')
-    await core.db.deleteFrom('volume_disabled_service').where('id', '=', id).execute();
+  if (what === 'enable') await deleteRows(core.db, 'volume_disabled_service', { id });
   else {
     const row = { id, reason: reason ?? null, since_us: core.clock.nowUs() };
     await core.db
@@ -167,11 +167,12 @@ async function changeService(
 
 /** Nothing new is put on a volume service that an administrator has disabled. */
 export async function refuseDisabled(core: VolumeCore): Promise<void> {
-  const off = await core.db
-    .selectFrom('volume_disabled_service')
-    .select('id')
-    .where('id', '=', `cinder-volume/${core.host}@pileus`)
-    .executeTakeFirst();
+  const off = await findRow(
+    core.db,
+    'volume_disabled_service',
+    { id: `cinder-volume/${core.host}@pileus` },
+    ['id'],
+  );
   if (off !== undefined)
     throw volumeFailure('refused', {
       why: 'No valid backend was found: the volume service is disabled.',
@@ -262,7 +263,7 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       handle: async (request) => {
         const row = await theMessage(request);
-        await db.deleteFrom('volume_message').where('id', '=', row.id).execute();
+        await deleteRows(db, 'volume_message', { id: row.id });
         return { status: 204 };
       },
     }),

@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -65,11 +66,7 @@ async function sayProgress(transaction: Tx, id: string, given: unknown): Promise
     throw volumeFailure('invalid-input', { why: 'progress must be a percentage, 0% to 100%.' });
   const { progress } = given;
   if (progress === undefined) return;
-  await transaction
-    .updateTable('volume_snapshot')
-    .set({ said_progress: progress })
-    .where('id', '=', id)
-    .execute();
+  await updateRows(transaction, 'volume_snapshot', { id }, { said_progress: progress });
 }
 
 const progressed = Type.Object({

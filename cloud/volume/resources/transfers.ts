@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
 import { randomHex } from '#common';
 import {
   callerOf,
@@ -127,7 +128,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
       target,
       handle: async (request) => {
         const row = await theTransfer(request);
-        await db.deleteFrom('volume_transfer').where('id', '=', row.id).execute();
+        await deleteRows(db, 'volume_transfer', { id: row.id });
         return { status: 202 };
       },
     }),
@@ -192,7 +193,7 @@ async function offer(
       source_project_id: volume.project_id,
       created_at_us: core.clock.nowUs(),
     };
-    await transaction.insertInto('volume_transfer').values(made).execute();
+    await insertRows(transaction, 'volume_transfer', made);
     return made;
   });
   return { row, key };
@@ -218,7 +219,7 @@ async function accept(
     if (volume === undefined) throw notFound('Volume', row.volume_id);
     await refuseUnfit(core, transaction, volume);
     await move(core, transaction, request, volume, row.no_snapshots === 1);
-    await transaction.deleteFrom('volume_transfer').where('id', '=', row.id).execute();
+    await deleteRows(transaction, 'volume_transfer', { id: row.id });
     const { encryption_key_id: keyId } = volume;
     const { userId } = callerOf(request);
     if (keyId !== null) await core.keys.move(transaction, keyId, { projectId, userId });
@@ -234,11 +235,7 @@ async function accept(
  */
 async function refuseUnfit(core: VolumeCore, transaction: Tx, volume: VolumeRow): Promise<void> {
   await refuseCopied(transaction, 'source_volid', volume.id);
-  const snapshots = await transaction
-    .selectFrom('volume_snapshot')
-    .selectAll()
-    .where('volume_id', '=', volume.id)
-    .execute();
+  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
   for (const snapshot of snapshots) {
     await refuseCopied(transaction, 'snapshot_id', snapshot.id);
     if (snapshotStatus(snapshot) !== 'available')
@@ -259,11 +256,10 @@ async function move(
   noSnapshots: boolean,
 ): Promise<void> {
   const projectId = projectOf(request);
-  const snapshots = await transaction
-    .selectFrom('volume_snapshot')
-    .select(['id', 'size_gib'])
-    .where('volume_id', '=', volume.id)
-    .execute();
+  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id }, [
+    'id',
+    'size_gib',
+  ]);
   if (snapshots.length > 0 && noSnapshots)
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots and was offered without them.`,
@@ -272,12 +268,12 @@ async function move(
   const change = { project_id: projectId, user_id: callerOf(request).userId };
   await core.quotas.release(transaction, volume.id);
   await hold(core, transaction, projectId, volume.id, volumeAmounts(typeName, volume.size_gib));
-  await transaction.updateTable('volume').set(change).where('id', '=', volume.id).execute();
+  await updateRows(transaction, 'volume', { id: volume.id }, change);
   await follow(core, transaction, 'volume', volume.id);
   for (const { id, size_gib: gib } of snapshots) {
     await core.quotas.release(transaction, id);
     await hold(core, transaction, projectId, id, snapshotAmounts(typeName, gib));
-    await transaction.updateTable('volume_snapshot').set(change).where('id', '=', id).execute();
+    await updateRows(transaction, 'volume_snapshot', { id }, change);
     await follow(core, transaction, 'snapshot', id);
   }
 }

@@ -1,4 +1,5 @@
 import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
+import { findRows, updateRows } from '#cloud/state';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
@@ -85,7 +86,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           updated_at_us: core.clock.nowUs(),
         };
         await core.change(async (tx) => {
-          await tx.updateTable('volume').set(after).where('id', '=', row.id).execute();
+          await updateRows(tx, 'volume', { id: row.id }, after);
           if (volume.metadata) await relabel(tx, 'volume', row.id);
         });
         const facts = await factsOf(db, { ...row, ...after });
@@ -151,11 +152,11 @@ export async function beginDelete(
   const facts = await factsOf(transaction, row);
   refuseUnlessDeletable(facts, how);
   await refuseCopied(transaction, 'source_volid', row.id);
-  const snapshots = await transaction
-    .selectFrom('volume_snapshot')
-    .select(['id', 'operation_id', 'group_snapshot_id'])
-    .where('volume_id', '=', row.id)
-    .execute();
+  const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: row.id }, [
+    'id',
+    'operation_id',
+    'group_snapshot_id',
+  ]);
   if (snapshots.length > 0 && !how.cascade)
     throw volumeFailure('invalid-volume', {
       why: `Volume still has ${snapshots.length} dependent snapshots.`,

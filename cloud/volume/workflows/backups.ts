@@ -4,7 +4,7 @@
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { deleteRows, roomOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -110,11 +110,7 @@ async function recordFull(
   full: { readonly row: BackupRow; readonly operation: Operation; readonly reason: string },
 ): Promise<void> {
   const { row, operation, reason } = full;
-  await transaction
-    .updateTable('volume_backup')
-    .set({ parent_id: null })
-    .where('id', '=', row.id)
-    .execute();
+  await updateRows(transaction, 'volume_backup', { id: row.id }, { parent_id: null });
   await follow(core, transaction, 'backup', row.id);
   const text = `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`;
   await tellOf(core, transaction, { row, operation, text });
@@ -177,7 +173,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
           return {
             commit: async (untyped) => {
               const transaction = roomOf<VolumeTables>(untyped);
-              await transaction.deleteFrom('volume_backup').where('id', '=', backupId).execute();
+              await deleteRows(transaction, 'volume_backup', { id: backupId });
               await core.quotas.release(transaction, backupId);
               await follow(core, transaction, 'backup', backupId);
             },

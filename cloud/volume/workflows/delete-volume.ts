@@ -1,7 +1,7 @@
 /** Deleting a volume: at once, or after a time in which it can be restored. */
 import Type, { type Static } from 'typebox';
 import { askAgain, declareWorkflow, type Step, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { deleteRows, findRows, roomOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
@@ -142,11 +142,7 @@ export async function removeData(core: VolumeCore, wanted: Deletion): Promise<vo
 }
 
 async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
-  const snapshots = await core.db
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', volumeId)
-    .execute();
+  const snapshots = await findRows(core.db, 'volume_snapshot', { volume_id: volumeId }, ['id']);
   return [...snapshots.map(({ id }) => id), ...(await pinsOf(core, volumeId))];
 }
 
@@ -179,16 +175,12 @@ export async function removeRows(
   for (const table of ['volume_attachment', 'volume_transfer'] as const)
     await transaction.deleteFrom(table).where('volume_id', '=', volumeId).execute();
   await forgetPins(transaction, volumeId);
-  await transaction.deleteFrom('volume').where('id', '=', volumeId).execute();
+  await deleteRows(transaction, 'volume', { id: volumeId });
   await core.quotas.release(transaction, volumeId);
   await follow(core, transaction, 'volume', volumeId);
 }
 
 /** Backups of a volume whose data went can still be restored, but no incremental one can build on them. */
 export async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
-  await transaction
-    .updateTable('volume_backup')
-    .set({ pin_id: '' })
-    .where('volume_id', '=', volumeId)
-    .execute();
+  await updateRows(transaction, 'volume_backup', { volume_id: volumeId }, { pin_id: '' });
 }

@@ -1,7 +1,7 @@
 /** Groups that go with their volumes, and group snapshots with their snapshots. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { deleteRows, findRows, roomOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { setWorked } from '../rows.ts';
 import { roomFailure } from '../status/operation-words.ts';
@@ -45,7 +45,7 @@ function deleteGroup(core: VolumeCore): Workflow {
             commit: async (untyped) => {
               const transaction = roomOf<VolumeTables>(untyped);
               for (const volumeId of volumeIds) await removeRows(core, transaction, volumeId);
-              await transaction.deleteFrom('volume_group').where('id', '=', groupId).execute();
+              await deleteRows(transaction, 'volume_group', { id: groupId });
               await core.quotas.release(transaction, groupId);
             },
           };
@@ -119,25 +119,23 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
         timeoutMs: 60 * minuteMs,
         retriesMax: 10,
         run: async ({ input: { groupSnapshotId } }) => {
-          const snapshots = await core.db
-            .selectFrom('volume_snapshot')
-            .select(['id', 'volume_id'])
-            .where('group_snapshot_id', '=', groupSnapshotId)
-            .execute();
+          const snapshots = await findRows(
+            core.db,
+            'volume_snapshot',
+            { group_snapshot_id: groupSnapshotId },
+            ['id', 'volume_id'],
+          );
           for (const { id, volume_id: volumeId } of snapshots)
             await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
           return {
             commit: async (untyped) => {
               const transaction = roomOf<VolumeTables>(untyped);
               for (const { id } of snapshots) {
-                await transaction.deleteFrom('volume_snapshot').where('id', '=', id).execute();
+                await deleteRows(transaction, 'volume_snapshot', { id });
                 await core.quotas.release(transaction, id);
                 await follow(core, transaction, 'snapshot', id);
               }
-              await transaction
-                .deleteFrom('volume_group_snapshot')
-                .where('id', '=', groupSnapshotId)
-                .execute();
+              await deleteRows(transaction, 'volume_group_snapshot', { id: groupSnapshotId });
             },
           };
         },

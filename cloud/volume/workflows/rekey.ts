@@ -1,7 +1,7 @@
 /** Key rotation: the volume's data key is wrapped by a new key, and the data stays as it is. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, roomOf, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
 import { finish } from '../status/operations.ts';
@@ -65,10 +65,6 @@ async function setKey(
   keyId: string,
 ): Promise<void> {
   const transaction = roomOf<VolumeTables>(untyped);
-  await transaction
-    .updateTable('volume')
-    .set({ encryption_key_id: keyId })
-    .where('id', '=', volumeId)
-    .execute();
+  await updateRows(transaction, 'volume', { id: volumeId }, { encryption_key_id: keyId });
   await follow(core, transaction, 'volume', volumeId);
 }

@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import { closedObject } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -92,11 +93,7 @@ export async function placeAgain(
     readonly zone?: string | null;
   },
 ): Promise<{ readonly host: string; readonly zone: string }> {
-  const group = await transaction
-    .selectFrom('compute_group')
-    .selectAll()
-    .where('id', '=', row.group_id ?? '')
-    .executeTakeFirst();
+  const group = await findRow(transaction, 'compute_group', { id: row.group_id ?? '' });
   const placed = await place(core, transaction, {
     serverId: row.id,
     projectId: row.project_id,
@@ -338,11 +335,7 @@ async function claimSource(
   server: ServerRow,
   move: { readonly id: string; readonly flavor: FlavorFacts },
 ): Promise<void> {
-  const source = await transaction
-    .selectFrom('compute_host')
-    .select('id')
-    .where('name', '=', server.host ?? '')
-    .executeTakeFirst();
+  const source = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
   if (source === undefined) return;
   const { project_id: projectId, user_id: userId } = server;
   await claim(core, transaction, source.id, {
@@ -355,11 +348,7 @@ async function claimSource(
 }
 
 async function refuseAlive(core: ComputeCore, row: ServerRow): Promise<void> {
-  const host = await core.db
-    .selectFrom('compute_host')
-    .selectAll()
-    .where('name', '=', row.host ?? '')
-    .executeTakeFirst();
+  const host = await findRow(core.db, 'compute_host', { name: row.host ?? '' });
   if (host !== undefined && isUp(core, host))
     throw refused(`Compute service of ${row.host} is still in use.`);
 }

@@ -1,6 +1,7 @@
 /** Making servers: one or many at once, from an image or a volume, with more disks and ports. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
 import {
   type ComputeCaller,
@@ -256,12 +257,7 @@ function zoneOf(request: Request, wanted: Wanted): { zone: string | null; host?:
 
 async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
   if (id === undefined) return undefined;
-  const row = await core.db
-    .selectFrom('compute_group')
-    .selectAll()
-    .where('id', '=', String(id))
-    .where('project_id', '=', projectId)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'compute_group', { id: String(id), project_id: projectId });
   if (row === undefined)
     throw refused(`Instance group ${String(id).slice(0, 64)} could not be found.`);
   return row;
@@ -302,11 +298,7 @@ async function refuseUnknownPlace(core: ComputeCore, plan: Plan): Promise<void> 
       throw refused(`Compute host ${host.slice(0, 255)} could not be found.`);
   }
   if (plan.zone === null || plan.zone === core.settings.zone) return;
-  const known = await core.db
-    .selectFrom('compute_aggregate')
-    .select('id')
-    .where('zone', '=', plan.zone)
-    .executeTakeFirst();
+  const known = await findRow(core.db, 'compute_aggregate', { zone: plan.zone }, ['id']);
   if (known === undefined) throw refused('The requested availability zone is not available');
 }
 
@@ -386,7 +378,7 @@ async function insertParts(core: ComputeCore, transaction: Tx, serverId: string,
       created_at_us: created_at_us + at,
     };
   });
-  if (disks.length > 0) await transaction.insertInto('compute_disk').values(disks).execute();
+  if (disks.length > 0) await insertRows(transaction, 'compute_disk', disks);
   const ports = plan.ports.map((port, position) => ({
     port_id: port.portId ?? core.newId(),
     server_id: serverId,
@@ -397,7 +389,7 @@ async function insertParts(core: ComputeCore, transaction: Tx, serverId: string,
     tag: port.tag,
     made: 0,
   }));
-  if (ports.length > 0) await transaction.insertInto('compute_port').values(ports).execute();
+  if (ports.length > 0) await insertRows(transaction, 'compute_port', ports);
 }
 
 function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): ServerRow {

@@ -3,6 +3,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { propertyRoutes, type Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -221,11 +222,7 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   // History outlives its server.
   const theRow = async (request: Request) => {
     const id = parameter(request, 'server_id');
-    const row = await core.db
-      .selectFrom('compute_server')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(core.db, 'compute_server', { id });
     const mine = row?.project_id === request.caller?.projectId || request.caller?.isAdmin;
     const shown = row?.deleted_at_us === null || request.minor >= 21;
     if (row === undefined || !mine || !shown)
@@ -277,12 +274,10 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const server = await theRow(request);
         const id = parameter(request, 'request_id');
-        const row = await core.db
-          .selectFrom('compute_action')
-          .selectAll()
-          .where('server_id', '=', server.id)
-          .where('request_id', '=', id)
-          .executeTakeFirst();
+        const row = await findRow(core.db, 'compute_action', {
+          server_id: server.id,
+          request_id: id,
+        });
         if (row === undefined)
           throw computeFailure('missing', {
             why: `Action for request_id ${id} on instance ${server.id} not found`,

@@ -1,5 +1,6 @@
 /** Servers as the API shows them, version by version. */
 import { createHash } from 'node:crypto';
+import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { parseList, parseMap, stampOf, timeOf } from '../../fields.ts';
@@ -219,11 +220,7 @@ function administratorView(request: Request, row: ServerRow): View {
 /** How the server's host is: for those who look at hosts. */
 export async function hostStatus(core: ComputeCore, row: ServerRow): Promise<string> {
   if (row.host === null) return '';
-  const host = await core.db
-    .selectFrom('compute_host')
-    .selectAll()
-    .where('name', '=', row.host)
-    .executeTakeFirst();
+  const host = await findRow(core.db, 'compute_host', { name: row.host });
   if (host === undefined || !isUp(core, host)) return host?.forced_down === 1 ? 'DOWN' : 'UNKNOWN';
   return host.disabled === 1 ? 'MAINTENANCE' : 'UP';
 }

@@ -1,4 +1,6 @@
 /** Disks and ports of a server that is there: plugged in while it runs, or there at its next start. */
+
+import { deleteRows, updateRows } from '#cloud/state';
 import type { ComputeCore } from '../../core.ts';
 import { guestDisk, guestPort } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
@@ -37,7 +39,7 @@ async function unplugDisk(
   if (server.host !== null && core.hosts.has(server.host))
     await core.host(server.host).hypervisor.unplugDisk(server.id, disk.id, signal);
   await dropDisk(core, disk);
-  await core.db.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
+  await deleteRows(core.db, 'compute_disk', { id: disk.id });
 }
 
 async function dropPort(
@@ -52,7 +54,7 @@ async function dropPort(
     if (host.network?.status().state !== 'missing') await host.network?.unplug(port.port_id);
   }
   await missingIsDone(async () => core.ports?.release(port.port_id, server.id));
-  await core.db.deleteFrom('compute_port').where('port_id', '=', port.port_id).execute();
+  await deleteRows(core.db, 'compute_port', { port_id: port.port_id });
 }
 
 export const deviceChanges: Readonly<Record<string, Change>> = {
@@ -64,11 +66,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
       await plugDisk(core, step.server, disk);
       return {
         commit: async (transaction) => {
-          await transaction
-            .updateTable('compute_disk')
-            .set({ connected: 1 })
-            .where('id', '=', disk.id)
-            .execute();
+          await updateRows(transaction, 'compute_disk', { id: disk.id }, { connected: 1 });
         },
       };
     },

@@ -11,6 +11,8 @@
  * Broken off before 3, everything there is taken away and the guest goes on here; after it, what is left is done. Who begins again finds
  * a guest that has left whole, or its memory never arrived: then that of the guest here is the only one, and it goes on.
  */
+
+import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { GuestSpec } from '../../drivers/driver.ts';
@@ -69,17 +71,9 @@ export async function claimWhereItIs(
   wanted: { readonly serverId: string; readonly host: string },
 ): Promise<void> {
   const { serverId } = wanted;
-  const server = await transaction
-    .selectFrom('compute_server')
-    .selectAll()
-    .where('id', '=', serverId)
-    .executeTakeFirst();
+  const server = await findRow(transaction, 'compute_server', { id: serverId });
   if (server === undefined || server.host === wanted.host) return;
-  const host = await transaction
-    .selectFrom('compute_host')
-    .select('id')
-    .where('name', '=', server.host ?? '')
-    .executeTakeFirst();
+  const host = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
   const { project_id: projectId, user_id: userId } = server;
   if (host !== undefined)
     await claim(core, transaction, host.id, {

@@ -3,6 +3,7 @@
  * What a resize changes on the root disk can be taken back: it is preceded by a snapshot.
  */
 
+import { findRow, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { type FlavorFacts, quotaAmounts } from '../../guests/flavor-facts.ts';
@@ -145,7 +146,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
 };
 
 async function setSize(core: ComputeCore, diskId: string, size_gib: number): Promise<void> {
-  await core.db.updateTable('compute_disk').set({ size_gib }).where('id', '=', diskId).execute();
+  await updateRows(core.db, 'compute_disk', { id: diskId }, { size_gib });
 }
 
 /** What was written since the resize is lost, as upstream's copy would be. The disk keeps the size that it has grown to: volumes do not shrink. */
@@ -185,16 +186,11 @@ async function returnTo(
   serverId: string,
   before: Before,
 ): Promise<void> {
-  const row = await transaction
-    .selectFrom('compute_server')
-    .select(['project_id', 'user_id'])
-    .where('id', '=', serverId)
-    .executeTakeFirst();
-  const host = await transaction
-    .selectFrom('compute_host')
-    .select('id')
-    .where('name', '=', before.host)
-    .executeTakeFirst();
+  const row = await findRow(transaction, 'compute_server', { id: serverId }, [
+    'project_id',
+    'user_id',
+  ]);
+  const host = await findRow(transaction, 'compute_host', { name: before.host }, ['id']);
   if (row === undefined || host === undefined) return;
   await claim(core, transaction, host.id, {
     serverId,

@@ -1,7 +1,7 @@
 /** The same server on a new root disk; and rescue, which starts it from another disk with its own beside it. */
 
 import type { Operation } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { deleteRows, findRow, roomOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { BootImage } from '../../neighbours.ts';
@@ -171,7 +171,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
         // The rescue system has nothing to lose. Without its disk the server itself may run already, if this was broken off before.
         await hypervisor.stop(server.id, { graceMs: 0 });
         await dropDisk(core, disk, { force: true });
-        await core.db.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
+        await deleteRows(core.db, 'compute_disk', { id: disk.id });
       }
       await startGuest(core, { ...server, mode: 'normal' }, signal);
       return { row: { mode: 'normal', power: 'running', before_json: '{}' } };
@@ -186,12 +186,9 @@ async function modeByDisks(
   transaction: Tx,
   { serverId, operation }: { readonly serverId: string; readonly operation: Operation },
 ): Promise<void> {
-  const disk = await transaction
-    .selectFrom('compute_disk')
-    .select('id')
-    .where('server_id', '=', serverId)
-    .where('kind', '=', 'rescue')
-    .executeTakeFirst();
+  const disk = await findRow(transaction, 'compute_disk', { server_id: serverId, kind: 'rescue' }, [
+    'id',
+  ]);
   const mode = disk === undefined ? 'normal' : 'rescued';
   await change(core, transaction, serverId, operation, { mode });
 }

@@ -2,6 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { domainOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import type { Directories } from '../../directory/directories.ts';
@@ -141,12 +142,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
       target,
       handle: async (request) => {
         const { group_id, user_id } = await theMembership(request, db);
-        const row = await db
-          .selectFrom('identity_membership')
-          .select('user_id')
-          .where('group_id', '=', group_id)
-          .where('user_id', '=', user_id)
-          .executeTakeFirst();
+        const row = await findRow(db, 'identity_membership', { group_id, user_id }, ['user_id']);
         found(row, 'user in group', user_id);
         return { status: 204 };
       },

@@ -1,4 +1,6 @@
 /** The catalog: enabled services with their endpoints, as a token's owner sees them. */
+
+import { sortedRows } from '#cloud/state';
 import type { Db } from '../../core.ts';
 import type { EndpointRow } from '../../tables.ts';
 import type { View } from '../views.ts';
@@ -29,12 +31,7 @@ export async function catalogFor(db: Db, projectId: string | undefined): Promise
 
 /** A project that endpoints are chosen for sees those; every other one sees all. */
 async function visibleEndpoints(db: Db, projectId: string | undefined): Promise<EndpointRow[]> {
-  const enabled = await db
-    .selectFrom('identity_endpoint')
-    .selectAll()
-    .where('enabled', '=', 1)
-    .orderBy('interface')
-    .execute();
+  const enabled = await sortedRows(db, 'identity_endpoint', { enabled: 1 }, ['interface']);
   const chosen = projectId === undefined ? undefined : await endpointsOfProject(db, projectId);
   if (chosen === undefined) return enabled;
   const ids = new Set(chosen.map((endpoint) => endpoint.id));

@@ -1,6 +1,7 @@
 /** Regions: where endpoints are, nested as operators like. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -57,11 +58,12 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       },
       removing: async (row, transaction) => {
         const why = `Unable to delete region ${row.id} because it or its child regions have associated endpoints.`;
-        const limit = await transaction
-          .selectFrom('identity_registered_limit')
-          .select('id')
-          .where('region_id', '=', row.id)
-          .executeTakeFirst();
+        const limit = await findRow(
+          transaction,
+          'identity_registered_limit',
+          { region_id: row.id },
+          ['id'],
+        );
         if (limit !== undefined)
           throw identityFailure('forbidden', {
             why: `Unable to delete region ${row.id} because there are registered limits for it.`,

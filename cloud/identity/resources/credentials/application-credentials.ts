@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { isoMicros, parseIsoTime } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
@@ -53,12 +54,10 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
   };
   const theCredential = async (request: Request, from: Db = db) => {
     const id = parameter(request, 'credential_id');
-    const row = await from
-      .selectFrom('identity_application_credential')
-      .selectAll()
-      .where('id', '=', id)
-      .where('user_id', '=', parameter(request, 'user_id'))
-      .executeTakeFirst();
+    const row = await findRow(from, 'identity_application_credential', {
+      id,
+      user_id: parameter(request, 'user_id'),
+    });
     return found(row, 'application credential', id);
   };
   const show = async (request: Request, row: ApplicationCredentialRow) =>
@@ -123,7 +122,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
           const ids = rules && JSON.stringify(rules.map((rule) => rule.id));
           const whole = { ...row, access_rules: ids ?? null };
           await onDuplicate('application_credential', row.name, () =>
-            transaction.insertInto('identity_application_credential').values(whole).execute(),
+            insertRows(transaction, 'identity_application_credential', whole),
           );
           return whole;
         });
@@ -153,10 +152,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         refuseRestricted(request);
         await core.change(async (transaction) => {
           const { id } = await theCredential(request, transaction);
-          await transaction
-            .deleteFrom('identity_application_credential')
-            .where('id', '=', id)
-            .execute();
+          await deleteRows(transaction, 'identity_application_credential', { id });
         });
         return { status: 204 };
       },

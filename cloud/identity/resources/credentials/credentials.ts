@@ -3,6 +3,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Random } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
@@ -58,20 +59,13 @@ export async function insertKeyPair(
     extra: '{}',
     access_hash: id,
   };
-  await onDuplicate('credential', id, () =>
-    transaction.insertInto('identity_credential').values(row).execute(),
-  );
+  await onDuplicate('credential', id, () => insertRows(transaction, 'identity_credential', row));
   return row;
 }
 
 /** The EC2 credential with an access key, whoever's it is. */
 export const findByAccessKey = (db: Db, accessKey: string): Promise<CredentialRow | undefined> =>
-  db
-    .selectFrom('identity_credential')
-    .selectAll()
-    .where('access_hash', '=', credentialIdOf(accessKey))
-    .where('type', '=', 'ec2')
-    .executeTakeFirst();
+  findRow(db, 'identity_credential', { access_hash: credentialIdOf(accessKey), type: 'ec2' });
 
 /**
  * The application credential a new key must be bound to, when the caller's token comes from one. Without this a
@@ -216,7 +210,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           if (projectId !== null)
             found(await findProject(transaction, projectId), 'project', projectId);
           await onDuplicate('credential', id, () =>
-            transaction.insertInto('identity_credential').values(row).execute(),
+            insertRows(transaction, 'identity_credential', row),
           );
         });
         return { status: 201, body: reply(request, row) };
@@ -291,7 +285,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         refuseDelegated(request);
         await core.change(async (transaction) => {
           const { id } = await theCredential(request, transaction);
-          await transaction.deleteFrom('identity_credential').where('id', '=', id).execute();
+          await deleteRows(transaction, 'identity_credential', { id });
         });
         return { status: 204 };
       },

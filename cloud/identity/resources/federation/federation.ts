@@ -1,6 +1,7 @@
 /** Protocols of identity providers (OS-FEDERATION), and the log-in by one. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
@@ -28,12 +29,10 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     providers.get(from, parameter(request, 'idp_id'));
   const theProtocol = async (request: Request, from: Db): Promise<ProtocolRow> => {
     const id = parameter(request, 'protocol_id');
-    const row = await from
-      .selectFrom('identity_protocol')
-      .selectAll()
-      .where('idp_id', '=', parameter(request, 'idp_id'))
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(from, 'identity_protocol', {
+      idp_id: parameter(request, 'idp_id'),
+      id,
+    });
     if (row === undefined) throw notFound('federated protocol', id);
     return row;
   };
@@ -49,12 +48,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       policy: 'identity:list_protocols',
       handle: async (request) => {
         const { id } = await theProvider(request, db);
-        const rows = await db
-          .selectFrom('identity_protocol')
-          .selectAll()
-          .where('idp_id', '=', id)
-          .orderBy('id')
-          .execute();
+        const rows = await sortedRows(db, 'identity_protocol', { idp_id: id }, ['id']);
         const views = rows.map((row) => show(request, row));
         return listReply(request, 'protocols', views);
       },
@@ -75,7 +69,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
             remote_id_attribute: given.remote_id_attribute ?? null,
           };
           await onDuplicate('federated_protocol', made.id, () =>
-            transaction.insertInto('identity_protocol').values(made).execute(),
+            insertRows(transaction, 'identity_protocol', made),
           );
           return made;
         });
@@ -130,11 +124,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         await core.change(async (transaction) => {
           const row = await theProtocol(request, transaction);
-          await transaction
-            .deleteFrom('identity_protocol')
-            .where('idp_id', '=', row.idp_id)
-            .where('id', '=', row.id)
-            .execute();
+          await deleteRows(transaction, 'identity_protocol', { idp_id: row.idp_id, id: row.id });
         });
         return { status: 204 };
       },

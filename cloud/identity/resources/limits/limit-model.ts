@@ -1,4 +1,6 @@
 /** The strict two-level model: a project's limit is never above its domain's, whichever of the two is written. */
+
+import { findRow } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import type { FullLimit } from './limits.ts';
@@ -33,21 +35,18 @@ async function besides(row: FullLimit, written: readonly FullLimit[], db: Db): P
     .select(['target_id', 'target_type', 'domain_id', 'resource_limit'])
     .where('registered_limit_id', '=', row.registered_limit_id)
     .execute();
-  const project = await db
-    .selectFrom('identity_project')
-    .select('domain_id')
-    .where('id', '=', row.target_id)
-    .executeTakeFirst();
+  const project = await findRow(db, 'identity_project', { id: row.target_id }, ['domain_id']);
   const domainId = project?.domain_id ?? row.target_id;
   const now = new Map(stored.map((one) => [one.target_id, one.resource_limit]));
   for (const one of written)
     if (one.registered_limit_id === row.registered_limit_id)
       now.set(one.target_id, one.resource_limit);
-  const registered = await db
-    .selectFrom('identity_registered_limit')
-    .select('default_limit')
-    .where('id', '=', row.registered_limit_id)
-    .executeTakeFirst();
+  const registered = await findRow(
+    db,
+    'identity_registered_limit',
+    { id: row.registered_limit_id },
+    ['default_limit'],
+  );
   return {
     domain: now.get(domainId) ?? registered?.default_limit,
     projects: stored

@@ -1,6 +1,7 @@
 /** Limits: how much of a service's resource a project or domain may have, of which `registered_limits` are the defaults. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { findRow, findRows, insertRows } from '#cloud/state';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -129,7 +130,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           for (const row of made) {
             const { service_id: _, region_id: __, resource_name: name, ...stored } = row;
             await onDuplicate('limit', name, () =>
-              transaction.insertInto('identity_limit').values(stored).execute(),
+              insertRows(transaction, 'identity_limit', stored),
             );
           }
           return made;
@@ -206,11 +207,7 @@ async function visibleTo(request: Request, db: Db): Promise<(targetId: string) =
     return (targetId) => targetId === scope.id;
   }
   if (scope.kind === 'unscoped') return () => false;
-  const rows = await db
-    .selectFrom('identity_project')
-    .select('id')
-    .where('domain_id', '=', scope.id)
-    .execute();
+  const rows = await findRows(db, 'identity_project', { domain_id: scope.id }, ['id']);
   const ids = new Set([scope.id, ...rows.map((row) => row.id)]);
   return (targetId) => ids.has(targetId);
 }
@@ -229,13 +226,11 @@ async function limitFrom(
   const target = await findProject(db, targetId);
   if (target === undefined) throw refuse(projectId === undefined ? 'domain_id' : 'project_id');
   if (domainId !== undefined && target.is_domain === 0) throw refuse('domain_id');
-  const registered = await db
-    .selectFrom('identity_registered_limit')
-    .selectAll()
-    .where('service_id', '=', given.service_id)
-    .where('region_id', '=', given.region_id ?? '')
-    .where('resource_name', '=', given.resource_name)
-    .executeTakeFirst();
+  const registered = await findRow(db, 'identity_registered_limit', {
+    service_id: given.service_id,
+    region_id: given.region_id ?? '',
+    resource_name: given.resource_name,
+  });
   if (registered === undefined)
     throw identityFailure('forbidden', {
       why: 'Unable to create a limit that has no corresponding registered limit.',

@@ -1,6 +1,7 @@
 /** Registered limits: what everybody may have of a resource, unless a limit says otherwise. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -155,11 +156,7 @@ async function refuseUnknownPlace(row: RegisteredLimitRow, db: Db): Promise<void
 }
 
 async function refuseUsed(row: RegisteredLimitRow, db: Db): Promise<void> {
-  const limit = await db
-    .selectFrom('identity_limit')
-    .select('id')
-    .where('registered_limit_id', '=', row.id)
-    .executeTakeFirst();
+  const limit = await findRow(db, 'identity_limit', { registered_limit_id: row.id }, ['id']);
   if (limit !== undefined)
     throw identityFailure('forbidden', {
       why: `Unable to update or delete registered limit ${row.id} because there are project limits associated with it.`,

@@ -1,4 +1,6 @@
 /** Domain configuration in the state: a row an option, sealed when it is a secret. */
+
+import { insertRows, sortedRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import type { DomainConfigRow } from '../../tables.ts';
 import { type Config, isSensitive } from './domain-config-options.ts';
@@ -15,13 +17,10 @@ export class ConfigRows {
 
   /** `shown` leaves secrets out, as the API does. */
   async read(db: Db, domainId: string, what: 'all' | 'shown'): Promise<Config> {
-    const rows = await db
-      .selectFrom('identity_domain_config')
-      .selectAll()
-      .where('domain_id', '=', domainId)
-      .orderBy('group_name')
-      .orderBy('option_name')
-      .execute();
+    const rows = await sortedRows(db, 'identity_domain_config', { domain_id: domainId }, [
+      'group_name',
+      'option_name',
+    ]);
     const config: Record<string, Record<string, unknown>> = {};
     for (const row of rows) {
       if (row.sensitive === 1 && what === 'shown') continue;
@@ -45,10 +44,11 @@ export class ConfigRows {
         const text = JSON.stringify(value);
         const stored = secret ? this.core.sealer.seal(purposeOf(key), text) : text;
         await this.remove(transaction, domainId, group, option);
-        await transaction
-          .insertInto('identity_domain_config')
-          .values({ ...key, value: stored, sensitive: secret ? 1 : 0 })
-          .execute();
+        await insertRows(transaction, 'identity_domain_config', {
+          ...key,
+          value: stored,
+          sensitive: secret ? 1 : 0,
+        });
       }
     }
   }

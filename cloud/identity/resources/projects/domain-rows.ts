@@ -1,4 +1,6 @@
 /** Rows of domains: projects that are their own root. */
+
+import { deleteRows, findRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { notFound } from '../../failures.ts';
 import type { ProjectRow } from '../../tables.ts';
@@ -78,11 +80,7 @@ export function domainView(row: ProjectRow): View {
 
 /** Everything the domain owns goes with it, as upstream does it. */
 export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<void> {
-  const owned = await transaction
-    .selectFrom('identity_project')
-    .selectAll()
-    .where('domain_id', '=', row.id)
-    .execute();
+  const owned = await findRows(transaction, 'identity_project', { domain_id: row.id });
   // Children first: a project is removed when nothing is below it any more.
   let left = owned;
   while (left.length > 0) {
@@ -101,7 +99,7 @@ export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<voi
     for (const actor of actors) await removeActor(transaction, type, actor.id);
     await transaction.deleteFrom(table).where('domain_id', '=', row.id).execute();
   }
-  await transaction.deleteFrom('identity_role').where('domain_id', '=', row.id).execute();
+  await deleteRows(transaction, 'identity_role', { domain_id: row.id });
   await removeTarget(transaction, 'domain', row.id);
 }
 export const projects = rowsOf('identity_project', 'domain');

@@ -1,5 +1,6 @@
 /** Rows of projects, and how they are shown. */
 import type { PolicyTarget } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import { lineageOf } from '../../project-tree.ts';
@@ -122,11 +123,7 @@ export async function removeProject(transaction: Tx, row: ProjectRow): Promise<v
 
 /** What hangs on a project goes before it; with children it stays. */
 export async function clearProject(transaction: Tx, row: ProjectRow): Promise<void> {
-  const child = await transaction
-    .selectFrom('identity_project')
-    .select('id')
-    .where('parent_id', '=', row.id)
-    .executeTakeFirst();
+  const child = await findRow(transaction, 'identity_project', { parent_id: row.id }, ['id']);
   if (child !== undefined)
     throw identityFailure('forbidden', {
       why: `Cannot delete the project ${row.id} since it is not a leaf in the hierarchy. Use the cascade option if you want to delete a whole subtree.`,

@@ -4,6 +4,7 @@
  */
 
 import type { PolicyTarget } from '#cloud/api';
+import { findRows } from '#cloud/state';
 import type { Db } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { assignmentsOfUser, expandImplied } from '../../rules/roles.ts';
@@ -28,23 +29,19 @@ export async function userTarget(db: Db, row: UserRow | undefined): Promise<Poli
 
 export async function groupTarget(db: Db, row: GroupRow | undefined) {
   if (row === undefined) return { target: {} };
-  const assignments = await db
-    .selectFrom('identity_assignment')
-    .selectAll()
-    .where('actor_type', '=', 'group')
-    .where('actor_id', '=', row.id)
-    .execute();
+  const assignments = await findRows(db, 'identity_assignment', {
+    actor_type: 'group',
+    actor_id: row.id,
+  });
   const above = await areAbove(db, assignments);
   return { target: { group: { id: row.id, domain_id: row.domain_id, above_managers: above } } };
 }
 
 /** Whether ending a project would take a role from somebody that a manager may not take; a domain is always above its managers. */
 export async function endsRolesAbove(db: Db, row: ProjectRow): Promise<boolean> {
-  const assignments = await db
-    .selectFrom('identity_assignment')
-    .selectAll()
-    .where('target_type', '=', 'project')
-    .where('target_id', '=', row.id)
-    .execute();
+  const assignments = await findRows(db, 'identity_assignment', {
+    target_type: 'project',
+    target_id: row.id,
+  });
   return areAbove(db, assignments);
 }

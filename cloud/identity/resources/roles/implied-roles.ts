@@ -1,5 +1,6 @@
 /** Which roles imply which others. */
 import type { Route } from '#cloud/api';
+import { deleteRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -115,11 +116,10 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         await core.change(async (transaction) => {
           const { prior, implied } = await thePair(request, transaction);
-          await transaction
-            .deleteFrom('identity_implied_role')
-            .where('prior_role_id', '=', prior.id)
-            .where('implied_role_id', '=', implied.id)
-            .execute();
+          await deleteRows(transaction, 'identity_implied_role', {
+            prior_role_id: prior.id,
+            implied_role_id: implied.id,
+          });
         });
         return { status: 204 };
       },

@@ -1,6 +1,7 @@
 /** Listing role assignments, as they were made or as they take effect. */
 
 import type { Route } from '#cloud/api';
+import { findRows } from '#cloud/state';
 import { domainOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
@@ -126,11 +127,7 @@ const matches = (wanted: string | null, value: string | undefined) =>
 
 async function projectsOfDomain(core: IdentityCore, domainId: string | undefined) {
   if (domainId === undefined) return undefined;
-  const rows = await core.db
-    .selectFrom('identity_project')
-    .select('id')
-    .where('domain_id', '=', domainId)
-    .execute();
+  const rows = await findRows(core.db, 'identity_project', { domain_id: domainId }, ['id']);
   return new Set([domainId, ...rows.map((row) => row.id)]);
 }
 

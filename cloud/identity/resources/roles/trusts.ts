@@ -2,6 +2,7 @@
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { isoMicros } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
@@ -229,12 +230,7 @@ async function namedRoles(
       ids.push(id);
       continue;
     }
-    const row = await db
-      .selectFrom('identity_role')
-      .select('id')
-      .where('name', '=', name ?? '')
-      .where('domain_id', '=', '')
-      .executeTakeFirst();
+    const row = await findRow(db, 'identity_role', { name: name ?? '', domain_id: '' }, ['id']);
     if (row === undefined) throw notFound('role', name ?? '');
     ids.push(row.id);
   }

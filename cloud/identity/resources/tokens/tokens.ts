@@ -1,6 +1,7 @@
 /** Tokens over HTTP: issue, validate, revoke; and what a token gives access to. */
 
 import type { ApiReply, Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { isoMicros } from '#common';
 import type { Authenticator, Receipted } from '../../authenticate/authenticator.ts';
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
@@ -155,11 +156,7 @@ const knowsAccessRules = (request: Request): boolean =>
 /** The first factor was right: what it is good for, and what is missing. */
 async function receiptReply(core: IdentityCore, result: Receipted): Promise<ApiReply> {
   const { receipt, user, required } = result;
-  const domain = await core.db
-    .selectFrom('identity_project')
-    .select(['id', 'name'])
-    .where('id', '=', user.domain_id)
-    .executeTakeFirst();
+  const domain = await findRow(core.db, 'identity_project', { id: user.domain_id }, ['id', 'name']);
   const view: View = {
     methods: receipt.methods,
     user: { id: user.id, name: user.name, domain },

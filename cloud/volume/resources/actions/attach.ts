@@ -1,5 +1,6 @@
 /** Attaching step by step, as compute services did before the attachments API and some clients still do. */
 import Type from 'typebox';
+import { sortedRows } from '#cloud/state';
 import {
   connect,
   connectionInfo,
@@ -21,12 +22,7 @@ const actions = 'volume_extension:volume_actions';
 
 export function attachActions(core: VolumeCore): readonly Action[] {
   const own = (volume: VolumeRow) =>
-    core.db
-      .selectFrom('volume_attachment')
-      .selectAll()
-      .where('volume_id', '=', volume.id)
-      .orderBy('created_at_us')
-      .execute();
+    sortedRows(core.db, 'volume_attachment', { volume_id: volume.id }, ['created_at_us']);
   const take = (volume: VolumeRow) =>
     core.change((transaction) =>
       reserve(core, transaction, volume, { serverId: null, mode: 'rw', stage: 'attaching' }),

@@ -1,5 +1,6 @@
 /** Another type, and another key. */
 import Type from 'typebox';
+import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -102,11 +103,7 @@ async function refuseUnlessCopied(
     throw volumeFailure('refused', {
       why: 'Volume migration failed: Retype requires migration but is not allowed.',
     });
-  const snapshot = await transaction
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', volume.id)
-    .executeTakeFirst();
+  const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volume.id }, ['id']);
   if (snapshot !== undefined)
     throw volumeFailure('invalid-volume', { why: 'Volume must not have snapshots.' });
   await refuseCopied(transaction, 'source_volid', volume.id);

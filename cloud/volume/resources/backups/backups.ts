@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { findRow, insertRows, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import { backedUpVolume } from '../../backed-up-volume.ts';
 import {
@@ -141,7 +142,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           updated_at_us: core.clock.nowUs(),
         };
         await core.change(async (tx) => {
-          await tx.updateTable('volume_backup').set(after).where('id', '=', row.id).execute();
+          await updateRows(tx, 'volume_backup', { id: row.id }, after);
           if (metadata) await relabel(tx, 'backup', row.id);
         });
         return { body: { backup: backupSummary(request, { ...row, ...after }) } };
@@ -223,11 +224,7 @@ export async function beginBackupDelete(
 ): Promise<void> {
   if (row.operation_id !== null)
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available or error' });
-  const child = await transaction
-    .selectFrom('volume_backup')
-    .select('id')
-    .where('parent_id', '=', row.id)
-    .executeTakeFirst();
+  const child = await findRow(transaction, 'volume_backup', { parent_id: row.id }, ['id']);
   // Imported ones have no parent here, but may need its objects all the same.
   const others = await sharersOf(transaction, row);
   const own = row.record_json === null ? undefined : parseRecord(row.record_json).prefix;
@@ -341,15 +338,11 @@ async function importRecord(
     failure: null,
   };
   await core.changeOf(projectId, async (transaction) => {
-    const present = await transaction
-      .selectFrom('volume_backup')
-      .select('id')
-      .where('id', '=', row.id)
-      .executeTakeFirst();
+    const present = await findRow(transaction, 'volume_backup', { id: row.id }, ['id']);
     if (present !== undefined)
       throw volumeFailure('invalid-backup', { why: `Backup already exists in database.` });
     await hold(core, transaction, projectId, row.id, backupAmounts(row.size_gib));
-    await transaction.insertInto('volume_backup').values(row).execute();
+    await insertRows(transaction, 'volume_backup', row);
     await follow(core, transaction, 'backup', row.id);
   });
   await holdKey(core, keyId, { kind: 'backups', id: row.id });

@@ -1,4 +1,6 @@
 /** Restoring a backup: into a new volume, or over one that is there. */
+
+import { findRow, insertRows } from '#cloud/state';
 import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
@@ -54,7 +56,7 @@ export async function beginRestore(
   };
   await core.changeOf(projectId, async (transaction) => {
     await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));
-    await transaction.insertInto('volume').values(row).execute();
+    await insertRows(transaction, 'volume', row);
     await follow(core, transaction, 'volume', row.id);
     await begin(core, transaction, request, {
       table: 'volume',
@@ -100,11 +102,7 @@ async function overwrite(
 
 /** Its content is replaced as a whole: a snapshot of the old one would have nothing to belong to. */
 async function refuseWithSnapshots(transaction: Tx, volumeId: string): Promise<void> {
-  const snapshot = await transaction
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', volumeId)
-    .executeTakeFirst();
+  const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volumeId }, ['id']);
   if (snapshot !== undefined)
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volumeId} has snapshots: restore into a new volume instead.`,

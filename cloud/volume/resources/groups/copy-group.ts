@@ -1,4 +1,6 @@
 /** A new group out of a group snapshot or another group: a volume of each. */
+
+import { findRows, insertRows } from '#cloud/state';
 import { callerOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -42,7 +44,7 @@ export async function copyVolumes(
   });
   await core.changeOf(row.project_id, async (transaction) => {
     await hold(core, transaction, row.project_id, row.id, { groups: 1 });
-    await transaction.insertInto('volume_group').values(row).execute();
+    await insertRows(transaction, 'volume_group', row);
     for (const copy of copies) await beginCopy(core, transaction, request, row, copy);
   });
   return row;
@@ -69,11 +71,7 @@ async function sourceOf(
     return { group, copies: filled(copies) };
   }
   const snapshot = await visibleRow(core.db, request, 'volume_group_snapshot', snapshotId ?? '');
-  const rows = await core.db
-    .selectFrom('volume_snapshot')
-    .selectAll()
-    .where('group_snapshot_id', '=', snapshot.id)
-    .execute();
+  const rows = await findRows(core.db, 'volume_snapshot', { group_snapshot_id: snapshot.id });
   if (groupSnapshotStatus(snapshot, rows) !== 'available')
     throw volumeFailure('refused', { why: `Group snapshot ${snapshot.id} is not available.` });
   const copies: Copy[] = [];
@@ -123,7 +121,7 @@ async function beginCopy(
   };
   const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
   await hold(core, transaction, row.project_id, row.id, amounts);
-  await transaction.insertInto('volume').values(row).execute();
+  await insertRows(transaction, 'volume', row);
   await follow(core, transaction, 'volume', row.id);
   await begin(core, transaction, request, {
     table: 'volume',

@@ -1,4 +1,6 @@
 /** What is done to groups, whichever of their two APIs asks for it. */
+
+import { insertRows, sortedRows, updateRows } from '#cloud/state';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -48,7 +50,7 @@ export async function createGroup(
   });
   await core.changeOf(row.project_id, async (transaction) => {
     await hold(core, transaction, row.project_id, row.id, { groups: 1 });
-    await transaction.insertInto('volume_group').values(row).execute();
+    await insertRows(transaction, 'volume_group', row);
   });
   return row;
 }
@@ -89,7 +91,7 @@ export async function changeGroup(
       : { description: fields.trimmed(wanted.description) }),
   };
   if (Object.keys(change).length > 0)
-    await transaction.updateTable('volume_group').set(change).where('id', '=', group.id).execute();
+    await updateRows(transaction, 'volume_group', { id: group.id }, change);
   for (const id of idsOf(wanted.add_volumes)) await join(transaction, request, group, id);
   for (const id of idsOf(wanted.remove_volumes)) await leave(transaction, group, id);
 }
@@ -113,11 +115,7 @@ async function join(transaction: Tx, request: Request, group: GroupRow, id: stri
     throw volumeFailure('refused', {
       why: `Cannot add volume ${id} to group ${group.id}: it is ${volume.group_id === null ? status : 'in a group already'}, or of a type that the group does not take.`,
     });
-  await transaction
-    .updateTable('volume')
-    .set({ group_id: group.id })
-    .where('id', '=', id)
-    .execute();
+  await updateRows(transaction, 'volume', { id }, { group_id: group.id });
 }
 
 async function leave(transaction: Tx, group: GroupRow, id: string): Promise<void> {
@@ -126,7 +124,7 @@ async function leave(transaction: Tx, group: GroupRow, id: string): Promise<void
     throw volumeFailure('refused', {
       why: `Cannot remove volume ${id} from group ${group.id} because it is not in the group.`,
     });
-  await transaction.updateTable('volume').set({ group_id: null }).where('id', '=', id).execute();
+  await updateRows(transaction, 'volume', { id }, { group_id: null });
 }
 
 export async function beginGroupDelete(
@@ -174,12 +172,7 @@ async function refuseKept(transaction: Tx, volume: VolumeRow): Promise<void> {
 }
 
 export function volumesOf(db: VolumeCore['db'] | Tx, groupId: string): Promise<VolumeRow[]> {
-  return db
-    .selectFrom('volume')
-    .selectAll()
-    .where('group_id', '=', groupId)
-    .orderBy('created_at_us')
-    .execute();
+  return sortedRows(db, 'volume', { group_id: groupId }, ['created_at_us']);
 }
 
 /** The group of a new volume: of the caller's project, and taking volumes of this type. */

@@ -1,5 +1,6 @@
 /** What is done to snapshots of groups, whichever of their two APIs asks for it. */
 import type { RawBuilder } from 'kysely';
+import { findRows, insertRows } from '#cloud/state';
 import { callerOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -47,7 +48,7 @@ export async function createGroupSnapshot(
       operation_kind: null,
       failure: null,
     };
-    await transaction.insertInto('volume_group_snapshot').values(row).execute();
+    await insertRows(transaction, 'volume_group_snapshot', row);
     const snapshots = [];
     for (const volume of volumes) {
       const { status } = await factsOf(transaction, volume);
@@ -117,10 +118,12 @@ export async function listGroupSnapshots(
 }
 
 export async function statusOf(core: VolumeCore, row: GroupSnapshotRow): Promise<string> {
-  const snapshots = await core.db
-    .selectFrom('volume_snapshot')
-    .select(['id', 'made', 'operation_id', 'operation_kind', 'failure'])
-    .where('group_snapshot_id', '=', row.id)
-    .execute();
+  const snapshots = await findRows(core.db, 'volume_snapshot', { group_snapshot_id: row.id }, [
+    'id',
+    'made',
+    'operation_id',
+    'operation_kind',
+    'failure',
+  ]);
   return groupSnapshotStatus(row, snapshots);
 }

@@ -1,6 +1,7 @@
 /** Volumes of the engine taken over by the service, and given up by it: no byte moves. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { findRow, insertRows } from '#cloud/state';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -96,7 +97,7 @@ async function manage(core: VolumeCore, request: Request, wanted: Wanted): Promi
   await onDuplicate(taken, () =>
     core.changeOf(projectId, async (transaction) => {
       await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));
-      await transaction.insertInto('volume').values(row).execute();
+      await insertRows(transaction, 'volume', row);
       await follow(core, transaction, 'volume', row.id);
     }),
   );
@@ -111,11 +112,7 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
     const { status } = await factsOf(from, row);
     if (row.encryption_key_id !== null)
       throw volumeFailure('refused', { why: 'Unmanaging encrypted volumes is not supported.' });
-    const snapshot = await from
-      .selectFrom('volume_snapshot')
-      .select('id')
-      .where('volume_id', '=', id)
-      .executeTakeFirst();
+    const snapshot = await findRow(from, 'volume_snapshot', { volume_id: id }, ['id']);
     if (status !== 'available' || row.group_id !== null || snapshot !== undefined)
       throw volumeFailure('invalid-volume', {
         why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not be migrating, attached, belong to a group, have snapshots, awaiting a transfer, or be disassociated from snapshots after volume transfer.',

@@ -5,6 +5,7 @@
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import { wholeNumber } from '#cloud/api';
+import { findRow, findRows } from '#cloud/state';
 import { flagOf, isVisible, projectOf, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import type { EngineListed, EngineVolume } from '../../engine.ts';
@@ -47,11 +48,7 @@ export async function manageableVolume(
   core: VolumeCore,
   volume: EngineVolume,
 ): Promise<Manageable> {
-  const row = await core.db
-    .selectFrom('volume')
-    .select('id')
-    .where('id', '=', volume.id)
-    .executeTakeFirst();
+  const row = await findRow(core.db, 'volume', { id: volume.id }, ['id']);
   return {
     id: volume.id,
     name: volume.name,
@@ -89,17 +86,13 @@ export async function manageableSnapshots(
 export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<Manageable[]> {
   const [snapshots, known, pins, volume] = await Promise.all([
     core.engine.listSnapshots(volumeId),
-    core.db.selectFrom('volume_snapshot').select('id').where('volume_id', '=', volumeId).execute(),
+    findRows(core.db, 'volume_snapshot', { volume_id: volumeId }, ['id']),
     core.db
       .selectFrom('volume_backup')
       .select('pin_id as id')
       .where('volume_id', '=', volumeId)
       .execute(),
-    core.db
-      .selectFrom('volume')
-      .select('operation_id')
-      .where('id', '=', volumeId)
-      .executeTakeFirst(),
+    findRow(core.db, 'volume', { id: volumeId }, ['operation_id']),
   ]);
   const managed = new Set(known.map(({ id }) => id));
   const held = new Set([...pins.map(({ id }) => id), volume?.operation_id]);

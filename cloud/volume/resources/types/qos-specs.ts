@@ -1,6 +1,7 @@
 /** QoS specs: limits that volume types give their volumes. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -23,11 +24,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
   const theSpec = async (request: Request): Promise<QosRow> => {
     const id = parameter(request, 'qos_id');
-    const row = await db
-      .selectFrom('volume_qos')
-      .selectAll()
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(db, 'volume_qos', { id });
     if (row === undefined) throw notFound('No such qos spec', id);
     return row;
   };
@@ -68,7 +65,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         };
         await onDuplicate(
           () => volumeFailure('refused-conflict', { why: `QoS Specs ${row.name} already exists.` }),
-          () => db.insertInto('volume_qos').values(row).execute(),
+          () => insertRows(db, 'volume_qos', row),
         );
         return detail(request, row);
       },
@@ -123,7 +120,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           if (force) await disassociate(transaction, row.id);
           else if ((await typesWith(transaction, row.id)).length > 0)
             throw volumeFailure('refused', { why: 'Qos specs still in use.' });
-          await transaction.deleteFrom('volume_qos').where('id', '=', row.id).execute();
+          await deleteRows(transaction, 'volume_qos', { id: row.id });
         });
         return { status: 202 };
       },
@@ -205,7 +202,7 @@ function typeIdOf(request: Request): string {
 }
 
 const save = (core: VolumeCore, row: QosRow) =>
-  core.db.updateTable('volume_qos').set(row).where('id', '=', row.id).execute();
+  updateRows(core.db, 'volume_qos', { id: row.id }, row);
 
 function typesWith(db: Pick<VolumeCore['db'], 'selectFrom'>, qosId: string) {
   return db
@@ -217,21 +214,13 @@ function typesWith(db: Pick<VolumeCore['db'], 'selectFrom'>, qosId: string) {
 }
 
 async function associate(transaction: Tx, qosId: string, typeId: string): Promise<void> {
-  const type = await transaction
-    .selectFrom('volume_type')
-    .select(['id', 'qos_id'])
-    .where('id', '=', typeId)
-    .executeTakeFirst();
+  const type = await findRow(transaction, 'volume_type', { id: typeId }, ['id', 'qos_id']);
   if (type === undefined) throw notFound('Volume type', typeId);
   if (type.qos_id !== null && type.qos_id !== qosId)
     throw volumeFailure('refused', {
       why: `Type ${typeId} is already associated with another qos specs: ${type.qos_id}`,
     });
-  await transaction
-    .updateTable('volume_type')
-    .set({ qos_id: qosId })
-    .where('id', '=', typeId)
-    .execute();
+  await updateRows(transaction, 'volume_type', { id: typeId }, { qos_id: qosId });
 }
 
 async function disassociate(transaction: Tx, qosId: string, typeId?: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** Which projects may use a private volume type, and which type a project's volumes get when none is asked for. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -29,12 +30,9 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const type = await theType(request);
         if (type.is_public === 1)
           throw notFound('Access list not available for public volume types; type', type.id);
-        const rows = await db
-          .selectFrom('volume_type_access')
-          .selectAll()
-          .where('type_id', '=', type.id)
-          .orderBy('project_id')
-          .execute();
+        const rows = await sortedRows(db, 'volume_type_access', { type_id: type.id }, [
+          'project_id',
+        ]);
         const access = rows.map((row) => ({
           volume_type_id: row.type_id,
           project_id: row.project_id,
@@ -80,11 +78,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume_extension:default_get_all',
       handle: async (request) => {
         const projectId = parameter(request, 'target_id');
-        const row = await db
-          .selectFrom('volume_default_type')
-          .selectAll()
-          .where('project_id', '=', projectId)
-          .executeTakeFirst();
+        const row = await findRow(db, 'volume_default_type', { project_id: projectId });
         if (row === undefined) throw notFound('Default type for project', projectId);
         return {
           body: { default_type: { project_id: projectId, volume_type_id: row.type_id } },
@@ -118,10 +112,9 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions: { from: '3.62' },
       policy: 'volume_extension:default_unset',
       handle: async (request) => {
-        await db
-          .deleteFrom('volume_default_type')
-          .where('project_id', '=', parameter(request, 'target_id'))
-          .execute();
+        await deleteRows(db, 'volume_default_type', {
+          project_id: parameter(request, 'target_id'),
+        });
         return { status: 204 };
       },
     }),
@@ -135,11 +128,7 @@ async function grant(core: VolumeCore, typeId: string, projectId: string): Promi
       volumeFailure('refused-conflict', {
         why: `Volume type access for ${typeId} / ${projectId} combination already exists.`,
       }),
-    () =>
-      core.db
-        .insertInto('volume_type_access')
-        .values({ type_id: typeId, project_id: projectId })
-        .execute(),
+    () => insertRows(core.db, 'volume_type_access', { type_id: typeId, project_id: projectId }),
   );
 }
 

@@ -1,6 +1,7 @@
 /** Encryption of the volumes of a type. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
@@ -147,11 +148,7 @@ function checked(encryption: Encryption): Encryption {
 }
 
 async function refuseInUse(core: VolumeCore, row: TypeRow, what: string): Promise<void> {
-  const used = await core.db
-    .selectFrom('volume')
-    .select('id')
-    .where('type_id', '=', row.id)
-    .executeTakeFirst();
+  const used = await findRow(core.db, 'volume', { type_id: row.id }, ['id']);
   if (used !== undefined)
     throw volumeFailure('refused', {
       why: `Cannot ${what} encryption specs. Volume type in use.`,

@@ -1,5 +1,6 @@
 /** Extra specs of volume types. */
 import { propertyRoutes, type Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
@@ -60,11 +61,7 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
 
 /** What volumes were promised when they were made does not change under them. */
 async function refuseInUse(core: VolumeCore, row: TypeRow): Promise<void> {
-  const used = await core.db
-    .selectFrom('volume')
-    .select('id')
-    .where('type_id', '=', row.id)
-    .executeTakeFirst();
+  const used = await findRow(core.db, 'volume', { type_id: row.id }, ['id']);
   if (used !== undefined)
     throw volumeFailure('refused', { why: 'Volume Type is currently in use.' });
 }

@@ -2,6 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { deleteRows, findRow } from '#cloud/state';
 import {
   callerOf,
   collection,
@@ -42,12 +43,12 @@ export async function visibleType(db: Db, request: Request, idOrName: string): P
 async function mayUse(db: Db, request: Request, type: TypeRow): Promise<boolean> {
   const caller = callerOf(request);
   if (type.is_public === 1 || caller.isAdmin) return true;
-  const access = await db
-    .selectFrom('volume_type_access')
-    .select('type_id')
-    .where('type_id', '=', type.id)
-    .where('project_id', '=', caller.projectId ?? '')
-    .executeTakeFirst();
+  const access = await findRow(
+    db,
+    'volume_type_access',
+    { type_id: type.id, project_id: caller.projectId ?? '' },
+    ['type_id'],
+  );
   return access !== undefined;
 }
 
@@ -185,21 +186,15 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
             throw volumeFailure('refused', {
               why: `Default volume type ${row.id} cannot be deleted.`,
             });
-          const inUse = await transaction
-            .selectFrom('volume')
-            .select('id')
-            .where('type_id', '=', row.id)
-            .executeTakeFirst();
-          const isDefault = await transaction
-            .selectFrom('volume_default_type')
-            .select('type_id')
-            .where('type_id', '=', row.id)
-            .executeTakeFirst();
+          const inUse = await findRow(transaction, 'volume', { type_id: row.id }, ['id']);
+          const isDefault = await findRow(transaction, 'volume_default_type', { type_id: row.id }, [
+            'type_id',
+          ]);
           if (inUse !== undefined || isDefault !== undefined)
             throw volumeFailure('refused', {
               why: 'Target volume type is still in use.',
             });
-          await transaction.deleteFrom('volume_type').where('id', '=', row.id).execute();
+          await deleteRows(transaction, 'volume_type', { id: row.id });
         }),
     },
   }).flat();
