@@ -1,11 +1,11 @@
 /** The dashboard: the browser program of the cloud. */
 import { render } from 'preact';
 import { findSession } from './api/session.ts';
+import { report } from './components/toasts.tsx';
+import { when } from './i18n/index.ts';
 import { listen } from './live/socket.ts';
 import { App } from './pages/app.tsx';
-import { report } from './parts/notes.tsx';
 import { followLinks } from './routes.ts';
-import { when } from './words/index.ts';
 
 followLinks();
 listen();

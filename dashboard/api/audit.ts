@@ -2,7 +2,7 @@
 import { Collection } from '../live/collection.ts';
 import { call } from './http.ts';
 
-export interface Deed {
+export interface AuditRecord {
   readonly id: string;
   readonly at: string;
   readonly service: string;
@@ -16,15 +16,15 @@ export interface Deed {
 
 export const shownMax = 100;
 
-export interface DeedQuery {
+export interface AuditQuery {
   readonly user: string;
   readonly onlyFailed: boolean;
 }
 
-export const deedsOf = ({ user, onlyFailed }: DeedQuery): Collection<Deed> =>
+export const auditRecords = ({ user, onlyFailed }: AuditQuery): Collection<AuditRecord> =>
   new Collection(async () => {
     const query = new URLSearchParams({ limit: String(shownMax) });
     if (user !== '') query.set('user_id', user);
     if (onlyFailed) query.set('failed', 'true');
-    return (await call<{ audit: readonly Deed[] }>(`/api/control/v1/audit?${query}`)).audit;
+    return (await call<{ audit: readonly AuditRecord[] }>(`/api/control/v1/audit?${query}`)).audit;
   });

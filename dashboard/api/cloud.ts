@@ -62,7 +62,7 @@ export const isMoving = (change: Ring | undefined): boolean =>
   ['running', 'paused', 'undoing'].includes(change?.state ?? '');
 
 /** What is to be otherwise about where data lies. */
-export interface Wish {
+export interface RingRequest {
   readonly weights?: Readonly<Record<string, number>>;
   readonly remove?: readonly string[];
 }
@@ -81,7 +81,7 @@ export interface Plan {
   readonly exposure: { readonly short_of_copies: number; readonly unwell: readonly string[] };
 }
 
-export const planOf = async (wish: Wish): Promise<Plan> =>
+export const planOf = async (wish: RingRequest): Promise<Plan> =>
   (await call<{ plan: Plan }>(`${root}/ring/plan`, { method: 'POST', body: wish })).plan;
 
 const touch = (): void => {
@@ -89,7 +89,7 @@ const touch = (): void => {
   ring.touch();
 };
 
-export async function applyWish(wish: Wish): Promise<void> {
+export async function applyRingChange(wish: RingRequest): Promise<void> {
   await call(`${root}/ring/apply`, { method: 'POST', body: wish });
   touch();
 }

@@ -9,7 +9,7 @@ export async function consoleOf(id: string): Promise<string> {
 }
 
 /** The line that such a page would open, by way of the dashboard's own address. */
-export async function lineTo(id: string): Promise<string> {
+export async function consoleSocketOf(id: string): Promise<string> {
   // `…/vnc_auto.html?path=%3Ftoken%3D…`
   const query = new URL(await consoleOf(id)).searchParams.get('path') ?? '';
   const scheme = location.protocol === 'https:' ? 'wss' : 'ws';

@@ -62,17 +62,17 @@ export const headersAt = async (path: string): Promise<Headers> =>
   (await reach(path, { method: 'HEAD' })).headers;
 
 /** A request as it would go out. */
-export interface Told {
+export interface CapturedRequest {
   readonly method: Method;
   readonly path: string;
   readonly body: unknown;
 }
 
-let hear: ((request: Told) => void) | undefined;
+let hear: ((request: CapturedRequest) => void) | undefined;
 
 /** What `work` would send first, which it does not send; undefined when it waits for something else before. */
-export function firstOf(work: () => Promise<unknown>): Told | undefined {
-  let first: Told | undefined;
+export function captureRequest(work: () => Promise<unknown>): CapturedRequest | undefined {
+  let first: CapturedRequest | undefined;
   hear = (request) => {
     first ??= request;
   };

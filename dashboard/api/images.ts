@@ -64,7 +64,7 @@ export async function deleteImage(id: string, keepalive = false): Promise<void> 
 }
 
 /** Whether every project may start servers from it. */
-export async function showToAll(id: string, isPublic: boolean): Promise<void> {
+export async function setImagePublic(id: string, isPublic: boolean): Promise<void> {
   const value = isPublic ? 'public' : 'private';
   const body = [{ op: 'replace', path: '/visibility', value }];
   const headers = { 'Content-Type': 'application/openstack-images-v2.1-json-patch' };

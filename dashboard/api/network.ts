@@ -19,7 +19,7 @@ export interface Port extends Named {
   readonly security_groups: readonly string[];
 }
 
-export interface FloatingAddress {
+export interface FloatingIp {
   readonly id: string;
   readonly floating_ip_address: string;
   readonly port_id: string | null;
@@ -56,9 +56,9 @@ export const groups = new Collection<SecurityGroup>(
   ),
 );
 
-export const floatingAddresses = new Collection<FloatingAddress>(
+export const floatingIps = new Collection<FloatingIp>(
   async () =>
-    (await call<{ floatingips: readonly FloatingAddress[] }>(`${root}/floatingips`)).floatingips,
+    (await call<{ floatingips: readonly FloatingIp[] }>(`${root}/floatingips`)).floatingips,
 );
 
 export const portsOf = async (serverId: string): Promise<readonly Port[]> =>
@@ -82,13 +82,13 @@ export async function closePort(rules: readonly string[]): Promise<void> {
 }
 
 /** An address of the outer network that leads to this port. */
-export async function addOuterAddress(port: string, network: string): Promise<void> {
+export async function addFloatingIp(port: string, network: string): Promise<void> {
   const floatingip = { floating_network_id: network, port_id: port };
   await call(`${root}/floatingips`, { method: 'POST', body: { floatingip } });
-  floatingAddresses.touch();
+  floatingIps.touch();
 }
 
-export async function removeOuterAddress(id: string): Promise<void> {
+export async function releaseFloatingIp(id: string): Promise<void> {
   await call(`${root}/floatingips/${id}`, { method: 'DELETE' });
-  floatingAddresses.touch();
+  floatingIps.touch();
 }

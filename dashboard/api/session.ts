@@ -1,6 +1,6 @@
 /** Who is logged in. */
 import { signal } from '@preact/signals';
-import { w } from '../words/index.ts';
+import { w } from '../i18n/index.ts';
 import { answered, call, isLocked, Problem } from './http.ts';
 
 interface Named {
@@ -8,7 +8,7 @@ interface Named {
   readonly name: string;
 }
 
-export interface Who {
+export interface Session {
   readonly user: Named;
   readonly project: Named | null;
   /** The rules of the control API that hold for them. */
@@ -18,7 +18,7 @@ export interface Who {
 }
 
 /** Undefined until the door has said. */
-export const who = signal<Who | null | undefined>(undefined);
+export const who = signal<Session | null | undefined>(undefined);
 
 /** Whose things are asked for. What still goes on when nobody is logged in any more ends here. */
 export function own(what: 'project' | 'user'): string {
@@ -42,11 +42,11 @@ export const beyondStorage =
 const remembered = 'project';
 
 /** All windows share one session. Whoever came in by another provider is led to the project that they were in before. */
-async function present(): Promise<Who | null> {
-  const found = await call<Who | null>('/session');
+async function present(): Promise<Session | null> {
+  const found = await call<Session | null>('/session');
   const last = localStorage.getItem(remembered);
   const isThere = found?.project?.id === last || !found?.projects.some(({ id }) => id === last);
-  return isThere ? found : call<Who>('/session', { method: 'PUT', body: { project_id: last } });
+  return isThere ? found : call<Session>('/session', { method: 'PUT', body: { project_id: last } });
 }
 
 export async function findSession(): Promise<void> {
@@ -80,7 +80,7 @@ export interface Credentials {
 export async function logIn(credentials: Credentials): Promise<void> {
   const project_id = who.value?.project?.id ?? localStorage.getItem(remembered) ?? undefined;
   const body = { ...credentials, ...(project_id === undefined ? {} : { project_id }) };
-  enter(await call<Who>('/session', { method: 'POST', body }));
+  enter(await call<Session>('/session', { method: 'POST', body }));
 }
 
 export interface SignOn {
@@ -92,7 +92,7 @@ export interface SignOn {
 export const signOns = (): Promise<readonly SignOn[]> => call('/sign-on');
 
 export async function changeProject(project_id: string): Promise<void> {
-  enter(await call<Who>('/session', { method: 'PUT', body: { project_id } }));
+  enter(await call<Session>('/session', { method: 'PUT', body: { project_id } }));
   // Nothing of the other project stays on the screen or in memory.
   location.assign('/');
 }
@@ -108,7 +108,7 @@ export async function logOut(): Promise<void> {
   }
 }
 
-function enter(found: Who): void {
+function enter(found: Session): void {
   if (found.project !== null) localStorage.setItem(remembered, found.project.id);
   who.value = found;
   isLocked.value = false;

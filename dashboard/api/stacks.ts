@@ -39,9 +39,10 @@ export const ask = <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`/api/orchestration/v1/${own('project')}${path}`, options);
 
 /** Both are wanted in the address of a stack. */
-export type Place = Pick<Stack, 'id' | 'name'>;
+export type StackRef = Pick<Stack, 'id' | 'name'>;
 
-export const pathOf = ({ name, id }: Place): string => `/stacks/${encodeURIComponent(name)}/${id}`;
+export const pathOf = ({ name, id }: StackRef): string =>
+  `/stacks/${encodeURIComponent(name)}/${id}`;
 
 const stackOf = (told: Told): Stack => ({
   id: told.id,
@@ -56,7 +57,7 @@ export const stacks = new Collection<Stack>(async () =>
   (await ask<{ stacks: readonly Told[] }>('/stacks')).stacks.map(stackOf),
 );
 
-export async function findStack(place: Place): Promise<WholeStack> {
+export async function findStack(place: StackRef): Promise<WholeStack> {
   const { stack } = await ask<{
     stack: Told & Pick<WholeStack, 'description' | 'parameters'> & Partial<WholeStack>;
   }>(pathOf(place));
@@ -82,11 +83,11 @@ export interface Resource {
   readonly status: string;
   readonly reason: string;
   /** What other services call it. */
-  readonly thing: string;
+  readonly physicalId: string;
   /** Names of those that must be there first. */
   readonly needs: readonly string[];
   /** The stack that it is, where it is one. */
-  readonly within: Place | undefined;
+  readonly within: StackRef | undefined;
 }
 
 interface ToldResource {
@@ -99,14 +100,14 @@ interface ToldResource {
   readonly links: readonly { readonly rel: string; readonly href: string }[];
 }
 
-export async function resourcesOf(place: Place): Promise<readonly Resource[]> {
+export async function resourcesOf(place: StackRef): Promise<readonly Resource[]> {
   const { resources } = await ask<{ resources: readonly ToldResource[] }>(
     `${pathOf(place)}/resources`,
   );
   return resources.map((told) => ({
     id: told.resource_name,
     type: told.resource_type,
-    thing: told.physical_resource_id,
+    physicalId: told.physical_resource_id,
     status: told.resource_status,
     reason: told.resource_status_reason,
     needs: resources
@@ -116,7 +117,7 @@ export async function resourcesOf(place: Place): Promise<readonly Resource[]> {
   }));
 }
 
-function placeIn(address: string | undefined): Place | undefined {
+function placeIn(address: string | undefined): StackRef | undefined {
   const [name, id] = address?.split('/').slice(-2) ?? [];
   return name === undefined || id === undefined
     ? undefined
@@ -134,14 +135,14 @@ export interface StackEvent {
 export const eventsMax = 100;
 
 /** The latest first. */
-export const eventsOf = async (place: Place): Promise<readonly StackEvent[]> =>
+export const eventsOf = async (place: StackRef): Promise<readonly StackEvent[]> =>
   (
     await ask<{ events: readonly StackEvent[] }>(
       `${pathOf(place)}/events?sort_dir=desc&limit=${eventsMax}`,
     )
   ).events;
 
-export const templateOf = (place: Place): Promise<unknown> =>
+export const templateOf = (place: StackRef): Promise<unknown> =>
   ask(`${pathOf(place)}/template`, { reviver: keepingNumbers });
 
 export const isUnderWay = ({ status }: Pick<Stack, 'status'>): boolean =>
@@ -149,12 +150,12 @@ export const isUnderWay = ({ status }: Pick<Stack, 'status'>): boolean =>
 
 export type StackAction = 'cancel_update' | 'suspend' | 'resume' | 'check';
 
-export async function actOn(place: Place, action: StackAction): Promise<void> {
+export async function actOn(place: StackRef, action: StackAction): Promise<void> {
   await ask(`${pathOf(place)}/actions`, { method: 'POST', body: { [action]: null } });
   stacks.touch();
 }
 
-export async function deleteStack(place: Place): Promise<void> {
+export async function deleteStack(place: StackRef): Promise<void> {
   await ask(pathOf(place), { method: 'DELETE' });
   stacks.touch();
 }

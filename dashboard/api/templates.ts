@@ -1,12 +1,12 @@
 /** Templates before they are a stack: what they ask for, and what would come of them. */
 import type { Call, Method } from './http.ts';
-import { ask, type Place, pathOf, stacks } from './stacks.ts';
-import type { Parameters, Wanted } from './wanted.ts';
+import type { Parameters, StackInput } from './stack-input.ts';
+import { ask, pathOf, type StackRef, stacks } from './stacks.ts';
 
 /** Whoever is still writing is wrong most of the time. */
 const asked = (method: Method, body: unknown): Call => ({ method, body, mayBeRefused: true });
 
-export const parametersOf = async (wanted: Wanted): Promise<Parameters> =>
+export const parametersOf = async (wanted: StackInput): Promise<Parameters> =>
   (await ask<{ Parameters: Parameters }>('/validate', asked('POST', wanted))).Parameters;
 
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
@@ -58,7 +58,7 @@ const effects: readonly (readonly [Lists, Effect])[] = [
 ];
 
 /** What would happen to a stack that is there; what takes something away comes first. */
-export async function changesOf(place: Place, wanted: Wanted): Promise<readonly Change[]> {
+export async function changesOf(place: StackRef, wanted: StackInput): Promise<readonly Change[]> {
   const path = `${pathOf(place)}/preview`;
   const { resource_changes: lists } = await ask<{
     resource_changes: Readonly<Record<Lists, readonly ToldChange[]>>;
@@ -78,13 +78,13 @@ export async function changesOf(place: Place, wanted: Wanted): Promise<readonly 
   );
 }
 
-export async function changeStack(place: Place, wanted: Wanted): Promise<void> {
+export async function changeStack(place: StackRef, wanted: StackInput): Promise<void> {
   await ask(pathOf(place), { method: 'PATCH', body: wanted });
   stacks.touch();
 }
 
 /** What would be made. */
-export async function foreseen(name: string, wanted: Wanted): Promise<readonly Change[]> {
+export async function previewStack(name: string, wanted: StackInput): Promise<readonly Change[]> {
   const body = { ...wanted, stack_name: name };
   const { stack } = await ask<{
     stack: { resources: readonly Pick<ToldChange, 'resource_name' | 'resource_type'>[] };
@@ -100,7 +100,7 @@ export async function foreseen(name: string, wanted: Wanted): Promise<readonly C
   }));
 }
 
-export async function createStack(name: string, wanted: Wanted): Promise<Place> {
+export async function createStack(name: string, wanted: StackInput): Promise<StackRef> {
   const body = { ...wanted, stack_name: name };
   const { stack } = await ask<{ stack: { id: string } }>('/stacks', { method: 'POST', body });
   stacks.touch();

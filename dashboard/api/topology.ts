@@ -15,7 +15,7 @@ export interface Router extends Named {
 }
 
 /** Where a router has a leg in a network. */
-export interface Leg {
+export interface RouterInterface {
   readonly id: string;
   readonly device_id: string;
   readonly network_id: string;
@@ -29,13 +29,13 @@ export const routers = new Collection<Router>(
   async () => (await call<{ routers: readonly Router[] }>(`${root}/routers`)).routers,
 );
 
-export const legs = new Collection<Leg>(async () => {
+export const routerInterfaces = new Collection<RouterInterface>(async () => {
   const path = `${root}/ports?device_owner=network:router_interface`;
-  return (await call<{ ports: readonly Leg[] }>(path)).ports;
+  return (await call<{ ports: readonly RouterInterface[] }>(path)).ports;
 });
 
 export const touchNetworks = (): void => {
-  for (const one of [networks, subnets, routers, legs]) one.touch();
+  for (const one of [networks, subnets, routers, routerInterfaces]) one.touch();
 };
 
 /** The first of the private ranges 10.N.0.0/24 that no network here has. */
@@ -78,7 +78,7 @@ export async function createNetwork({ name, cidr, outer }: NewNetwork): Promise<
 
 /** With the routers that lead from this network only. */
 export async function deleteNetwork(network: Network): Promise<void> {
-  const all = legs.items.value ?? [];
+  const all = routerInterfaces.items.value ?? [];
   try {
     for (const { id, device_id } of all.filter((leg) => leg.network_id === network.id)) {
       const body = { port_id: id };

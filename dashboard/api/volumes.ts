@@ -91,7 +91,7 @@ export async function settleDeleted(id: string, isWanted: boolean): Promise<void
   volumes.touch();
 }
 
-export async function growVolume(id: string, size: number): Promise<void> {
+export async function extendVolume(id: string, size: number): Promise<void> {
   const body = { 'os-extend': { new_size: size } };
   await ask(`/volumes/${id}/action`, { method: 'POST', body });
   volumes.touch();

@@ -3,21 +3,21 @@ import { type ComponentChildren, Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isLocked } from '../api/http.ts';
 import { changeProject, isOperator, isStorageOnly, logOut, who } from '../api/session.ts';
+import { Button } from '../components/button.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { Languages } from '../components/languages.tsx';
+import { lazy } from '../components/lazy.tsx';
+import { finishAll, report, Toasts } from '../components/toasts.tsx';
+import { w } from '../i18n/index.ts';
 import { isLive } from '../live/socket.ts';
-import { Button } from '../parts/button.tsx';
-import { Dialog } from '../parts/dialog.tsx';
-import { fetched } from '../parts/fetched.tsx';
-import { Languages } from '../parts/languages.tsx';
-import { finishAll, Notes, report } from '../parts/notes.tsx';
 import { place } from '../routes.ts';
-import { w } from '../words/index.ts';
 import { Home } from './home/home.tsx';
-import { Keys } from './keys.tsx';
 import { LogIn } from './log-in.tsx';
 import { Search } from './search.tsx';
+import { Shortcuts } from './shortcuts.tsx';
 
 export function App() {
-  if (who.value === undefined) return <Notes />;
+  if (who.value === undefined) return <Toasts />;
   if (who.value === null)
     return (
       <>
@@ -26,7 +26,7 @@ export function App() {
           <LogIn />
           <Languages />
         </main>
-        <Notes />
+        <Toasts />
       </>
     );
   return (
@@ -38,7 +38,7 @@ export function App() {
           <LogIn />
         </Dialog>
       )}
-      <Notes />
+      <Toasts />
     </>
   );
 }
@@ -81,7 +81,7 @@ function Frame() {
         {isOperator() && <p>{w.nav.operators}</p>}
         {isOperator() && present(operatorPages).map(link)}
         <Languages />
-        <Keys />
+        <Shortcuts />
       </nav>
       <main>{project === null ? <p class="empty">{w.log.noProject}</p> : <Page />}</main>
     </div>
@@ -94,28 +94,28 @@ const link = ({ name, label }: PageKind) => (
   </a>
 );
 
-const ServerList = fetched(async () => (await import('./servers/servers.tsx')).ServerList);
-const ServerPage = fetched(async () => (await import('./servers/server.tsx')).ServerPage);
-const Volumes = fetched(async () => (await import('./volumes/volumes.tsx')).Volumes);
-const Networks = fetched(async () => (await import('./networks/networks.tsx')).Networks);
-const Containers = fetched(async () => (await import('./files/containers.tsx')).Containers);
-const Files = fetched(async () => (await import('./files/files.tsx')).Files);
-const Images = fetched(async () => (await import('./images/images.tsx')).Images);
-const Access = fetched(async () => (await import('./access/access.tsx')).Access);
-const Secrets = fetched(async () => (await import('./secrets/secrets.tsx')).Secrets);
-const Stacks = fetched(async () => (await import('./stacks/pages.ts')).Stacks);
-const StackPage = fetched(async () => (await import('./stacks/pages.ts')).StackPage);
-const Alarms = fetched(async () => (await import('./alarms/alarms.tsx')).Alarms);
-const Usage = fetched(async () => (await import('./usage/usage.tsx')).Usage);
-const Costs = fetched(async () => (await import('./costs/costs.tsx')).Costs);
-const Activity = fetched(async () => (await import('./activity/activity.tsx')).Activity);
+const ServerList = lazy(async () => (await import('./servers/servers.tsx')).ServerList);
+const ServerPage = lazy(async () => (await import('./servers/server.tsx')).ServerPage);
+const Volumes = lazy(async () => (await import('./volumes/volumes.tsx')).Volumes);
+const Networks = lazy(async () => (await import('./networks/networks.tsx')).Networks);
+const Containers = lazy(async () => (await import('./buckets/buckets.tsx')).Containers);
+const Files = lazy(async () => (await import('./buckets/objects.tsx')).Files);
+const Images = lazy(async () => (await import('./images/images.tsx')).Images);
+const Access = lazy(async () => (await import('./access/access.tsx')).Access);
+const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
+const Stacks = lazy(async () => (await import('./stacks/pages.ts')).Stacks);
+const StackPage = lazy(async () => (await import('./stacks/pages.ts')).StackPage);
+const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
+const Usage = lazy(async () => (await import('./usage/usage.tsx')).Usage);
+const Costs = lazy(async () => (await import('./costs/costs.tsx')).Costs);
+const Activity = lazy(async () => (await import('./activity/activity.tsx')).Activity);
 
-const forOperators = () => import('./cloud/pages.ts');
-const Health = fetched(async () => (await forOperators()).HealthPage);
-const Hosts = fetched(async () => (await forOperators()).Hosts);
-const People = fetched(async () => (await forOperators()).People);
-const Sizes = fetched(async () => (await forOperators()).Sizes);
-const Audit = fetched(async () => (await forOperators()).Audit);
+const forOperators = () => import('./admin/pages.ts');
+const Health = lazy(async () => (await forOperators()).HealthPage);
+const Hosts = lazy(async () => (await forOperators()).Hosts);
+const People = lazy(async () => (await forOperators()).People);
+const Flavors = lazy(async () => (await forOperators()).Flavors);
+const Audit = lazy(async () => (await forOperators()).Audit);
 
 interface PageKind {
   readonly name: string;
@@ -162,7 +162,7 @@ const operatorPages: readonly PageKind[] = [
   { name: 'health', label: w.nav.health, show: () => <Health /> },
   { name: 'hosts', label: w.nav.hosts, show: () => <Hosts /> },
   { name: 'people', label: w.nav.people, show: () => <People /> },
-  { name: 'sizes', label: w.nav.sizes, show: () => <Sizes /> },
+  { name: 'sizes', label: w.nav.sizes, show: () => <Flavors /> },
   { name: 'audit', label: w.nav.audit, show: () => <Audit /> },
 ];
 

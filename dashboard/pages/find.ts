@@ -3,11 +3,11 @@ import { useEffect } from 'preact/hooks';
 import { type Found, type Kind, type Results, search } from '../api/search.ts';
 import { who } from '../api/session.ts';
 import { pathOf } from '../api/stacks.ts';
+import type { Entry } from '../components/palette.tsx';
+import { report } from '../components/toasts.tsx';
+import { w } from '../i18n/index.ts';
+import { plain } from '../i18n/plain.ts';
 import { useAnswer } from '../live/use-answer.ts';
-import { report } from '../parts/notes.tsx';
-import type { Entry } from '../parts/palette.tsx';
-import { w } from '../words/index.ts';
-import { plain } from '../words/plain.ts';
 
 /** As the cloud names requests in answers and in its log. */
 const requestId = /^(req-|tx)[\w-]{8,}$/i;

@@ -3,10 +3,10 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { isLocked, Problem } from '../api/http.ts';
 import { logIn, type SignOn, signOns, who } from '../api/session.ts';
-import { Field } from '../parts/form.tsx';
-import { report, textOf } from '../parts/notes.tsx';
+import { Field } from '../components/form.tsx';
+import { report, textOf } from '../components/toasts.tsx';
+import { w } from '../i18n/index.ts';
 import { place } from '../routes.ts';
-import { w } from '../words/index.ts';
 
 export function LogIn() {
   const username = useSignal(who.value?.user.name ?? '');

@@ -1,8 +1,8 @@
 /** The field in the bar, and the palette that it opens. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { type Entry, Palette } from '../parts/palette.tsx';
-import { w } from '../words/index.ts';
+import { type Entry, Palette } from '../components/palette.tsx';
+import { w } from '../i18n/index.ts';
 import { useFind } from './find.ts';
 
 const isOpen = signal(false);

@@ -61,9 +61,7 @@ const together: Plugin = {
     build.onResolve({ filter: /./ }, async ({ kind, path, resolveDir }) => {
       if (kind !== 'dynamic-import') return undefined;
       const found = await build.resolve(path, { kind: 'import-statement', resolveDir });
-      return found.path.startsWith(join(folder, 'words'))
-        ? found
-        : { ...found, namespace: 'later' };
+      return found.path.startsWith(join(folder, 'i18n')) ? found : { ...found, namespace: 'later' };
     });
     build.onLoad({ filter: /./, namespace: 'later' }, ({ path }) => ({
       contents: `import ${JSON.stringify(join(folder, 'main.tsx'))};\nexport * from ${JSON.stringify(path)};`,
@@ -79,7 +77,7 @@ async function make(): Promise<Bundle> {
     });
   });
   const built = await esbuild.build({
-    entryPoints: { app: join(folder, 'main.tsx'), look: join(folder, 'look/look.css') },
+    entryPoints: { app: join(folder, 'main.tsx'), look: join(folder, 'styles/index.css') },
     bundle: true,
     minify: true,
     write: false,
@@ -114,7 +112,7 @@ async function make(): Promise<Bundle> {
   const page = fs
     .readFileSync(join(folder, 'index.html'), 'utf8')
     .replace('/main.tsx', entry('app'))
-    .replace('/look/look.css', entry('look'))
+    .replace('/styles/index.css', entry('look'))
     .replace(
       '</head>',
       `${neededBy(basename(entry('app')), built.metafile.outputs)

@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { hmac } from '../../dashboard/api/files/hmac.ts';
+import { hmac } from '../../dashboard/api/buckets/hmac.ts';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
 import { operands, option } from '../../dashboard/command-words.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';

@@ -28,7 +28,7 @@ type Rows = readonly (readonly [time: string, seconds: number, value: number])[]
 /** By resource, metric and method. */
 type Measured = Readonly<Record<string, Readonly<Record<string, Readonly<Record<string, Rows>>>>>>;
 
-interface Wanted {
+interface StackInput {
   readonly type: string;
   /** Which attribute names the server. */
   readonly by: string;
@@ -39,7 +39,7 @@ interface Wanted {
 /** How measures are refused when none of the resources has such ones. */
 const noMetrics = 'Metrics not found';
 
-async function measured(id: string, span: SpanName, wanted: Wanted): Promise<Measured> {
+async function measured(id: string, span: SpanName, wanted: StackInput): Promise<Measured> {
   const [seconds, step] = spans[span];
   const start = Math.floor(Date.now() / 1_000) - seconds;
   const query = new URLSearchParams({ start: String(start), granularity: String(step) });

@@ -14,18 +14,18 @@ import {
 import { deleteKeyPair, keyPairs } from '../../api/compute.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { operands } from '../../command-words.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Copied } from '../../components/copied.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving, leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Copied } from '../../parts/copied.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { p } from '../../words/pages.ts';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { awsOf, cloudsYamlOf, openrcOf, rcloneOf } from './configurations.ts';
 
 /** Named files, each with its text. */
@@ -66,7 +66,7 @@ interface ShowProps {
 }
 
 function Programs({ show }: ShowProps) {
-  const all = useCollection(applicationCredentials)?.filter(({ id }) => !isLeaving(id));
+  const all = useCollection(applicationCredentials)?.filter(({ id }) => !isDeleting(id));
   const name = useSignal('');
   const create = async () => {
     const made: ApplicationCredential = await createCredential(name.value);
@@ -85,7 +85,7 @@ function Programs({ show }: ShowProps) {
             <Name of={one.name} />
             <Button
               label={p.access.delete(one.name)}
-              do={() => leave(one, (isClosing) => deleteCredential(one.id, isClosing))}
+              do={() => deleteLater(one, (isClosing) => deleteCredential(one.id, isClosing))}
             >
               ✕
             </Button>
@@ -93,9 +93,9 @@ function Programs({ show }: ShowProps) {
         ))}
       </ul>
       <Rest of={all} />
-      <Line button={p.access.create} do={create} disabled={name.value === ''}>
+      <InlineForm button={p.access.create} do={create} disabled={name.value === ''}>
         <Field label={p.access.name} value={name.value} set={(value) => (name.value = value)} />
-      </Line>
+      </InlineForm>
       <Commands
         lines={[
           ['openstack', 'application', 'credential', 'create', ...operands(name.value || 'NAME')],
@@ -107,7 +107,7 @@ function Programs({ show }: ShowProps) {
 }
 
 function S3Keys({ show }: ShowProps) {
-  const all = useCollection(s3Keys)?.filter(({ id }) => !isLeaving(id));
+  const all = useCollection(s3Keys)?.filter(({ id }) => !isDeleting(id));
   const configure = async (key: S3Key) => {
     const address = await addressOf('s3');
     show({ [p.access.shell]: awsOf(key, address), 'rclone.conf': rcloneOf(key, address) });
@@ -125,7 +125,7 @@ function S3Keys({ show }: ShowProps) {
             <Button
               label={p.access.delete(key.access)}
               do={() =>
-                leave({ id: key.id, name: key.access }, (isClosing) =>
+                deleteLater({ id: key.id, name: key.access }, (isClosing) =>
                   deleteS3Key(key.id, isClosing),
                 )
               }
@@ -143,7 +143,7 @@ function S3Keys({ show }: ShowProps) {
 }
 
 function SshKeys() {
-  const all = useCollection(keyPairs)?.filter(({ id }) => !isLeaving(id));
+  const all = useCollection(keyPairs)?.filter(({ id }) => !isDeleting(id));
   return (
     <section>
       <h2>{p.access.ssh}</h2>
@@ -157,7 +157,7 @@ function SshKeys() {
             <Button
               label={p.access.delete(key.name)}
               do={() =>
-                leave({ id: key.id, name: key.name, isReused: true }, (isClosing) =>
+                deleteLater({ id: key.id, name: key.name, isReused: true }, (isClosing) =>
                   deleteKeyPair(key.name, isClosing),
                 )
               }

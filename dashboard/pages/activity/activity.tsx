@@ -8,13 +8,13 @@ import {
   operations,
   shownMax,
 } from '../../api/operations.ts';
+import { Button } from '../../components/button.tsx';
+import { Field } from '../../components/form.tsx';
+import { OperationName, OperationState } from '../../components/operation.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { w, when } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Button } from '../../parts/button.tsx';
-import { Field } from '../../parts/form.tsx';
-import { OperationName, OperationState } from '../../parts/operation.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
 import { place, replace } from '../../routes.ts';
-import { w, when } from '../../words/index.ts';
 
 export function Activity() {
   const all = useCollection(operations);

@@ -9,18 +9,18 @@ import {
   ruleOf,
   switchAlarm,
 } from '../../api/usage/alarms.ts';
+import { Button } from '../../components/button.tsx';
+import { Field, Pick } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving, leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Field, Pick } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
-import { p } from '../../words/pages.ts';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 
 export function Alarms() {
-  const shown = useCollection(alarms)?.filter(({ id }) => !isLeaving(id));
+  const shown = useCollection(alarms)?.filter(({ id }) => !isDeleting(id));
   const { columns } = p.alarms;
   return (
     <>
@@ -80,7 +80,7 @@ function Row({ alarm }: { readonly alarm: Alarm }) {
         </Button>
         <Button
           label={p.alarms.delete(name)}
-          do={() => leave({ id, name }, (isClosing) => deleteAlarm(id, isClosing))}
+          do={() => deleteLater({ id, name }, (isClosing) => deleteAlarm(id, isClosing))}
         >
           ✕
         </Button>
@@ -112,7 +112,7 @@ function NewAlarm() {
   return (
     <>
       <h2 class="below">{p.alarms.new}</h2>
-      <Line button={p.alarms.create} do={create} disabled={isWrong}>
+      <InlineForm button={p.alarms.create} do={create} disabled={isWrong}>
         <Pick
           label={p.alarms.server}
           options={all.map(({ id, name }) => ({ id, name }))}
@@ -135,7 +135,7 @@ function NewAlarm() {
           min={1}
         />
         <Field label={p.alarms.url} value={url.value} set={(value) => (url.value = value)} />
-      </Line>
+      </InlineForm>
       <p>{p.alarms.hint}</p>
     </>
   );

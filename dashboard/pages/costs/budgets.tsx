@@ -1,19 +1,19 @@
 /** What the project means to spend in a month: whoever is near the end of it is warned. */
 import { useSignal } from '@preact/signals';
 import { type Budget, budgets, deleteBudget, setBudget, shareOf } from '../../api/usage/budgets.ts';
+import { Button } from '../../components/button.tsx';
+import { Field } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { money } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving, leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
-import { money } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 
 export function Budgets() {
-  const shown = useCollection(budgets)?.filter(({ id }) => !isLeaving(id));
+  const shown = useCollection(budgets)?.filter(({ id }) => !isDeleting(id));
   const name = useSignal('');
   const amount = useSignal('');
   const set = async () => {
@@ -32,7 +32,7 @@ export function Budgets() {
           ))}
         </Table>
       )}
-      <Line
+      <InlineForm
         button={p.costs.setBudget}
         do={set}
         disabled={name.value.trim() === '' || !(Number(amount.value) > 0)}
@@ -45,7 +45,7 @@ export function Budgets() {
           type="number"
           min={0}
         />
-      </Line>
+      </InlineForm>
       <p>{p.costs.budgetHint}</p>
     </>
   );
@@ -69,7 +69,7 @@ function Row({ budget }: { readonly budget: Budget }) {
       <td class="does">
         <Button
           label={p.costs.deleteBudget(name)}
-          do={() => leave({ id, name }, (isClosing) => deleteBudget(id, isClosing))}
+          do={() => deleteLater({ id, name }, (isClosing) => deleteBudget(id, isClosing))}
         >
           ✕
         </Button>

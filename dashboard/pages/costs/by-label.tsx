@@ -1,11 +1,11 @@
 /** What each month has cost by the values of a label, which are metadata of things. */
 import { useState } from 'preact/hooks';
 import { costsOf, labelsOf } from '../../api/usage/costs.ts';
+import { Pick } from '../../components/form.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Pick } from '../../parts/form.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { p } from '../../words/pages.ts';
 import { Groups } from './groups.tsx';
 
 interface ByLabelProps {

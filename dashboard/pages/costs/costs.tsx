@@ -1,17 +1,17 @@
 /** What each month has cost: by kind of thing, and for operators by project. */
 
-import { projects } from '../../api/people.ts';
+import { projects } from '../../api/identity.ts';
 import { isOperator, who } from '../../api/session.ts';
 import { costsOf, csvOf, priceBooks } from '../../api/usage/costs.ts';
 import { usedKinds } from '../../api/usage/spans.ts';
+import { Button } from '../../components/button.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { money, month } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Button } from '../../parts/button.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
 import { go, place, replace } from '../../routes.ts';
-import { money, month } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { Budgets } from './budgets.tsx';
 import { ByLabel } from './by-label.tsx';
 import { Groups, type GroupsProps } from './groups.tsx';

@@ -1,10 +1,10 @@
 /** What each month has cost by projects, or by the values of a label. */
 import type { MonthOfCosts } from '../../api/usage/prices.ts';
-import { shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { Table } from '../../parts/table.tsx';
-import { month } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { Table } from '../../components/table.tsx';
+import { month } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { amountOf, groupsIn } from './sums.ts';
 
 export interface GroupsProps {

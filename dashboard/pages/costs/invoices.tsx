@@ -1,12 +1,12 @@
 /** What has been invoiced, to be read and printed. */
 import { type Invoice, invoicesOf, pdfOf } from '../../api/usage/invoices.ts';
+import { Button } from '../../components/button.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { money, month } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Button } from '../../parts/button.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
-import { money, month } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { saveAs } from './save.ts';
 
 export function Invoices({ project }: { readonly project: string | undefined }) {

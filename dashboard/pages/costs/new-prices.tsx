@@ -2,11 +2,11 @@
 import { useSignal } from '@preact/signals';
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';
 import type { PriceBook } from '../../api/usage/prices.ts';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field } from '../../components/form.tsx';
+import { report } from '../../components/toasts.tsx';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Field } from '../../parts/form.tsx';
-import { report } from '../../parts/notes.tsx';
-import { p } from '../../words/pages.ts';
 
 const firstBook = `currency: EUR
 valid_from: 2026-01-01

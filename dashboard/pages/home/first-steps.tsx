@@ -1,14 +1,14 @@
 /** The first five minutes in an empty project: a list that ticks itself off. */
 import { useSignal } from '@preact/signals';
 import { applicationCredentials } from '../../api/access.ts';
+import { containers } from '../../api/buckets/objects.ts';
 import { servers } from '../../api/compute.ts';
-import { containers } from '../../api/files/objects.ts';
 import { groups } from '../../api/network.ts';
 import { isStorageOnly, who } from '../../api/session.ts';
 import { volumes } from '../../api/volumes.ts';
+import { Button } from '../../components/button.tsx';
+import { w } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Button } from '../../parts/button.tsx';
-import { w } from '../../words/index.ts';
 
 interface Step {
   readonly text: string;

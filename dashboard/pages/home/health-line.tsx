@@ -1,11 +1,11 @@
 /** For operators: whether all is well with the cloud, in one line. */
 import { health } from '../../api/cloud.ts';
-import { useRepeated } from '../../live/use-repeated.ts';
-import { State } from '../../parts/state.tsx';
-import { w } from '../../words/index.ts';
+import { State } from '../../components/state.tsx';
+import { w } from '../../i18n/index.ts';
+import { usePolled } from '../../live/use-polled.ts';
 
 export function HealthLine() {
-  const cloud = useRepeated(health)?.[0];
+  const cloud = usePolled(health)?.[0];
   if (cloud === undefined) return null;
   return (
     <a href="/health">

@@ -1,11 +1,11 @@
 /** Where one begins: what goes on, what needs somebody, and how much is used. */
 import { isOperator, isStorageOnly } from '../../api/session.ts';
-import { w } from '../../words/index.ts';
+import { w } from '../../i18n/index.ts';
+import { Attention } from './attention.tsx';
 import { FirstSteps } from './first-steps.tsx';
 import { HealthLine } from './health-line.tsx';
-import { Needs } from './needs.tsx';
-import { Now } from './now.tsx';
-import { Uses } from './uses.tsx';
+import { QuotaUsage } from './quotas.tsx';
+import { RecentActivity } from './recent.tsx';
 
 export const Home = () => (
   <>
@@ -19,10 +19,10 @@ export const Home = () => (
     <FirstSteps />
     <div class="home">
       <div>
-        <Needs />
-        <Now />
+        <Attention />
+        <RecentActivity />
       </div>
-      <Uses />
+      <QuotaUsage />
     </div>
   </>
 );

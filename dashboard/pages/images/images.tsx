@@ -1,21 +1,21 @@
 /** Images that servers can start from, and the way to bring one's own. */
-import { deleteImage, images, sendImage, showToAll } from '../../api/images.ts';
+import { deleteImage, images, sendImage, setImagePublic } from '../../api/images.ts';
 import { isOperator, who } from '../../api/session.ts';
+import { Button } from '../../components/button.tsx';
+import { Filter, matches } from '../../components/filter.tsx';
+import { More, shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { KnownState } from '../../components/state.tsx';
+import { report } from '../../components/toasts.tsx';
+import { Uploads } from '../../components/uploads.tsx';
+import { size, w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving, leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Filter, matches } from '../../parts/filter.tsx';
-import { More, shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { report } from '../../parts/notes.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { KnownState } from '../../parts/state.tsx';
-import { Uploads } from '../../parts/uploads.tsx';
-import { size, w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 
 export function Images() {
-  const all = useCollection(images)?.filter(({ id }) => !isLeaving(id));
+  const all = useCollection(images)?.filter(({ id }) => !isDeleting(id));
   const shown = all?.filter(({ id, name }) => matches(name || id));
   return (
     <>
@@ -56,7 +56,7 @@ export function Images() {
                       aria-label={p.images.forAllNamed(image.name)}
                       checked={image.visibility === 'public'}
                       onChange={(event) =>
-                        showToAll(image.id, event.currentTarget.checked).catch(report)
+                        setImagePublic(image.id, event.currentTarget.checked).catch(report)
                       }
                     />
                   </td>
@@ -71,7 +71,9 @@ export function Images() {
                     {image.owner === who.value?.project?.id && !image.protected && (
                       <Button
                         label={p.images.delete(image.name)}
-                        do={() => leave(image, (isClosing) => deleteImage(image.id, isClosing))}
+                        do={() =>
+                          deleteLater(image, (isClosing) => deleteImage(image.id, isClosing))
+                        }
                       >
                         ✕
                       </Button>

@@ -4,34 +4,41 @@
  */
 import { useSignal } from '@preact/signals';
 import { servers } from '../../api/compute.ts';
+import {
+  type Connection,
+  createRouter,
+  deleteRouter,
+  keyOf,
+  serverPorts,
+  wires,
+} from '../../api/connections.ts';
 import { networks } from '../../api/network.ts';
 import { routers } from '../../api/topology.ts';
-import { createRouter, deleteRouter, keyOf, plugs, type Wire, wires } from '../../api/wires.ts';
+import { Button } from '../../components/button.tsx';
+import { drawingWith, type Placed } from '../../components/drawing.ts';
+import { LoadProblem } from '../../components/problem.tsx';
+import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
-import { isLeaving } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { drawingWith, type Placed } from '../../parts/drawing.ts';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { p } from '../../words/pages.ts';
+import { isDeleting } from '../../live/pending-deletes.ts';
 import { layoutOf } from './layout.ts';
-import { type Change, type Thing, turned, wireBetween } from './plan.ts';
+import { type Change, connectionBetween, type Item, turned } from './plan.ts';
 import { PlanOf } from './plan-of.tsx';
 
-export type Drawn = Thing & Named;
+export type Drawn = Item & Named;
 
 /** More of a kind would be no drawing any more; the lists have them all. */
 const drawnMax = 40;
 const { leftOf, curve, sizeOf } = drawingWith(120);
 
 export function Diagram() {
-  const machines = useCollection(servers)?.filter(({ id }) => !isLeaving(id)) ?? [];
+  const machines = useCollection(servers)?.filter(({ id }) => !isDeleting(id)) ?? [];
   const nets = useCollection(networks) ?? [];
   const ways = useCollection(routers) ?? [];
-  useCollection(plugs);
+  useCollection(serverPorts);
   const plan = useSignal<readonly Change[]>([]);
   const chosen = useSignal<string | undefined>(undefined);
   const present = wires();
-  const named = (kind: Thing['kind'], { id, name }: Named): Drawn => ({ kind, id, name });
+  const named = (kind: Item['kind'], { id, name }: Named): Drawn => ({ kind, id, name });
   const all: readonly (readonly Drawn[])[] = [
     ways.map((router) => named('router', router)),
     nets.filter((net) => net['router:external']).map((net) => named('outside', net)),
@@ -42,19 +49,19 @@ export function Diagram() {
   const places = layoutOf({ things, wires: present });
   const { width, height } = sizeOf(places);
   const from = things.find(({ id }) => id === chosen.value);
-  const turn = (one: Thing | undefined, other: Thing): void => {
-    const wire = one === undefined ? undefined : wireBetween(one, other);
+  const turn = (one: Item | undefined, other: Item): void => {
+    const wire = one === undefined ? undefined : connectionBetween(one, other);
     if (wire === undefined) chosen.value = one?.id === other.id ? undefined : other.id;
     else plan.value = turned(plan.value, present, wire);
   };
   const planned = new Map(plan.value.map((change) => [keyOf(change.wire), change.isWanted]));
-  const drawn: readonly Wire[] = [
+  const drawn: readonly Connection[] = [
     ...present,
     ...plan.value.filter(({ isWanted }) => isWanted).map(({ wire }) => wire),
   ];
   return (
     <section class="wide" aria-label={p.networks.diagram}>
-      <LoadProblem of={plugs} />
+      <LoadProblem of={serverPorts} />
       <div class="actions">
         <span class="hint" role="status">
           {from === undefined ? p.networks.choose : p.networks.chosen(from.name)}
@@ -111,12 +118,12 @@ function freeName(taken: readonly Named[]): string {
 
 /** Whether the two are connected once the plan is done; undefined where they cannot be. */
 function isJoined(
-  from: Thing | undefined,
-  thing: Thing,
-  drawn: readonly Wire[],
+  from: Item | undefined,
+  thing: Item,
+  drawn: readonly Connection[],
   planned: ReadonlyMap<string, boolean>,
 ): boolean | undefined {
-  const wire = from === undefined ? undefined : wireBetween(from, thing);
+  const wire = from === undefined ? undefined : connectionBetween(from, thing);
   if (wire === undefined) return undefined;
   const key = keyOf(wire);
   return planned.get(key) ?? drawn.some((one) => keyOf(one) === key);
@@ -127,7 +134,7 @@ interface NodeProps {
   readonly place: Placed | undefined;
   readonly from: Drawn | undefined;
   readonly isJoined: boolean | undefined;
-  readonly turn: (one: Thing | undefined, other: Thing) => void;
+  readonly turn: (one: Item | undefined, other: Item) => void;
 }
 
 function Node({ thing, place, from, isJoined: joined, turn }: NodeProps) {

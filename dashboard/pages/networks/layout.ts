@@ -1,13 +1,13 @@
 /** Where things stand in the diagram: routers, networks and servers side by side, each near what it is connected with. */
-import type { Wire } from '../../api/wires.ts';
-import { apart, type Placed, step } from '../../parts/drawing.ts';
-import type { Thing } from './plan.ts';
+import type { Connection } from '../../api/connections.ts';
+import { apart, type Placed, step } from '../../components/drawing.ts';
+import type { Item } from './plan.ts';
 
 const columns = { router: 0, outside: 1, network: 1, server: 2 } as const;
 
 interface Drawn {
-  readonly things: readonly Thing[];
-  readonly wires: readonly Wire[];
+  readonly things: readonly Item[];
+  readonly wires: readonly Connection[];
 }
 
 export function layoutOf({ things, wires }: Drawn): ReadonlyMap<string, Placed> {

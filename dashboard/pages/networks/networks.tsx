@@ -6,31 +6,31 @@ import {
   createNetwork,
   deleteNetwork,
   freeRange,
-  legs,
+  routerInterfaces,
   routers,
   subnets,
 } from '../../api/topology.ts';
 import { operands, option } from '../../command-words.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Filter, matches } from '../../components/filter.tsx';
+import { Field } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { More, shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Filter, matches } from '../../parts/filter.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { More, shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
 import { place } from '../../routes.ts';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { Diagram } from './diagram.tsx';
 
 export function Networks() {
   const all = useCollection(networks);
   const ranges = useCollection(subnets) ?? [];
   const ways = useCollection(routers) ?? [];
-  const between = useCollection(legs) ?? [];
+  const between = useCollection(routerInterfaces) ?? [];
   const shown = all?.filter(({ id, name }) => matches(name || id)) ?? [];
   const asked = useSignal<Network | undefined>(undefined);
   const waysOf = (network: Network) =>
@@ -45,7 +45,7 @@ export function Networks() {
       <div class="title">
         <h1>{p.networks.title}</h1>
       </div>
-      {[networks, subnets, routers, legs].map((of, at) => (
+      {[networks, subnets, routers, routerInterfaces].map((of, at) => (
         <LoadProblem key={at} of={of} />
       ))}
       <NewNetwork />
@@ -150,7 +150,7 @@ function NewNetwork() {
   ];
   return (
     <>
-      <Line
+      <InlineForm
         kind="main"
         at="above"
         button={w.forms.network}
@@ -171,7 +171,7 @@ function NewNetwork() {
           />
           {p.networks.leadsOut}
         </label>
-      </Line>
+      </InlineForm>
       <Commands lines={lines} send={() => createNetwork({ name: name.value, cidr: range })} />
     </>
   );

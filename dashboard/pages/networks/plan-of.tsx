@@ -1,11 +1,11 @@
 /** What would be changed, with the commands that do the same, and the button that begins it. */
 import type { Signal } from '@preact/signals';
+import { type Connection, connect, disconnect, keyOf } from '../../api/connections.ts';
 import { subnets } from '../../api/topology.ts';
-import { connect, disconnect, keyOf, type Wire } from '../../api/wires.ts';
 import { operands, option } from '../../command-words.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands, type Line } from '../../parts/command.tsx';
-import { p } from '../../words/pages.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands, type Line } from '../../components/command.tsx';
+import { p } from '../../i18n/pages.ts';
 import type { Drawn } from './diagram.tsx';
 import { type Change, inOrder } from './plan.ts';
 
@@ -46,11 +46,11 @@ export function PlanOf({ plan, things }: PlanProps) {
 }
 
 function commandOf({ wire, isWanted }: Change, nameOf: (id: string) => string): Line {
-  const { kind, of, network } = wire satisfies Wire;
+  const { kind, of, network } = wire satisfies Connection;
   const verb = isWanted ? 'add' : 'remove';
-  if (kind === 'plug')
+  if (kind === 'port')
     return ['openstack', 'server', verb, 'network', ...operands(nameOf(of), nameOf(network))];
-  if (kind === 'leg') {
+  if (kind === 'interface') {
     const subnet = subnets.items.value?.find((one) => one.network_id === network);
     return [
       'openstack',

@@ -2,12 +2,12 @@
 import { useSignal } from '@preact/signals';
 import { storeSecret, typeOf } from '../../api/secrets.ts';
 import { option } from '../../command-words.ts';
-import { Command } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Field } from '../../parts/form.tsx';
-import { report } from '../../parts/notes.tsx';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { Command } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field } from '../../components/form.tsx';
+import { report } from '../../components/toasts.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 
 const dayMs = 86_400_000;
 /** The cloud takes what is still to come, by its own clock. */

@@ -1,15 +1,15 @@
 /** One secret. What it holds comes when somebody asks for it, and is gone with the dialog. */
 import { useSignal } from '@preact/signals';
 import { findSecret, type Payload, payloadOf, type Secret } from '../../api/secrets.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Copied } from '../../components/copied.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Copied } from '../../parts/copied.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 
 interface OneSecretProps {
   readonly id: string;

@@ -1,21 +1,21 @@
 /** All secrets of the project. What they hold is shown by the page of each. */
 import { useEffect } from 'preact/hooks';
 import { deleteSecret, narrowSecrets, type Secret, secrets, shownMax } from '../../api/secrets.ts';
+import { Button } from '../../components/button.tsx';
+import { Filter } from '../../components/filter.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving, leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Filter } from '../../parts/filter.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { go, place } from '../../routes.ts';
-import { w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { NewSecret } from './new-secret.tsx';
 import { OneSecret } from './one-secret.tsx';
 
 export function Secrets({ id }: { readonly id: string | undefined }) {
-  const shown = useCollection(secrets)?.filter((secret) => !isLeaving(secret.id));
+  const shown = useCollection(secrets)?.filter((secret) => !isDeleting(secret.id));
   const name = place.value.query.get('name') ?? '';
   useEffect(() => narrowSecrets(name), [name]);
   useEffect(() => () => narrowSecrets(''), []);
@@ -64,7 +64,7 @@ function Row({ secret }: { readonly secret: Secret }) {
         ) : (
           <Button
             label={p.secrets.delete(name || id)}
-            do={() => leave({ id, name }, (isClosing) => deleteSecret(id, isClosing))}
+            do={() => deleteLater({ id, name }, (isClosing) => deleteSecret(id, isClosing))}
           >
             ✕
           </Button>

@@ -2,15 +2,15 @@
 import { useSignal } from '@preact/signals';
 import { act, deleteServer, flavors, type Server } from '../../api/compute.ts';
 import { operands, option } from '../../command-words.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Choice } from '../../components/form.tsx';
+import { gib, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Choice } from '../../parts/form.tsx';
+import { deleteLater } from '../../live/pending-deletes.ts';
 import { go } from '../../routes.ts';
-import { gib, w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 
 interface Action {
   readonly name: string;
@@ -70,7 +70,7 @@ export function Actions({ server }: { readonly server: Server }) {
         <Button
           kind="danger"
           do={() => {
-            leave({ ...server, isReused: true }, (isClosing) => deleteServer(id, isClosing));
+            deleteLater({ ...server, isReused: true }, (isClosing) => deleteServer(id, isClosing));
             go('/servers');
           }}
         >

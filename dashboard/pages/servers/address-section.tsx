@@ -2,34 +2,34 @@
 import { useSignal } from '@preact/signals';
 import type { Server } from '../../api/compute.ts';
 import {
-  addOuterAddress,
+  addFloatingIp,
   closePort,
-  floatingAddresses,
+  floatingIps,
   groups,
   networks,
   openPort,
   type Port,
   portsOf,
   type Rule,
-  removeOuterAddress,
+  releaseFloatingIp,
   type SecurityGroup,
 } from '../../api/network.ts';
 import { operands } from '../../command-words.ts';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Field } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { Price } from '../../components/price.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { Price } from '../../parts/price.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { p } from '../../words/pages.ts';
 
 export function Addresses({ server }: { readonly server: Server }) {
   const own = useOwn(() => new Collection<Port>(() => portsOf(server.id)), server.id);
   const ports = useCollection(own) ?? [];
   const outer = useCollection(networks)?.filter((one) => one['router:external']) ?? [];
-  const floating = useCollection(floatingAddresses) ?? [];
+  const floating = useCollection(floatingIps) ?? [];
   const all = useCollection(groups) ?? [];
   // A server on the outer network itself is reached there.
   const inside = ports.find((port) => outer.every(({ id }) => id !== port.network_id));
@@ -43,7 +43,7 @@ export function Addresses({ server }: { readonly server: Server }) {
         {mine.map(({ id, floating_ip_address: address }) => (
           <li key={id}>
             <span class="number">{address}</span>
-            <Button label={p.server.removeAddress(address)} do={() => removeOuterAddress(id)}>
+            <Button label={p.server.removeAddress(address)} do={() => releaseFloatingIp(id)}>
               ✕
             </Button>
           </li>
@@ -58,7 +58,7 @@ export function Addresses({ server }: { readonly server: Server }) {
       </ul>
       {inside !== undefined && mine.length === 0 && outer[0] !== undefined && (
         <>
-          <Button do={() => addOuterAddress(inside.id, outer[0]?.id ?? '')}>
+          <Button do={() => addFloatingIp(inside.id, outer[0]?.id ?? '')}>
             {p.server.addAddress}
           </Button>
           <Price of={[{ kind: 'floating-ip', facts: { network: outer[0].id } }]} />
@@ -94,7 +94,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
           </li>
         ))}
       </ul>
-      <Line button={p.server.open} do={add} disabled={!/^\d{1,5}$/.test(port.value)}>
+      <InlineForm button={p.server.open} do={add} disabled={!/^\d{1,5}$/.test(port.value)}>
         <Field
           label={p.server.port}
           type="number"
@@ -103,7 +103,7 @@ function OpenPorts({ group }: { readonly group: SecurityGroup }) {
           min={1}
           max={65_535}
         />
-      </Line>
+      </InlineForm>
       <Commands
         lines={[
           [

@@ -1,6 +1,6 @@
 /** Why a server has failed, and the way on. */
 import type { Server } from '../../api/compute.ts';
-import { brief, w } from '../../words/index.ts';
+import { brief, w } from '../../i18n/index.ts';
 
 /** The scheduler's words for "too large for every host". */
 const noRoom = /^No valid host/;

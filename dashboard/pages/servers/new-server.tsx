@@ -5,16 +5,16 @@ import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
 import type { Priced } from '../../api/usage/costs.ts';
 import { operands, option } from '../../command-words.ts';
+import { Command } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Choice, Field } from '../../components/form.tsx';
+import { Price } from '../../components/price.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { report } from '../../components/toasts.tsx';
+import { gib, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Command } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Choice, Field } from '../../parts/form.tsx';
-import { report } from '../../parts/notes.tsx';
-import { Price } from '../../parts/price.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
 import { place } from '../../routes.ts';
-import { gib, w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 
 /** Choices that are no key of the user's. */
 const noKey = '';

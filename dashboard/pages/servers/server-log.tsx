@@ -2,9 +2,9 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { logOf } from '../../api/compute.ts';
-import { Button } from '../../parts/button.tsx';
-import { report } from '../../parts/notes.tsx';
-import { p } from '../../words/pages.ts';
+import { Button } from '../../components/button.tsx';
+import { report } from '../../components/toasts.tsx';
+import { p } from '../../i18n/pages.ts';
 
 const linesShown = 100;
 

@@ -1,7 +1,7 @@
 import type { Server } from '../../api/compute.ts';
-import { kindOf, State } from '../../parts/state.tsx';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { kindOf, State } from '../../components/state.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 
 export function ServerState({ server }: { readonly server: Server }) {
   const { status } = server;

@@ -1,25 +1,25 @@
 /** One server: how it is, and everything that is done with it. */
 import { useEffect } from 'preact/hooks';
 import { findServer, type Server } from '../../api/compute.ts';
+import { lazy } from '../../components/lazy.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { brief, gib, w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
-import { isLeaving } from '../../live/leaving.ts';
+import { isDeleting } from '../../live/pending-deletes.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { fetched } from '../../parts/fetched.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
 import { go, place } from '../../routes.ts';
-import { brief, gib, w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { Actions } from './actions.tsx';
 import { Addresses } from './address-section.tsx';
-import { Disks } from './disks.tsx';
 import { CreateAgain, whyFailed } from './failure.tsx';
 import { ServerLog } from './server-log.tsx';
 import { ServerState } from './server-state.tsx';
 import { Snapshots } from './snapshots.tsx';
+import { ServerVolumes } from './volumes.tsx';
 
-const Load = fetched(async () => (await import('./load.tsx')).ServerLoad);
-const Screen = fetched(async () => (await import('./screen.tsx')).Screen);
+const Load = lazy(async () => (await import('./metrics.tsx')).ServerMetrics);
+const ServerConsole = lazy(async () => (await import('./console.tsx')).ServerConsole);
 
 export function ServerPage({ id }: { readonly id: string }) {
   const found = useOwn(() => new Collection<Server>(async () => [await findServer(id)]), id);
@@ -30,7 +30,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       document.title = w.product;
     };
   }, [server?.name]);
-  const isGone = found.problem.value?.status === 404 || isLeaving(id);
+  const isGone = found.problem.value?.status === 404 || isDeleting(id);
   if (isGone)
     return (
       <p class="empty">
@@ -58,7 +58,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       )}
       <Actions server={server} />
       {place.value.query.has('console') && (
-        <Screen id={id} status={server.status} close={() => go(`/servers/${id}`)} />
+        <ServerConsole id={id} status={server.status} close={() => go(`/servers/${id}`)} />
       )}
       <dl class="facts">
         <dt>{p.servers.size}</dt>
@@ -73,7 +73,7 @@ export function ServerPage({ id }: { readonly id: string }) {
       </dl>
       <div class="sections">
         <Addresses server={server} />
-        <Disks server={server} />
+        <ServerVolumes server={server} />
         <Snapshots server={server} />
         <Load id={id} />
         <ServerLog id={id} status={server.status} />

@@ -8,15 +8,15 @@ import {
   settleDeleted,
   shownMax,
 } from '../../api/compute.ts';
+import { Deleted } from '../../components/deleted.tsx';
+import { Field } from '../../components/form.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { gib, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving } from '../../live/leaving.ts';
-import { Deleted } from '../../parts/deleted.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
+import { isDeleting } from '../../live/pending-deletes.ts';
 import { go, place } from '../../routes.ts';
-import { gib, w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { addressesOf } from './addresses.ts';
 import { NewServer } from './new-server.tsx';
 import { ServerState } from './server-state.tsx';
@@ -24,7 +24,7 @@ import { ServerState } from './server-state.tsx';
 export function ServerList() {
   const all = useCollection(servers);
   const filter = useSignal('');
-  const shown = all?.filter(({ id }) => !isLeaving(id));
+  const shown = all?.filter(({ id }) => !isDeleting(id));
   const narrow = (name: string) => {
     filter.value = name;
     narrowServers(name);

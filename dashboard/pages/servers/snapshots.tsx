@@ -1,12 +1,12 @@
 /** Images that were made of a server, and the way back to them. */
 import { act, type Server } from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';
+import { Button } from '../../components/button.tsx';
+import { Name } from '../../components/name.tsx';
+import { later } from '../../components/toasts.tsx';
+import { w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Button } from '../../parts/button.tsx';
-import { Name } from '../../parts/name.tsx';
-import { later } from '../../parts/notes.tsx';
-import { w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 
 export function Snapshots({ server }: { readonly server: Server }) {
   const made = (useCollection(images) ?? [])

@@ -4,13 +4,13 @@ import { useEffect } from 'preact/hooks';
 import { templateOf, type WholeStack } from '../../api/stacks.ts';
 import { changeStack, changesOf, parametersOf } from '../../api/templates.ts';
 import { operands, option } from '../../command-words.ts';
+import { Command } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { report } from '../../components/toasts.tsx';
+import { p } from '../../i18n/pages.ts';
 import { useAnswer } from '../../live/use-answer.ts';
-import { Command } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { report } from '../../parts/notes.tsx';
-import { p } from '../../words/pages.ts';
 import { Changes } from './changes.tsx';
-import { noDraft, wantedBy } from './draft.ts';
+import { inputOf, noDraft } from './draft.ts';
 import { TemplateFields } from './template-fields.tsx';
 import { yamlOf } from './yaml.ts';
 
@@ -33,11 +33,11 @@ export function ChangeStack({ stack, close }: ChangeProps) {
   }, [stack.id]);
   const { template, values } = draft.value;
   const isLoaded = before.value !== '';
-  const { template: text, ...rest } = wantedBy(draft.value);
+  const { template: text, ...rest } = inputOf(draft.value);
   const wanted = text === before.value ? rest : { template: text, ...rest };
-  const { parameters: _, ...written } = wantedBy(draft.value);
+  const { parameters: _, ...written } = inputOf(draft.value);
   const asked = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
-    parametersOf(wantedBy(draft.value)),
+    parametersOf(inputOf(draft.value)),
   );
   const plan = useAnswer(
     isLoaded && asked.found !== undefined ? JSON.stringify(wanted) : undefined,

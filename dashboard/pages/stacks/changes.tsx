@@ -1,7 +1,7 @@
 /** What a template would do, resource by resource, with the reason of each change. */
 import type { Change, DataLoss, PropertyChange } from '../../api/templates.ts';
-import { textOf } from '../../parts/notes.tsx';
-import { p } from '../../words/pages.ts';
+import { textOf } from '../../components/toasts.tsx';
+import { p } from '../../i18n/pages.ts';
 
 const signs = { create: '+', update: '~', replace: '±', delete: '−' } as const;
 const textMax = 60;

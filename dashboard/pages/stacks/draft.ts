@@ -1,5 +1,5 @@
 /** What somebody is writing: a template, what it reads, and what they give for its parameters. */
-import type { Parameters, Wanted } from '../../api/wanted.ts';
+import type { Parameters, StackInput } from '../../api/stack-input.ts';
 
 export interface Draft {
   readonly template: string;
@@ -12,12 +12,12 @@ export interface Draft {
 
 export const noDraft: Draft = { template: '', files: {}, environments: [], values: {} };
 
-export const wantedBy = ({
+export const inputOf = ({
   template,
   files,
   environments,
   values,
-}: Draft): Wanted & { readonly template: string } => ({
+}: Draft): StackInput & { readonly template: string } => ({
   template,
   ...(Object.keys(files).length === 0 ? {} : { files }),
   ...(environments.length === 0 ? {} : { environment_files: environments }),

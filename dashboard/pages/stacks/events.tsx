@@ -1,15 +1,15 @@
 /** What has happened to a stack, the latest first. */
-import { eventsMax, eventsOf, type Place } from '../../api/stacks.ts';
+import { eventsMax, eventsOf, type StackRef } from '../../api/stacks.ts';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { moment, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
-import { moment, w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { StackState } from './stack-state.tsx';
 
-export function Events({ of }: { readonly of: Place }) {
+export function Events({ of }: { readonly of: StackRef }) {
   const own = useOwn(() => new Collection(() => eventsOf(of)), of.id);
   const all = useCollection(own) ?? [];
   return (

@@ -1,8 +1,8 @@
 /** What a stack is made of, as a drawing: each resource to the right of what it needs. Whoever chooses one reads more of it. */
 import { useSignal } from '@preact/signals';
 import type { Resource } from '../../api/stacks.ts';
-import { drawingWith } from '../../parts/drawing.ts';
-import { p } from '../../words/pages.ts';
+import { drawingWith } from '../../components/drawing.ts';
+import { p } from '../../i18n/pages.ts';
 import { layoutOf } from './layout.ts';
 import { ResourceCard } from './resource-card.tsx';
 import { stackKindOf, stackWordOf } from './stack-state.tsx';

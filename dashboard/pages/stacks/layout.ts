@@ -1,5 +1,5 @@
 /** Where resources stand in the drawing of a stack: each to the right of what it needs. */
-import { apart, type Placed, step } from '../../parts/drawing.ts';
+import { apart, type Placed, step } from '../../components/drawing.ts';
 
 interface Node {
   readonly id: string;

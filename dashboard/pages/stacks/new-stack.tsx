@@ -1,18 +1,18 @@
 /** A new stack: a name and a template; what would be made is told while it is written. */
 import { useSignal } from '@preact/signals';
 import { pathOf } from '../../api/stacks.ts';
-import { createStack, foreseen, parametersOf } from '../../api/templates.ts';
+import { createStack, parametersOf, previewStack } from '../../api/templates.ts';
 import { operands, option } from '../../command-words.ts';
+import { Command } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field } from '../../components/form.tsx';
+import { report } from '../../components/toasts.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useAnswer } from '../../live/use-answer.ts';
-import { Command } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
-import { Field } from '../../parts/form.tsx';
-import { report } from '../../parts/notes.tsx';
 import { go } from '../../routes.ts';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { Changes } from './changes.tsx';
-import { missingIn, noDraft, wantedBy } from './draft.ts';
+import { inputOf, missingIn, noDraft } from './draft.ts';
 import { TemplateFields } from './template-fields.tsx';
 
 export function NewStack({ close }: { readonly close: () => void }) {
@@ -20,14 +20,14 @@ export function NewStack({ close }: { readonly close: () => void }) {
   const draft = useSignal(noDraft);
   const isBusy = useSignal(false);
   const { template, values } = draft.value;
-  const wanted = wantedBy(draft.value);
+  const wanted = inputOf(draft.value);
   const { parameters: _, ...written } = wanted;
   const asked = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
     parametersOf(wanted),
   );
   const isWhole = asked.found !== undefined && missingIn(asked.found, values).length === 0;
   const plan = useAnswer(isWhole ? JSON.stringify(wanted) : undefined, () =>
-    foreseen(name.value || 'new', wanted),
+    previewStack(name.value || 'new', wanted),
   );
   const create = async (event: Event) => {
     event.preventDefault();

@@ -2,11 +2,11 @@
 import { flavors, keyPairs } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
+import type { Parameter } from '../../api/stack-input.ts';
 import { subnets } from '../../api/topology.ts';
 import { volumes } from '../../api/volumes.ts';
-import type { Parameter } from '../../api/wanted.ts';
+import { Field, Pick } from '../../components/form.tsx';
 import { type Collection, type Named, useCollection } from '../../live/collection.ts';
-import { Field, Pick } from '../../parts/form.tsx';
 import { textFor } from './values.tsx';
 
 interface FieldProps {

@@ -1,6 +1,6 @@
 /** One resource of a stack: how it is, why, and where it is shown by itself. */
 import { pathOf, type Resource } from '../../api/stacks.ts';
-import { p } from '../../words/pages.ts';
+import { p } from '../../i18n/pages.ts';
 import { StackState } from './stack-state.tsx';
 
 /** Pages that show a kind of thing; those of lists take what is looked for by name alone. */
@@ -13,15 +13,15 @@ const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] 
   [/^OS::Nova::KeyPair$/, () => '/access'],
 ];
 
-const placeOf = ({ within, thing, type }: Resource): string | undefined =>
+const placeOf = ({ within, physicalId, type }: Resource): string | undefined =>
   within === undefined
-    ? thing === ''
+    ? physicalId === ''
       ? undefined
-      : pages.find(([kind]) => kind.test(type))?.[1](thing)
+      : pages.find(([kind]) => kind.test(type))?.[1](physicalId)
     : pathOf(within);
 
 export function ResourceCard({ of }: { readonly of: Resource }) {
-  const { id, type, status, reason, thing, needs } = of;
+  const { id, type, status, reason, physicalId, needs } = of;
   const page = placeOf(of);
   return (
     <div class="card">
@@ -38,8 +38,8 @@ export function ResourceCard({ of }: { readonly of: Resource }) {
       <dl class="facts">
         <dt>{p.stacks.type}</dt>
         <dd>{type}</dd>
-        {thing !== '' && <dt>{p.stacks.id}</dt>}
-        {thing !== '' && <dd class="number">{thing}</dd>}
+        {physicalId !== '' && <dt>{p.stacks.id}</dt>}
+        {physicalId !== '' && <dd class="number">{physicalId}</dd>}
         {needs.length > 0 && <dt>{p.stacks.needs}</dt>}
         {needs.length > 0 && <dd>{needs.join(', ')}</dd>}
       </dl>

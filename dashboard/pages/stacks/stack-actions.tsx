@@ -8,12 +8,12 @@ import {
   type Stack,
   type StackAction,
 } from '../../api/stacks.ts';
-import { Button } from '../../parts/button.tsx';
-import { Commands } from '../../parts/command.tsx';
-import { Dialog } from '../../parts/dialog.tsx';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { go } from '../../routes.ts';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 
 interface ActionsProps {
   readonly stack: Stack;

@@ -1,6 +1,6 @@
 /** How a stack or a resource of it is: `UPDATE_FAILED`, in the words of whoever reads. */
-import { State, type StateKind } from '../../parts/state.tsx';
-import { p } from '../../words/pages.ts';
+import { State, type StateKind } from '../../components/state.tsx';
+import { p } from '../../i18n/pages.ts';
 
 const kinds: Readonly<Record<string, StateKind>> = { COMPLETE: 'good', FAILED: 'bad' };
 

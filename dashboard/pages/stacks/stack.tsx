@@ -1,17 +1,17 @@
 /** One stack: what it is made of, what it gives, and what has happened to it. */
 import {
   findStack,
-  type Place,
   resourcesOf,
   type Stack,
+  type StackRef,
   type WholeStack,
 } from '../../api/stacks.ts';
+import { LoadProblem } from '../../components/problem.tsx';
+import { when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { LoadProblem } from '../../parts/problem.tsx';
 import { go, place } from '../../routes.ts';
-import { when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { ChangeStack } from './change-stack.tsx';
 import { Events } from './events.tsx';
 import { Graph } from './graph.tsx';
@@ -19,7 +19,7 @@ import { StackActions } from './stack-actions.tsx';
 import { StackState } from './stack-state.tsx';
 import { Outputs, Values } from './values.tsx';
 
-export function StackPage({ name, id }: Place) {
+export function StackPage({ name, id }: StackRef) {
   const found = useOwn(
     () => new Collection<WholeStack>(async () => [await findStack({ name, id })]),
     id,

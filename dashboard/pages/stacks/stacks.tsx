@@ -1,14 +1,14 @@
 /** All stacks of the project. */
 import { pathOf, stacks } from '../../api/stacks.ts';
+import { Filter, matches } from '../../components/filter.tsx';
+import { More, shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { Filter, matches } from '../../parts/filter.tsx';
-import { More, shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
 import { go, place } from '../../routes.ts';
-import { w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { NewStack } from './new-stack.tsx';
 import { StackState } from './stack-state.tsx';
 

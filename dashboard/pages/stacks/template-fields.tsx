@@ -1,11 +1,11 @@
 /** A template, pasted or dropped with the files that it reads, and a field for each of its parameters. */
 import type { Signal } from '@preact/signals';
 import { useId } from 'preact/hooks';
-import type { Parameters } from '../../api/wanted.ts';
-import { chosenIn, type Dropped, droppedIn } from '../../parts/dropped.ts';
-import { Field } from '../../parts/form.tsx';
-import { report, textOf } from '../../parts/notes.tsx';
-import { p } from '../../words/pages.ts';
+import type { Parameters } from '../../api/stack-input.ts';
+import { chosenIn, type Dropped, droppedIn } from '../../components/dropped.ts';
+import { Field } from '../../components/form.tsx';
+import { report, textOf } from '../../components/toasts.tsx';
+import { p } from '../../i18n/pages.ts';
 import { type Draft, draftOf, textIn } from './draft.ts';
 import { ParameterField } from './parameter-field.tsx';
 

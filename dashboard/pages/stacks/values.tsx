@@ -1,7 +1,7 @@
 /** What went into a stack, and what comes out of it. */
 import type { Output } from '../../api/stacks.ts';
-import { Copied } from '../../parts/copied.tsx';
-import { p } from '../../words/pages.ts';
+import { Copied } from '../../components/copied.tsx';
+import { p } from '../../i18n/pages.ts';
 
 /** Text as it is, all else as JSON. */
 export const textFor = (value: unknown): string =>

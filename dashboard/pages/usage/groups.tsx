@@ -1,12 +1,12 @@
 /** What was used by projects, or by the values of a label. */
 import { useState } from 'preact/hooks';
 import type { Period, Span } from '../../api/usage/spans.ts';
-import { Pick } from '../../parts/form.tsx';
-import { shownMax } from '../../parts/more.tsx';
-import { Name } from '../../parts/name.tsx';
-import { Table } from '../../parts/table.tsx';
-import { amount } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
+import { Pick } from '../../components/form.tsx';
+import { shownMax } from '../../components/more.tsx';
+import { Name } from '../../components/name.tsx';
+import { Table } from '../../components/table.tsx';
+import { amount } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { sumOf } from './sums.ts';
 
 export interface SpansProps {

@@ -1,19 +1,19 @@
 /** What was used in a month: by the project, or for operators by each of them. */
-import { projects } from '../../api/people.ts';
+import { projects } from '../../api/identity.ts';
 import { isOperator } from '../../api/session.ts';
 import { isCounted, type Period, type Span, usedKinds } from '../../api/usage/spans.ts';
 import { type Spans, spansIn } from '../../api/usage/usage.ts';
+import { Pick } from '../../components/form.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { Table } from '../../components/table.tsx';
+import { amount, month, size } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
 import { useOwn } from '../../live/use-own.ts';
-import { Pick } from '../../parts/form.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
-import { Table } from '../../parts/table.tsx';
 import { place, replace } from '../../routes.ts';
-import { amount, month, size } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
 import { ByLabel, Groups, type SpansProps, some } from './groups.tsx';
+import { Resources } from './resources.tsx';
 import { byKind, sumOf } from './sums.ts';
-import { Things } from './things.tsx';
 
 const monthsShown = 12;
 
@@ -78,7 +78,7 @@ export function Usage() {
           {isAll ? (
             <Projects spans={had} period={period} />
           ) : (
-            <Things spans={had} period={period} />
+            <Resources spans={had} period={period} />
           )}
           <ByLabel spans={had} period={period} />
         </>

@@ -14,21 +14,21 @@ import {
   type Volume,
   volumes,
 } from '../../api/volumes.ts';
+import { Button } from '../../components/button.tsx';
+import { Name } from '../../components/name.tsx';
+import { KnownState } from '../../components/state.tsx';
+import { later } from '../../components/toasts.tsx';
+import { w, when } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { leave } from '../../live/leaving.ts';
-import { Button } from '../../parts/button.tsx';
-import { Name } from '../../parts/name.tsx';
-import { later } from '../../parts/notes.tsx';
-import { KnownState } from '../../parts/state.tsx';
-import { w, when } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
-import type { Member } from './family.ts';
-import { Grow } from './grow.tsx';
+import { deleteLater } from '../../live/pending-deletes.ts';
+import { ExtendVolume } from './extend.tsx';
+import type { Member } from './lineage.ts';
 
 export function Row({ of }: { readonly of: Member }) {
-  if (of.kind === 'volume') return <VolumeRow volume={of.thing} />;
-  if (of.kind === 'snapshot') return <SnapshotRow snapshot={of.thing} />;
-  return <BackupRow backup={of.thing} />;
+  if (of.kind === 'volume') return <VolumeRow volume={of.resource} />;
+  if (of.kind === 'snapshot') return <SnapshotRow snapshot={of.resource} />;
+  return <BackupRow backup={of.resource} />;
 }
 
 interface ThingProps {
@@ -39,7 +39,7 @@ interface ThingProps {
   readonly children: ComponentChildren;
 }
 
-const Thing = ({ name, kind, facts, children }: ThingProps) => (
+const Item = ({ name, kind, facts, children }: ThingProps) => (
   <article class="thing" aria-label={name}>
     <span class="what">
       {kind !== undefined && <small>{kind}</small>} <Name of={name} />
@@ -59,7 +59,7 @@ function VolumeRow({ volume }: { readonly volume: Volume }) {
   const isFree = status === 'available';
   const isThere = isFree || status === 'in-use';
   return (
-    <Thing
+    <Item
       name={name}
       facts={
         <>
@@ -90,12 +90,14 @@ function VolumeRow({ volume }: { readonly volume: Volume }) {
       <Button
         label={p.access.delete(name)}
         disabled={!isFree && !status.startsWith('error')}
-        do={() => leave({ id, name, isReused: true }, (isClosing) => deleteVolume(id, isClosing))}
+        do={() =>
+          deleteLater({ id, name, isReused: true }, (isClosing) => deleteVolume(id, isClosing))
+        }
       >
         ✕
       </Button>
-      {isGrowing.value && <Grow volume={volume} close={() => (isGrowing.value = false)} />}
-    </Thing>
+      {isGrowing.value && <ExtendVolume volume={volume} close={() => (isGrowing.value = false)} />}
+    </Item>
   );
 }
 
@@ -109,7 +111,7 @@ function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
   );
   const isReady = status === 'available';
   return (
-    <Thing
+    <Item
       name={name}
       kind={p.volumes.snapshotKind}
       facts={isReady ? when(`${created_at}Z`) : <KnownState of={status} words={p.volumeStates} />}
@@ -131,11 +133,11 @@ function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
       <Button
         label={p.volumes.deleteSnapshot(name)}
         disabled={!isReady && status !== 'error'}
-        do={() => leave(snapshot, (isClosing) => deleteSnapshot(id, isClosing))}
+        do={() => deleteLater(snapshot, (isClosing) => deleteSnapshot(id, isClosing))}
       >
         ✕
       </Button>
-    </Thing>
+    </Item>
   );
 }
 
@@ -144,7 +146,7 @@ function BackupRow({ backup }: { readonly backup: Backup }) {
   const name = backup.name || id;
   const isReady = status === 'available';
   return (
-    <Thing
+    <Item
       name={name}
       kind={p.volumes.backupKind}
       facts={
@@ -161,10 +163,10 @@ function BackupRow({ backup }: { readonly backup: Backup }) {
       <Button
         label={isNeeded ? p.volumes.backupNeeded : p.volumes.deleteBackup(name)}
         disabled={isNeeded || (!isReady && status !== 'error')}
-        do={() => leave(backup, (isClosing) => deleteBackup(id, isClosing))}
+        do={() => deleteLater(backup, (isClosing) => deleteBackup(id, isClosing))}
       >
         ✕
       </Button>
-    </Thing>
+    </Item>
   );
 }

@@ -10,28 +10,28 @@ import {
   volumes,
 } from '../../api/volumes.ts';
 import { operands } from '../../command-words.ts';
+import { Commands } from '../../components/command.tsx';
+import { Deleted } from '../../components/deleted.tsx';
+import { Filter, matches } from '../../components/filter.tsx';
+import { Field } from '../../components/form.tsx';
+import { InlineForm } from '../../components/inline-form.tsx';
+import { More, shownMax } from '../../components/more.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { VolumePrice } from '../../components/volume-price.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { isLeaving } from '../../live/leaving.ts';
-import { Commands } from '../../parts/command.tsx';
-import { Deleted } from '../../parts/deleted.tsx';
-import { DiskPrice } from '../../parts/disk-price.tsx';
-import { Filter, matches } from '../../parts/filter.tsx';
-import { Field } from '../../parts/form.tsx';
-import { Line } from '../../parts/line.tsx';
-import { More, shownMax } from '../../parts/more.tsx';
-import { LoadProblem } from '../../parts/problem.tsx';
+import { isDeleting } from '../../live/pending-deletes.ts';
 import { place } from '../../routes.ts';
-import { w } from '../../words/index.ts';
-import { p } from '../../words/pages.ts';
-import { familyOf, type Node, narrowed } from './family.ts';
+import { lineageOf, type Node, narrowed } from './lineage.ts';
 import { Row } from './rows.tsx';
 
 const present = <T extends { readonly id: string }>(all: readonly T[] | undefined) =>
-  (all ?? []).filter(({ id }) => !isLeaving(id));
+  (all ?? []).filter(({ id }) => !isDeleting(id));
 
 export function Volumes() {
   const disks = useCollection(volumes);
-  const all = familyOf({
+  const all = lineageOf({
     volumes: present(disks),
     snapshots: present(useCollection(snapshots)),
     backups: present(useCollection(backups)),
@@ -61,7 +61,7 @@ const Tree = ({ nodes }: { readonly nodes: readonly Node[] }) => (
   <>
     <ul class="tree">
       {nodes.slice(0, shownMax).map((node) => (
-        <li key={node.thing.id}>
+        <li key={node.resource.id}>
           <Row of={node} />
           {node.children.length > 0 && <Tree nodes={node.children} />}
         </li>
@@ -80,7 +80,7 @@ function NewVolume() {
   };
   return (
     <>
-      <Line
+      <InlineForm
         kind="main"
         at="above"
         button={w.forms.volume}
@@ -100,8 +100,8 @@ function NewVolume() {
           value={size.value}
           set={(value) => (size.value = value)}
         />
-      </Line>
-      <DiskPrice size={Number(size.value)} />
+      </InlineForm>
+      <VolumePrice size={Number(size.value)} />
       <Commands
         lines={[
           [

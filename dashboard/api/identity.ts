@@ -1,0 +1,95 @@
+/** Who there is, in which projects, and how much each project may use: for operators. */
+import { Collection, type Named } from '../live/collection.ts';
+import { call } from './http.ts';
+
+const root = '/api/identity/v3';
+
+export interface Project extends Named {
+  readonly description: string;
+  readonly domain_id: string;
+  readonly enabled: boolean;
+}
+
+export interface User extends Named {
+  readonly enabled: boolean;
+}
+
+/** Somebody's part in a project. */
+export interface Membership {
+  readonly id: string;
+  readonly user: Named;
+  readonly role: Named;
+  readonly project: string;
+}
+
+export const projects = new Collection<Project>(
+  async () => (await call<{ projects: readonly Project[] }>(`${root}/projects`)).projects,
+);
+
+export const people = new Collection<User>(
+  async () => (await call<{ users: readonly User[] }>(`${root}/users`)).users,
+);
+
+interface Assignment {
+  readonly role: Named;
+  readonly user?: Named;
+  readonly scope: { readonly project?: Named };
+}
+
+export const memberships = new Collection<Membership>(async () => {
+  const path = `${root}/role_assignments?include_names=true`;
+  const { role_assignments } = await call<{ role_assignments: readonly Assignment[] }>(path);
+  return role_assignments.flatMap(({ role, user, scope: { project } }) =>
+    user === undefined || project === undefined
+      ? []
+      : [{ id: `${project.id} ${user.id} ${role.id}`, user, role, project: project.id }],
+  );
+});
+
+const touch = (): void => {
+  for (const one of [projects, people, memberships]) one.touch();
+};
+
+async function roleNamed(name: string): Promise<string> {
+  const { roles } = await call<{ roles: readonly Named[] }>(`${root}/roles?name=${name}`);
+  const [role] = roles;
+  if (role === undefined) throw new Error(`There is no role ${name}`);
+  return role.id;
+}
+
+const roleOf = (project: string, user: string, role: string): string =>
+  `${root}/projects/${project}/users/${user}/roles/${role}`;
+
+export async function addMember(project: string, user: string): Promise<void> {
+  await call(roleOf(project, user, await roleNamed('member')), { method: 'PUT' });
+  touch();
+}
+
+export async function removeMember({ project, user, role }: Membership): Promise<void> {
+  await call(roleOf(project, user.id, role.id), { method: 'DELETE' });
+  touch();
+}
+
+export async function createProject(name: string): Promise<string> {
+  const body = { project: { name } };
+  const made = await call<{ project: Project }>(`${root}/projects`, { method: 'POST', body });
+  touch();
+  return made.project.id;
+}
+
+export async function createPerson(name: string, password: string): Promise<string> {
+  const body = { user: { name, password } };
+  const made = await call<{ user: User }>(`${root}/users`, { method: 'POST', body });
+  touch();
+  return made.user.id;
+}
+
+export async function enableUser(id: string, enabled: boolean): Promise<void> {
+  await call(`${root}/users/${id}`, { method: 'PATCH', body: { user: { enabled } } });
+  touch();
+}
+
+export async function deleteProject(id: string): Promise<void> {
+  await call(`${root}/projects/${id}`, { method: 'DELETE' });
+  touch();
+}

@@ -1,0 +1,27 @@
+/** What a template asks for, and what somebody gives it. */
+export interface Parameter {
+  readonly Type: 'String' | 'Number' | 'Boolean' | 'CommaDelimitedList' | 'Json';
+  readonly Label: string;
+  readonly Description: string;
+  /** `true` for secrets. */
+  readonly NoEcho: string;
+  readonly Default?: unknown;
+  /** What an environment gives. */
+  readonly Value?: unknown;
+  readonly AllowedValues?: readonly unknown[];
+  /** What it names: `nova.flavor`. */
+  readonly CustomConstraint?: string;
+  readonly ConstraintDescription?: string;
+}
+
+export type Parameters = Readonly<Record<string, Parameter>>;
+
+/** What somebody wants a stack to be. */
+export interface StackInput {
+  /** Missing where it stays as it is. */
+  readonly template?: string;
+  /** What the template reads, by the names that it calls them. */
+  readonly files?: Readonly<Record<string, string>>;
+  readonly environment_files?: readonly string[];
+  readonly parameters: Readonly<Record<string, string>>;
+}

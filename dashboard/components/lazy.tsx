@@ -1,0 +1,49 @@
+/** Parts of the program that are fetched when they are first wanted. */
+import { useSignal } from '@preact/signals';
+import type { ComponentType } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { reach } from '../api/http.ts';
+import { w } from '../i18n/index.ts';
+import { Button } from './button.tsx';
+
+const reloaded = 'reloaded';
+const reloadAgainMs = 60_000;
+
+/**
+ * Browsers may take a part that did not arrive for missing until the page is loaded again. So the page is loaded again, as soon as the
+ * cloud answers; when that did not help a moment ago, a person decides.
+ */
+async function reload(): Promise<boolean> {
+  const lastMs = Number(sessionStorage.getItem(reloaded) ?? 0);
+  if (Date.now() - lastMs < reloadAgainMs) return false;
+  await reach('/session');
+  sessionStorage.setItem(reloaded, String(Date.now()));
+  location.reload();
+  return true;
+}
+
+export function lazy<P extends object>(load: () => Promise<ComponentType<P>>): ComponentType<P> {
+  let Found: ComponentType<P> | undefined;
+  return (props: P) => {
+    const state = useSignal<'coming' | 'there' | 'missing'>(Found ? 'there' : 'coming');
+    useEffect(() => {
+      if (state.value !== 'coming') return;
+      load()
+        .then((found) => {
+          Found = found;
+          state.value = 'there';
+        })
+        .catch(async () => {
+          const isComing = await reload().catch(() => false);
+          if (!isComing) state.value = 'missing';
+        });
+    }, []);
+    if (state.value === 'missing')
+      return (
+        <p class="problem" role="alert">
+          {w.noConnection} <Button do={() => location.reload()}>{w.tryAgain}</Button>
+        </p>
+      );
+    return state.value === 'there' && Found !== undefined ? <Found {...props} /> : null;
+  };
+}

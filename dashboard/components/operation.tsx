@@ -1,0 +1,54 @@
+/** One change that takes longer than a moment: what is done, to what, and how far it has come. */
+import { servers } from '../api/compute.ts';
+import { images } from '../api/images.ts';
+import { isUnderWay, type Operation } from '../api/operations.ts';
+import { pathOf, stacks } from '../api/stacks.ts';
+import { volumes } from '../api/volumes.ts';
+import { w } from '../i18n/index.ts';
+import { type Collection, type Named, useCollection } from '../live/collection.ts';
+import { Name } from './name.tsx';
+import { KnownState } from './state.tsx';
+
+interface Place {
+  readonly all: Collection<Named>;
+  readonly page: (thing: Named) => string;
+}
+
+const named = ({ name }: Named) => new URLSearchParams({ name });
+
+/** Where things are listed, by the kind that operations call them. */
+const places: Readonly<Record<string, Place>> = {
+  server: { all: servers, page: ({ id }) => `/servers/${id}` },
+  volume: { all: volumes, page: (one) => `/volumes?${named(one)}` },
+  image: { all: images, page: (one) => `/images?${named(one)}` },
+  stack: { all: stacks, page: pathOf },
+};
+
+export function OperationName({ of }: { readonly of: Operation }) {
+  const place = places[of.resource_type ?? ''];
+  return (
+    <>
+      {w.workflows[of.workflow] ?? of.workflow}{' '}
+      {place !== undefined && <NameIn {...place} id={of.resource_id} />}
+    </>
+  );
+}
+
+/** What has gone since has no name any more. */
+function NameIn({ all, page, id }: Place & { readonly id: string | null }) {
+  const found = useCollection(all)?.find((one) => one.id === id);
+  return found === undefined || found.name === '' ? null : (
+    <a href={page(found)}>
+      <Name of={found.name} />
+    </a>
+  );
+}
+
+export function OperationState({ of }: { readonly of: Operation }) {
+  return (
+    <span>
+      <KnownState of={of.state} words={w.operationStates} />{' '}
+      {isUnderWay(of) && <small>{w.activity.step(of.step_number, of.step_count)}</small>}
+    </span>
+  );
+}

@@ -1,0 +1,17 @@
+/** What something costs from the moment it is there, where the cloud has prices. */
+import { isStorageOnly } from '../api/session.ts';
+import { estimateOf, type Priced } from '../api/usage/costs.ts';
+import { money, w } from '../i18n/index.ts';
+import { useAnswer } from '../live/use-answer.ts';
+
+export function Price({ of }: { readonly of: readonly Priced[] }) {
+  const { found } = useAnswer(
+    of.length === 0 || isStorageOnly() ? undefined : JSON.stringify(of),
+    () => estimateOf(of),
+  );
+  if (found === undefined) return null;
+  const { currency, hour, month } = found;
+  return (
+    <p class="price">{w.price(money(Number(hour), currency), money(Number(month), currency))}</p>
+  );
+}

@@ -1,0 +1,113 @@
+/** Short notes at the lower edge: what failed, and what can still be undone. */
+import { signal } from '@preact/signals';
+import { Problem } from '../api/http.ts';
+import { w } from '../i18n/index.ts';
+
+interface Note {
+  readonly id: number;
+  readonly text: string;
+  readonly detail?: string;
+  readonly undo?: () => void;
+  readonly isFailure: boolean;
+}
+
+const notes = signal<readonly Note[]>([]);
+const failureMs = 15_000;
+const undoMs = 9_000;
+let lastId = 0;
+
+function add(note: Omit<Note, 'id'>): number {
+  const id = ++lastId;
+  notes.value = [...notes.value, { ...note, id }];
+  return id;
+}
+
+function remove(id: number): void {
+  notes.value = notes.value.filter((note) => note.id !== id);
+}
+
+export const textOf = (error: unknown): string =>
+  error instanceof Problem && error.code === 'unreachable'
+    ? w.noConnection
+    : error instanceof Error
+      ? error.message
+      : String(error);
+
+/** Says what went wrong with an action, with the id that finds it in the cloud's log. */
+export function report(error: unknown): void {
+  const id = error instanceof Problem ? error.requestId : undefined;
+  const detail = id === undefined ? {} : { detail: w.requestId(id) };
+  const note = add({ text: textOf(error), isFailure: true, ...detail });
+  setTimeout(() => remove(note), failureMs);
+}
+
+/** What waits for its time, so that it can be done before. */
+const waiting = new Set<(isClosing: boolean) => Promise<unknown>>();
+
+/** Does all that still waits: whoever logs out could not do it later. */
+export async function finishAll(): Promise<void> {
+  await Promise.all([...waiting].map((work) => work(false)));
+}
+
+addEventListener('pagehide', () => {
+  for (const work of waiting) void work(true);
+});
+
+/**
+ * Does what cannot be taken back a little later, so that it can be called off. It is done at once when the page is closed.
+ * `work` is told whether it must go on without the page; `settled` hears whether it was done, or else refused or called off.
+ */
+export function later(
+  text: string,
+  work: (isClosing: boolean) => Promise<unknown>,
+  settled: (isDone: boolean) => void = () => undefined,
+): void {
+  const end = () => {
+    clearTimeout(timer);
+    waiting.delete(now);
+    remove(note);
+  };
+  const now = async (isClosing: boolean) => {
+    end();
+    try {
+      await work(isClosing);
+      settled(true);
+    } catch (error) {
+      settled(false);
+      report(error);
+    }
+  };
+  const undo = () => {
+    end();
+    settled(false);
+  };
+  const note = add({ text, isFailure: false, undo });
+  const timer = setTimeout(() => void now(false), undoMs);
+  waiting.add(now);
+}
+
+/** Dialogs that are open, the uppermost last: notes below them would be out of sight. */
+export const dialogs = signal<readonly string[]>([]);
+
+interface NotesProps {
+  /** The dialog that they stand in. */
+  readonly within?: string;
+}
+
+export function Toasts({ within }: NotesProps) {
+  if (dialogs.value.at(-1) !== within) return null;
+  return (
+    <div class="notes" role="status">
+      {notes.value.map(({ id, text, detail, undo, isFailure }) => (
+        <div key={id} class={isFailure ? 'note failure' : 'note'}>
+          <span>
+            {text} {detail !== undefined && <small>{detail}</small>}
+          </span>
+          <button type="button" class="plain" onClick={undo ?? (() => remove(id))}>
+            {undo === undefined ? w.close : w.undo}
+          </button>
+        </div>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,85 @@
+/** The words of the language that is spoken. */
+import { words as english, type Words } from './en/main.ts';
+import { isRightToLeft, language, translated } from './language.ts';
+
+export const w: Words = await translated(english, {
+  de: () => import('./de/main.ts'),
+  ar: () => import('./ar/main.ts'),
+});
+
+const briefMax = 60;
+
+/** A name within a sentence: no longer than one reads, and apart from the direction of the words around it. */
+export const brief = (name: string): string =>
+  `\u2068${name.length > briefMax ? `${name.slice(0, briefMax)}…` : name}\u2069`;
+
+/** Made once: making one takes longer than a row of a table. */
+const tenths = new Intl.NumberFormat(language, { maximumFractionDigits: 1 });
+
+const bytesPerGib = 1024;
+/** Of MiB, with at most one digit behind the point. */
+export const gib = (mib: number): string => tenths.format(mib / bytesPerGib);
+
+/** A number and its unit keep their order among words that are written from the right. */
+const together = (text: string): string => `\u2066${text}\u2069`;
+
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+export function size(bytes: number): string {
+  const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log2(bytes) / 10), units.length - 1);
+  const text = `${tenths.format(bytes / 1024 ** power)} ${units[power]}`;
+  return isRightToLeft ? together(text) : text;
+}
+
+const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
+export const when = (time: string): string => dates.format(new Date(time));
+
+/** Where several things happen in a minute. */
+const moments = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'medium' });
+export const moment = (time: string): string => moments.format(new Date(time));
+
+const months = new Intl.DateTimeFormat(language, {
+  year: 'numeric',
+  month: 'long',
+  timeZone: 'UTC',
+});
+export const month = (time: Date): string => months.format(time);
+
+const [ofLittle, ofMuch] = [1, 4].map(
+  (maximumSignificantDigits) => new Intl.NumberFormat(language, { maximumSignificantDigits }),
+);
+const least = 0.001;
+/** To be compared with others of its kind: a little of something is not nothing. */
+export const amount = (value: number): string =>
+  value > 0 && value < least
+    ? together(`< ${ofLittle?.format(least)}`)
+    : ((value < 1 ? ofLittle : ofMuch)?.format(value) ?? '');
+
+/** Small prices are seen to their last digit. */
+export const money = (value: number, currency: string): string =>
+  new Intl.NumberFormat(language, {
+    style: 'currency',
+    currency,
+    maximumFractionDigits: value < 0.1 ? 5 : 2,
+  }).format(value);
+
+const steps = [
+  ['second', 60],
+  ['minute', 60],
+  ['hour', 24],
+  ['day', Number.POSITIVE_INFINITY],
+] as const;
+
+/** In the largest unit of which there is a whole one. */
+export function duration(seconds: number): string {
+  let value = seconds;
+  for (const [unit, count] of steps) {
+    if (value < count)
+      return Math.ceil(value).toLocaleString(language, {
+        style: 'unit',
+        unit,
+        unitDisplay: 'long',
+      });
+    value /= count;
+  }
+  return '';
+}

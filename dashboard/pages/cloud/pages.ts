@@ -1,6 +1,0 @@
-/** The operators' pages, fetched together by the first of them that is opened. */
-export { Audit } from './audit.tsx';
-export { HealthPage } from './health.tsx';
-export { Hosts } from './hosts.tsx';
-export { People } from './people.tsx';
-export { Sizes } from './sizes.tsx';

@@ -1,0 +1,101 @@
+/** What does not go on without somebody, each with the way on. */
+import type { ComponentChildren } from 'preact';
+import { deleteServer, type Server, servers } from '../../api/compute.ts';
+import { deleteImage, images } from '../../api/images.ts';
+import { who } from '../../api/session.ts';
+import { budgets, shareOf } from '../../api/usage/budgets.ts';
+import { deleteVolume, volumes } from '../../api/volumes.ts';
+import { Button } from '../../components/button.tsx';
+import { Name } from '../../components/name.tsx';
+import { money, w } from '../../i18n/index.ts';
+import { useCollection } from '../../live/collection.ts';
+import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
+import { CreateAgain, whyFailed } from '../servers/failure.tsx';
+
+/** What has one cause fails in numbers, and hides nothing else. */
+const shownMax = 5;
+/** Of a budget. */
+const nearlySpent = 0.8;
+
+export function Attention() {
+  const present = <T extends { id: string }>(all: readonly T[] | undefined) =>
+    (all ?? []).filter(({ id }) => !isDeleting(id));
+  const machines = present(useCollection(servers));
+  const failed = machines.filter(({ status }) => status === 'ERROR');
+  const undecided = machines.filter(({ status }) => status === 'VERIFY_RESIZE');
+  const disks = present(useCollection(volumes)).filter(({ status }) => status.startsWith('error'));
+  const broken = present(useCollection(images)).filter(
+    ({ status, owner }) => status === 'killed' && owner === who.value?.project?.id,
+  );
+  const spent = (useCollection(budgets) ?? []).filter((one) => shareOf(one) >= nearlySpent);
+  const needs = [
+    ...failed.map((server) => <FailedServer key={server.id} server={server} />),
+    ...undecided.map(({ id, name }) => (
+      <Need key={id} name={name} href={`/servers/${id}`} why={w.confirmWhy} />
+    )),
+    ...disks.map((disk) => (
+      <Need key={disk.id} name={disk.name || disk.id} href="/volumes" why={w.home.diskFailed}>
+        <Delete thing={disk} by={deleteVolume} />
+      </Need>
+    )),
+    ...broken.map((image) => (
+      <Need key={image.id} name={image.name} href="/images" why={w.home.imageFailed}>
+        <Delete thing={image} by={deleteImage} />
+      </Need>
+    )),
+    ...spent.map(({ id, name, spent: sum, amount, currency }) => {
+      const text = (value: string) => money(Number(value), currency);
+      return (
+        <Need key={id} name={name} href="/costs" why={w.home.budget(text(sum), text(amount))} />
+      );
+    }),
+  ];
+  if (needs.length === 0) return null;
+  return (
+    <section>
+      <h2>{w.home.needs}</h2>
+      {needs.slice(0, shownMax)}
+      {needs.length > shownMax && <p class="empty">{w.home.more(needs.length - shownMax)}</p>}
+    </section>
+  );
+}
+
+interface NeedProps {
+  readonly name: string;
+  readonly href: string;
+  readonly why: string;
+  readonly children?: ComponentChildren;
+}
+
+const Need = ({ name, href, why, children }: NeedProps) => (
+  <div class="need">
+    <p>
+      <a href={href}>
+        <Name of={name} />
+      </a>{' '}
+      {why}
+    </p>
+    <div class="actions">{children}</div>
+  </div>
+);
+
+const FailedServer = ({ server }: { readonly server: Server }) => (
+  <Need name={server.name} href={`/servers/${server.id}`} why={whyFailed(server)}>
+    <CreateAgain server={server} />
+    <Delete thing={server} by={deleteServer} />
+  </Need>
+);
+
+interface DeleteProps {
+  readonly thing: { readonly id: string; readonly name: string };
+  readonly by: (id: string, isClosing: boolean) => Promise<void>;
+}
+
+const Delete = ({ thing, by }: DeleteProps) => (
+  <Button
+    kind="danger"
+    do={() => deleteLater({ ...thing, isReused: true }, (isClosing) => by(thing.id, isClosing))}
+  >
+    {w.delete}
+  </Button>
+);

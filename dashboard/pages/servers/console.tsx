@@ -1,0 +1,106 @@
+/// <reference path="../../novnc.d.ts" />
+/** A server's screen and keyboard, as if one sat before it. */
+
+import RFB from '@novnc/novnc';
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { consoleOf, consoleSocketOf } from '../../api/consoles.ts';
+import { Button } from '../../components/button.tsx';
+import { report } from '../../components/toasts.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+
+interface ScreenProps {
+  readonly id: string;
+  /** Begins anew whenever this changes: a server that was off has another screen. */
+  readonly status: string;
+  readonly close: () => void;
+}
+
+export function ServerConsole({ id, status, close }: ScreenProps) {
+  const place = useRef<HTMLDivElement>(null);
+  const line = useRef<RFB>(undefined);
+  const state = useSignal<'connecting' | 'on' | 'off'>('connecting');
+  const turn = useSignal(0);
+  const connect = async (isGone: () => boolean) => {
+    state.value = 'connecting';
+    const address = await consoleSocketOf(id);
+    if (place.current === null || isGone()) return;
+    const opened = new RFB(place.current, address);
+    opened.scaleViewport = true;
+    opened.addEventListener('connect', () => {
+      state.value = 'on';
+      opened.focus();
+    });
+    opened.addEventListener('disconnect', () => {
+      if (line.current === opened) state.value = 'off';
+    });
+    line.current = opened;
+  };
+  useEffect(() => {
+    let isGone = false;
+    connect(() => isGone).catch((error: unknown) => {
+      state.value = 'off';
+      report(error);
+    });
+    return () => {
+      isGone = true;
+      line.current?.disconnect();
+      line.current = undefined;
+    };
+  }, [id, status, turn.value]);
+  return (
+    <section class="wide console" aria-label={p.server.console}>
+      <div class="title">
+        <h2>{p.server.console}</h2>
+        <span role="status">{p.server.screenStates[state.value]}</span>
+        <span class="actions">
+          {state.value === 'off' && (
+            <Button do={() => void turn.value++}>{p.server.connectAgain}</Button>
+          )}
+          {state.value === 'on' && (
+            <Button do={() => line.current?.sendCtrlAltDel()}>Ctrl+Alt+Del</Button>
+          )}
+          <Button do={() => place.current?.requestFullscreen()}>{p.server.wholeScreen}</Button>
+          <Button do={() => openWindow(id)}>{p.server.ownWindow}</Button>
+          <Button do={close}>{w.close}</Button>
+        </span>
+      </div>
+      <div
+        ref={place}
+        class="screen"
+        onKeyDownCapture={({ key }) => void (keysOut.includes(key) && held.add(key))}
+        onKeyUpCapture={leaveByKeys}
+      />
+      <small>{p.server.leaveScreen}</small>
+    </section>
+  );
+}
+
+/** The guest gets every key, Tab too; letting go of these three leads out again, after the guest has heard of it. */
+const keysOut: readonly string[] = ['Control', 'Alt', 'Shift'];
+const held = new Set<string>();
+
+function leaveByKeys({ key, ctrlKey, altKey, shiftKey }: KeyboardEvent): void {
+  if (!keysOut.includes(key) || ctrlKey || altKey || shiftKey) return;
+  const wereAll = keysOut.every((one) => held.has(one));
+  held.clear();
+  if (!wereAll) return;
+  setTimeout(() => document.querySelector<HTMLElement>('.console button')?.focus());
+}
+
+/** Opened before the address is known, as browsers allow new windows only right after a click. */
+async function openWindow(id: string): Promise<void> {
+  const opened = open('', '_blank');
+  try {
+    const url = await consoleOf(id);
+    if (opened === null) location.assign(url);
+    else {
+      opened.opener = null;
+      opened.location.replace(url);
+    }
+  } catch (error) {
+    opened?.close();
+    throw error;
+  }
+}
