@@ -89,21 +89,29 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   await page.getByLabel('Password').fill(admin.password);
   const begunMs = performance.now();
   await page.keyboard.press('Enter');
-  await page.getByRole('link', { name: 'New server' }).waitFor();
+  await page.getByRole('link', { name: 'Create server' }).waitFor();
   // Answers of the cloud count, too; they are small while it is empty.
   add('first load, with Home', '60 KB', '35 KB', kb(meter.loaded()));
-  await page.getByRole('link', { name: 'New server' }).click();
+  await page.getByRole('link', { name: 'Create server' }).click();
   await page.getByLabel('Name', { exact: true }).fill('first');
   await page.getByRole('button', { name: 'Create server' }).click();
   await page
     .getByRole('row', { name: /^first/ })
-    .getByText('running')
+    .getByText('Active')
     .waitFor();
   add('login to a running server, no thinking', '', '', ms((performance.now() - begunMs) / 1000));
 
   meter.loaded();
   let largest = ['', 0] as readonly [string, number];
-  for (const name of ['Disks', 'Networks', 'Files', 'Images', 'Access', 'Activity', 'Health']) {
+  for (const name of [
+    'Volumes',
+    'Networks',
+    'Buckets',
+    'Images',
+    'Credentials',
+    'Activity',
+    'Health',
+  ]) {
     await page.getByRole('link', { name, exact: true }).click();
     await page.waitForLoadState('networkidle');
     const bytes = meter.loaded();
@@ -126,7 +134,7 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
     (await client.call<Servers>('GET', '/compute/v2.1/servers?status=BUILD')).servers.length > 0;
   while (await building()) await new Promise((resolve) => setTimeout(resolve, 500));
   await page.goto(endpoints.dashboard);
-  await page.getByRole('link', { name: 'New server' }).waitFor();
+  await page.getByRole('link', { name: 'Create server' }).waitFor();
   const before = await meter.metric('TaskDuration');
   await page.getByRole('link', { name: 'Servers', exact: true }).click();
   await page.getByRole('row').nth(200).waitFor();

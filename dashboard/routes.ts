@@ -6,8 +6,18 @@ interface Place {
   readonly query: URLSearchParams;
 }
 
+/** Earlier releases used these page names, and bookmarks still do. */
+const renamedPages = new Map([
+  ['files', 'buckets'],
+  ['people', 'projects'],
+  ['sizes', 'flavors'],
+]);
+
 const read = (): Place => ({
-  path: location.pathname.split('/').filter(Boolean).map(decodeURIComponent),
+  path: location.pathname
+    .split('/')
+    .filter(Boolean)
+    .map((name, at) => (at === 0 && renamedPages.get(name)) || decodeURIComponent(name)),
   query: new URLSearchParams(location.search),
 });
 

@@ -53,7 +53,8 @@ const touch = (): void => {
 async function roleNamed(name: string): Promise<string> {
   const { roles } = await call<{ roles: readonly Named[] }>(`${root}/roles?name=${name}`);
   const [role] = roles;
-  if (role === undefined) throw new Error(`There is no role ${name}`);
+  if (role === undefined)
+    throw new Error(`Role ${name} does not exist. Create it with "openstack role create".`);
   return role.id;
 }
 

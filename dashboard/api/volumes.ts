@@ -71,7 +71,8 @@ export async function createVolume(name: string, size: number): Promise<string> 
   for (;;) {
     const { volume } = await ask<{ volume: Volume }>(`/volumes/${id}`);
     if (volume.status === 'available') return id;
-    if (volume.status === 'error') throw new Error(`The disk ${name} could not be made`);
+    if (volume.status === 'error')
+      throw new Error(`Volume ${name} could not be created. See Activity for the cause.`);
     await new Promise((resolve) => setTimeout(resolve, againMs));
   }
 }

@@ -18,7 +18,7 @@ export function Deleted({ of, why = w.deletedWhy, settle }: DeletedProps) {
   if (all.length === 0) return null;
   return (
     <details class="below">
-      <summary>{w.deletedThings(all.length)}</summary>
+      <summary>{w.recentlyDeleted(all.length)}</summary>
       <small>{why}</small>
       <ul class="rows">
         {all.map(({ id, name }) => (

@@ -134,8 +134,8 @@ const pages: readonly [PageKind, ...PageKind[]] = [
   { name: 'volumes', label: w.nav.volumes, show: () => <Volumes /> },
   { name: 'networks', label: w.nav.networks, show: () => <Networks /> },
   {
-    name: 'files',
-    label: w.nav.files,
+    name: 'buckets',
+    label: w.nav.buckets,
     show: ([container, ...folders]) =>
       container === undefined ? <Containers /> : <Files container={container} folders={folders} />,
   },
@@ -161,20 +161,20 @@ const pages: readonly [PageKind, ...PageKind[]] = [
 const operatorPages: readonly PageKind[] = [
   { name: 'health', label: w.nav.health, show: () => <Health /> },
   { name: 'hosts', label: w.nav.hosts, show: () => <Hosts /> },
-  { name: 'people', label: w.nav.people, show: () => <People /> },
-  { name: 'sizes', label: w.nav.sizes, show: () => <Flavors /> },
+  { name: 'projects', label: w.nav.projects, show: () => <People /> },
+  { name: 'flavors', label: w.nav.flavors, show: () => <Flavors /> },
   { name: 'audit', label: w.nav.audit, show: () => <Audit /> },
 ];
 
 const ofStorage = [
   '',
   'volumes',
-  'files',
+  'buckets',
   'access',
   'secrets',
   'activity',
   'health',
-  'people',
+  'projects',
   'audit',
 ];
 

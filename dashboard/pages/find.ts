@@ -20,12 +20,12 @@ const places: Readonly<Record<Kind, (thing: Found) => string>> = {
   servers: ({ id }) => `/servers/${id}`,
   volumes: (thing) => `/volumes?${named(thing)}`,
   networks: (thing) => `/networks?${named(thing)}`,
-  containers: ({ name }) => `/files/${encodeURIComponent(name)}`,
+  containers: ({ name }) => `/buckets/${encodeURIComponent(name)}`,
   stacks: pathOf,
   secrets: ({ id }) => `/secrets/${id}`,
   images: (thing) => `/images?${named(thing)}`,
-  projects: (thing) => `/people?${named(thing)}`,
-  users: () => '/people',
+  projects: (thing) => `/projects?${named(thing)}`,
+  users: () => '/projects',
 };
 
 /** Their pages show those of one's own project only, though operators find all. */
@@ -47,7 +47,7 @@ const forms: readonly Entry[] = [
   ['/servers?new', w.forms.server],
   ['/volumes?new', w.forms.volume],
   ['/networks?new', w.forms.network],
-  ['/files?new', w.forms.container],
+  ['/buckets?new', w.forms.bucket],
   ['/stacks?new', w.forms.stack],
   ['/secrets?new', w.forms.secret],
 ].map(([href = '', name = '']) => ({ id: href, name, href, kind: w.palette.kinds.action }));

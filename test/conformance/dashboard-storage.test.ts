@@ -12,12 +12,12 @@ test('it has the pages of storage alone, and none of them asks another service',
   const asked = new Set<string | undefined>();
   page.on('request', (request) => asked.add(/\/api\/([a-z-]+)/.exec(request.url())?.[1]));
   await person.logIn();
-  await person.link('Keep files').waitFor();
+  await person.link('Create a bucket').waitFor();
 
   const links = await page.locator('nav a').all();
   const paths = await Promise.all(links.map((link) => link.getAttribute('href')));
   expect(paths.join(' ')).toBe(
-    '/ /volumes /files /access /secrets /activity /health /people /audit',
+    '/ /volumes /buckets /access /secrets /activity /health /projects /audit',
   );
 
   await person.show('volumes?new');
@@ -26,7 +26,7 @@ test('it has the pages of storage alone, and none of them asks another service',
   await page.getByRole('article', { name: 'first' }).waitFor();
   await person.show('people');
   await page
-    .getByRole('button', { name: /limits/i })
+    .getByRole('button', { name: /quotas/i })
     .first()
     .click();
   expect(await page.getByRole('dialog').getByRole('spinbutton').first().inputValue()).not.toBe('');

@@ -85,14 +85,14 @@ function allOf(tasks: readonly Task[], way: 'mouse' | 'keys'): void {
 describe('an empty cloud', () => {
   test('says what to begin with, and where files can lie', async () => {
     onTestFailed(keepPicture);
-    await person.link('Keep files').waitFor();
+    await person.link('Create a bucket').waitFor();
     await person.page.getByText('0 of 10').first().waitFor();
-    await person.link('Files').click();
-    await person.page.getByLabel('New container').fill('box');
+    await person.link('Buckets').click();
+    await person.page.getByLabel('Create bucket').fill('box');
     await person.page.keyboard.press('Enter');
     await person.link('box').waitFor();
-    await person.link('People').click();
-    await person.page.getByLabel('New person').fill('ada');
+    await person.link('Projects').click();
+    await person.page.getByLabel('New user').fill('ada');
     await person.page.keyboard.press('Enter');
     await person.page.getByRole('dialog').locator('code').waitFor();
     await person.button('Close').click();
@@ -131,25 +131,25 @@ describe('beside that', () => {
     onTestFailed(keepPicture);
     const { page } = person;
     const thing = (name: string | RegExp) => page.getByRole('article', { name, exact: true });
-    await person.link('Disks').click();
+    await person.link('Volumes').click();
     await page.getByLabel('Name').fill('ledger');
     await page.getByLabel('Size in GiB').fill('1');
     await page.keyboard.press('Enter');
     const disk = thing('ledger');
-    await disk.getByText('free').waitFor();
+    await disk.getByText('Available').waitFor();
     await disk.getByRole('button', { name: 'Snapshot' }).click();
     const made = thing(/^ledger \d/);
-    await made.getByRole('button', { name: 'Copy' }).click();
-    await thing('ledger copy').getByText('free').waitFor();
+    await made.getByRole('button', { name: 'Clone' }).click();
+    await thing('ledger copy').getByText('Available').waitFor();
     await disk.getByRole('button', { name: 'Back up' }).click();
     await made.getByRole('button', { name: 'Restore' }).click();
     // The snapshot, the backup, and what was restored.
     await expect.poll(() => made.count()).toBe(3);
     await person.button('Delete ledger').click();
     await page.evaluate("dispatchEvent(new Event('pagehide'))");
-    await page.getByText(/^Deleted lately/).click();
-    await person.button('Put ledger back').click();
-    await disk.getByText('free').waitFor();
+    await page.getByText(/^Recently deleted/).click();
+    await person.button('Restore ledger').click();
+    await disk.getByText('Available').waitFor();
   });
 
   test('networks are a drawing whose changes are planned first', async () => {
@@ -161,8 +161,8 @@ describe('beside that', () => {
     await page
       .getByText('openstack server add network mouse keys-net')
       .waitFor({ state: 'attached' });
-    await person.button('Do it').click();
-    await page.getByText('What will change').waitFor({ state: 'detached' });
+    await person.button('Apply').click();
+    await page.getByText('Planned changes').waitFor({ state: 'detached' });
     await person.button('Disconnect mouse from keys-net').waitFor();
   });
 
@@ -209,7 +209,7 @@ describe('beside that', () => {
 
   test('what is shown for programs works as it is pasted', async () => {
     onTestFailed(keepPicture);
-    await person.link('Access').click();
+    await person.link('Credentials').click();
     await person.page.getByLabel('Name').fill('pasted');
     await person.page.keyboard.press('Enter');
     const shown = person.page.getByRole('dialog').getByText('export OS_AUTH_TYPE');

@@ -1,24 +1,24 @@
-/** What is said about alarms, in Arabic. */
+/** Arabic texts about alarms. */
 import type { PageWords } from '../en/pages.ts';
 
 export const alarms: PageWords['alarms'] = {
   title: 'التنبيهات',
-  empty: 'لا شيء تحت المراقبة بعد.',
-  columns: { name: 'الاسم', watches: 'يراقب', state: 'الحالة' },
-  states: { ok: 'هادئ', alarm: 'تنبيه', 'insufficient data': 'لا قياسات بعد' },
-  off: 'متوقف',
+  empty: 'لا توجد تنبيهات بعد. أنشئ تنبيهًا لإشعارك بارتفاع استخدام المعالج.',
+  columns: { name: 'الاسم', watches: 'الشرط', state: 'الحالة' },
+  states: { ok: 'سليم', alarm: 'تنبيه', 'insufficient data': 'بيانات غير كافية' },
+  off: 'معطّل',
   metrics: (count) => `عدد المقاييس: ${count}`,
-  turnOff: 'إيقاف',
-  turnOn: 'تشغيل',
+  turnOff: 'تعطيل',
+  turnOn: 'تفعيل',
   switchOff: (name) => `إيقاف التنبيه ${name}`,
   switchOn: (name) => `تشغيل التنبيه ${name}`,
   delete: (name) => `حذف التنبيه ${name}`,
-  new: 'مراقبة خادم',
+  'new': 'إنشاء تنبيه',
   server: 'الخادم',
-  above: 'مشغول فوق، بالمئة',
-  minutes: 'طوال هذه الدقائق',
-  url: 'العنوان الذي يُبلَّغ',
-  create: 'مراقبة',
-  busy: (server) => `الخادم ${server} مشغول`,
-  hint: 'من دون عنوان تظهر الحالة هنا ولا يُبلَّغ أحد. الأمر `openstack alarm create` يراقب كل ما عدا ذلك.',
+  above: 'حد المعالج (%)',
+  minutes: 'المدة بالدقائق',
+  url: 'عنوان Webhook',
+  create: 'إنشاء تنبيه',
+  busy: (server) => `ارتفاع استخدام المعالج في ${server}`,
+  hint: 'اختياري. من دون Webhook يظهر التنبيه في لوحة التحكم فقط.',
 };

@@ -1,24 +1,24 @@
-/** What is said about alarms, in German. */
+/** German texts about alarms. */
 import type { PageWords } from '../en/pages.ts';
 
 export const alarms: PageWords['alarms'] = {
   title: 'Alarme',
-  empty: 'Noch wird nichts beobachtet.',
-  columns: { name: 'Name', watches: 'Beobachtet', state: 'Zustand' },
-  states: { ok: 'ruhig', alarm: 'Alarm', 'insufficient data': 'noch keine Messwerte' },
-  off: 'aus',
+  empty: 'Noch keine Alarme. Erstellen Sie einen, um von hoher CPU-Last eines Servers zu erfahren.',
+  columns: { name: 'Name', watches: 'Bedingung', state: 'Status' },
+  states: { ok: 'OK', alarm: 'Alarm', 'insufficient data': 'Unzureichende Daten' },
+  off: 'Deaktiviert',
   metrics: (count) => `${count} Metriken`,
-  turnOff: 'Aus',
-  turnOn: 'Ein',
+  turnOff: 'Deaktivieren',
+  turnOn: 'Aktivieren',
   switchOff: (name) => `Alarm ${name} ausschalten`,
   switchOn: (name) => `Alarm ${name} einschalten`,
   delete: (name) => `Alarm ${name} löschen`,
-  new: 'Einen Server beobachten',
+  'new': 'Alarm erstellen',
   server: 'Server',
-  above: 'Ausgelastet über, in %',
-  minutes: 'So viele Minuten lang',
-  url: 'Adresse, die es erfährt',
-  create: 'Beobachten',
-  busy: (server) => `${server} ist ausgelastet`,
-  hint: 'Ohne Adresse steht der Zustand hier, und niemand erfährt davon. `openstack alarm create` beobachtet alles andere.',
+  above: 'CPU-Schwellenwert in %',
+  minutes: 'Dauer in Minuten',
+  url: 'Webhook-URL',
+  create: 'Alarm erstellen',
+  busy: (server) => `Hohe CPU-Last auf ${server}`,
+  hint: 'Optional. Ohne Webhook erscheint der Alarm nur im Dashboard.',
 };

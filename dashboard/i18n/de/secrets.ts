@@ -1,31 +1,31 @@
-/** What is said about secrets, in German. */
+/** German texts about secrets. */
 import type { PageWords } from '../en/pages.ts';
 
 export const secrets: PageWords['secrets'] = {
   title: 'Geheimnisse',
   empty:
-    'In diesem Projekt gibt es noch keine Geheimnisse. Passwörter, Schlüssel und Zertifikate liegen hier versiegelt.',
+    'Noch keine Geheimnisse. Speichern Sie hier Passwörter, Schlüssel und Zertifikate verschlüsselt.',
   name: 'Name',
-  kind: 'Art',
-  stored: 'Abgelegt',
-  ends: 'Endet',
-  inUse: 'in Gebrauch',
-  neededBy: 'Gebraucht von',
+  kind: 'Typ',
+  stored: 'Erstellt',
+  ends: 'Läuft ab',
+  inUse: 'in Verwendung',
+  neededBy: 'Verwendet von',
   delete: (name) => `${name} löschen`,
   notThere:
     'In diesem Projekt gibt es kein solches Geheimnis. Vielleicht ist es abgelaufen oder wurde gelöscht.',
   show: 'Inhalt zeigen',
-  inBase64: 'Das ist kein Text und steht deshalb in Base64 da.',
-  text: 'Geheimnis',
+  inBase64: 'Der Inhalt ist binär und wird in Base64 angezeigt.',
+  text: 'Inhalt',
   textHint: 'Es lässt sich später nicht ändern, nur durch ein neues ersetzen.',
-  endsOn: 'Verschwindet von selbst am (darf leer sein)',
-  store: 'Geheimnis ablegen',
+  endsOn: 'Ablaufdatum (optional)',
+  store: 'Geheimnis erstellen',
   kinds: {
-    passphrase: 'Passwort',
+    passphrase: 'Passphrase',
     private: 'privater Schlüssel',
     public: 'öffentlicher Schlüssel',
     certificate: 'Zertifikat',
-    symmetric: 'Schlüssel',
+    symmetric: 'symmetrischer Schlüssel',
     opaque: 'anderes',
   },
 };

@@ -59,7 +59,7 @@ export function Access() {
 
 /** Nobody has so many of these, but programs that never take theirs away. */
 const Rest = ({ of = [] }: { readonly of: readonly unknown[] | undefined }) =>
-  of.length > shownMax ? <p>{p.files.first(shownMax)}</p> : null;
+  of.length > shownMax ? <p>{p.buckets.first(shownMax)}</p> : null;
 
 interface ShowProps {
   readonly show: (texts: Texts) => void;

@@ -22,7 +22,7 @@ export function HealthPage() {
         <h1>{p.cloud.health}</h1>
         {cloud !== undefined && (
           <State
-            word={cloud.healthy ? w.health.well : w.health.unwell}
+            word={cloud.healthy ? w.health.healthy : w.health.unhealthy}
             kind={cloud.healthy ? 'good' : 'bad'}
           />
         )}

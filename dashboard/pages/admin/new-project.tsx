@@ -33,15 +33,15 @@ export function NewProject() {
       <InlineForm
         kind="main"
         at="above"
-        button={p.people.createProject}
+        button={p.identity.createProject}
         do={create}
         disabled={name === ''}
       >
-        <Field label={p.people.newProject} value={name} set={(value) => set({ name: value })} />
-        <Field label={p.people.with} value={members} set={(value) => set({ members: value })} />
+        <Field label={p.identity.newProject} value={name} set={(value) => set({ name: value })} />
+        <Field label={p.identity.with} value={members} set={(value) => set({ members: value })} />
         {!isStorageOnly() && (
           <Field
-            label={p.people.serversMax}
+            label={p.identity.serversMax}
             type="number"
             min={-1}
             value={servers}

@@ -6,7 +6,7 @@ export async function usersNamed(names: readonly string[]): Promise<readonly Use
   const all = await people.get();
   return names.map((name) => {
     const found = all.find((person) => person.name === name);
-    if (found === undefined) throw new Error(p.people.unknown(name));
+    if (found === undefined) throw new Error(p.identity.unknown(name));
     return found;
   });
 }

@@ -40,7 +40,7 @@ const Told = ({ plan }: { readonly plan: Plan }) => (
       <p class="problem">{p.cloud.short(plan.exposure.short_of_copies)}</p>
     )}
     {plan.exposure.unwell.length > 0 && (
-      <p class="problem">{p.cloud.unwellNow(plan.exposure.unwell.join(', '))}</p>
+      <p class="problem">{p.cloud.unhealthy(plan.exposure.unwell.join(', '))}</p>
     )}
   </>
 );

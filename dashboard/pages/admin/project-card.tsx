@@ -50,7 +50,7 @@ export function ProjectCard({ project, members }: CardProps) {
             {/* Whoever takes their own role away could not give it back. */}
             {member.user.id !== who.value?.user.id && (
               <Button
-                label={p.people.remove(member.user.name, member.role.name)}
+                label={p.identity.remove(member.user.name, member.role.name)}
                 do={() => removeMember(member)}
               >
                 ✕
@@ -61,8 +61,8 @@ export function ProjectCard({ project, members }: CardProps) {
       </ul>
       <div class="actions below">
         <AddMember project={project} />
-        <Button label={p.people.limitsOf(name)} do={() => (isLimiting.value = true)}>
-          {p.people.limits}
+        <Button label={p.identity.limitsOf(name)} do={() => (isLimiting.value = true)}>
+          {p.identity.limits}
         </Button>
         {id !== who.value?.project?.id && !isOfCloud(project) && (
           <Button kind="danger" label={p.images.delete(name)} do={() => (isDeleting.value = true)}>
@@ -76,7 +76,7 @@ export function ProjectCard({ project, members }: CardProps) {
           kind="middle"
           close={() => (isDeleting.value = false)}
         >
-          <p>{p.people.deleteWhy}</p>
+          <p>{p.identity.deleteWhy}</p>
           <Button kind="danger" do={() => deleteProject(id)}>
             {p.images.delete(name)}
           </Button>
@@ -97,11 +97,11 @@ function AddMember({ project }: Pick<CardProps, 'project'>) {
     name.value = '';
   };
   return (
-    <InlineForm button={p.people.add} do={add} disabled={name.value === ''}>
+    <InlineForm button={p.identity.add} do={add} disabled={name.value === ''}>
       <input
         type="text"
-        aria-label={p.people.addTo(project.name)}
-        placeholder={p.people.addSomebody}
+        aria-label={p.identity.addTo(project.name)}
+        placeholder={p.identity.addSomebody}
         list={everybody}
         value={name.value}
         onInput={(event) => (name.value = event.currentTarget.value)}
@@ -127,22 +127,22 @@ function Limits({ project, close }: LimitsProps) {
   const known = quotas.value;
   if (known === undefined) return null;
   return (
-    <Dialog title={p.people.limitsOf(project.name)} close={close}>
+    <Dialog title={p.identity.limitsOf(project.name)} close={close}>
       {quotaNames
         .filter((name) => known[name] !== undefined)
         .map((name) => (
           <Field
             key={name}
-            label={p.people.quotas[name]}
+            label={p.identity.quotas[name]}
             type="number"
             min={-1}
             value={String(known[name])}
             set={(value) => (quotas.value = { ...known, [name]: Number(value) })}
           />
         ))}
-      <small>{p.people.noLimit}</small>
+      <small>{p.identity.noLimit}</small>
       <Button kind="main" do={() => setQuotas(project.id, known).then(close)}>
-        {p.people.setLimits}
+        {p.identity.setLimits}
       </Button>
     </Dialog>
   );

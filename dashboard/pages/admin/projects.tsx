@@ -19,7 +19,7 @@ export function People() {
   return (
     <>
       <div class="title">
-        <h1>{p.people.title}</h1>
+        <h1>{p.identity.title}</h1>
       </div>
       {[projects, memberships, people].map((of, at) => (
         <LoadProblem key={at} of={of} />

@@ -35,39 +35,39 @@ export function Users({ users }: { readonly users: readonly User[] }) {
   };
   return (
     <section class="wide">
-      <h2>{p.people.accounts}</h2>
+      <h2>{p.identity.accounts}</h2>
       <ul class="rows">
         {shown.slice(0, shownMax).map(({ id, name: of, enabled }) => (
           <li key={id}>
             <span>
-              <Name of={of} /> {!enabled && <State word={p.people.shutOut} kind="off" />}
+              <Name of={of} /> {!enabled && <State word={p.identity.shutOut} kind="off" />}
             </span>
             {id !== who.value?.user.id && (
               <Button
-                label={enabled ? p.people.shutOutWho(of) : p.people.letInWho(of)}
+                label={enabled ? p.identity.shutOutWho(of) : p.identity.letInWho(of)}
                 do={() => enableUser(id, !enabled)}
               >
-                {enabled ? p.people.shut : p.people.letIn}
+                {enabled ? p.identity.shut : p.identity.letIn}
               </Button>
             )}
           </li>
         ))}
       </ul>
       <More of={shown} />
-      <InlineForm button={p.people.createPerson} do={create} disabled={name.value === ''}>
+      <InlineForm button={p.identity.createPerson} do={create} disabled={name.value === ''}>
         <Field
-          label={p.people.newPerson}
+          label={p.identity.newPerson}
           value={name.value}
           set={(value) => (name.value = value)}
         />
       </InlineForm>
       {made.value !== undefined && (
         <Dialog
-          title={p.people.passwordOf(made.value.name)}
+          title={p.identity.passwordOf(made.value.name)}
           kind="middle"
           close={() => (made.value = undefined)}
         >
-          <p>{p.people.passwordWhy}</p>
+          <p>{p.identity.passwordWhy}</p>
           <Copied text={made.value.password} />
         </Dialog>
       )}

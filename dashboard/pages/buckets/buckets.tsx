@@ -37,24 +37,24 @@ export function Containers() {
   return (
     <>
       <div class="title">
-        <h1>{p.files.title}</h1>
+        <h1>{p.buckets.title}</h1>
       </div>
       <LoadProblem of={containers} />
-      {all?.length === 0 && <p class="empty">{p.files.empty}</p>}
+      {all?.length === 0 && <p class="empty">{p.buckets.empty}</p>}
       <Filter of={all} />
       <ul class="rows">
         {shown.slice(0, shownMax).map(({ id, count, bytes }) => (
           <li key={id}>
             <span>
-              <a href={`/files/${encodeURIComponent(id)}`}>
+              <a href={`/buckets/${encodeURIComponent(id)}`}>
                 <Name of={id} />
               </a>{' '}
               <small>
-                {p.files.files(count)} · {size(bytes)}
+                {p.buckets.files(count)} · {size(bytes)}
               </small>
             </span>
             {count === 0 && (
-              <Button label={p.files.remove(id)} do={() => deleteContainer(id)}>
+              <Button label={p.buckets.remove(id)} do={() => deleteContainer(id)}>
                 ✕
               </Button>
             )}
@@ -62,16 +62,16 @@ export function Containers() {
         ))}
       </ul>
       <More of={shown} />
-      <InlineForm at="below" button={p.files.create} do={create} disabled={name.value === ''}>
+      <InlineForm at="below" button={p.buckets.create} do={create} disabled={name.value === ''}>
         <Field
-          label={w.forms.container}
+          label={w.forms.bucket}
           value={name.value}
           set={(value) => (name.value = value)}
           focus={place.value.query.has('new')}
         />
         {policies.length > 1 && (
           <select
-            aria-label={p.files.storagePolicy}
+            aria-label={p.buckets.storagePolicy}
             value={policy.value ?? policies.find(({ isDefault }) => isDefault)?.id}
             onChange={(event) => (policy.value = event.currentTarget.value)}
           >

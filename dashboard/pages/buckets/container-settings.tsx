@@ -49,27 +49,27 @@ function Session({ container }: { readonly container: string }) {
   return (
     <>
       <Choice
-        label={p.files.whoReads}
-        options={waysToOpen.map((id) => ({ id, name: p.files.openness[id] }))}
+        label={p.buckets.whoReads}
+        options={waysToOpen.map((id) => ({ id, name: p.buckets.openness[id] }))}
         value={sharing.openness}
         set={(id) => set({ openness: waysToOpen.find((one) => one === id) ?? 'closed' })}
       />
       <Field
-        label={p.files.readers}
-        hint={p.files.readersHint}
+        label={p.buckets.readers}
+        hint={p.buckets.readersHint}
         value={sharing.readers.join(' ')}
         set={(text) => set({ readers: listOf(text) })}
       />
       <Field
-        label={p.files.writers}
+        label={p.buckets.writers}
         value={sharing.writers.join(' ')}
         set={(text) => set({ writers: listOf(text) })}
       />
       <Button kind="main" do={() => share(container, sharing)}>
-        {p.files.setWho}
+        {p.buckets.setWho}
       </Button>
       <p>
-        <small>{p.files.liesIn(sharing.storagePolicy)}</small>
+        <small>{p.buckets.liesIn(sharing.storagePolicy)}</small>
       </p>
     </>
   );
@@ -87,15 +87,15 @@ function Policy({ container }: { readonly container: string }) {
   };
   return (
     <details class="below" onToggle={(event) => event.currentTarget.open && look()}>
-      <summary>{p.files.policy}</summary>
+      <summary>{p.buckets.policy}</summary>
       <Field
-        label={p.files.policyJson}
-        hint={p.files.policyHint}
+        label={p.buckets.policyJson}
+        hint={p.buckets.policyHint}
         value={text.value}
         set={(value) => (text.value = value)}
         rows={10}
       />
-      <Button do={() => setPolicy(container, text.value)}>{p.files.setPolicy}</Button>
+      <Button do={() => setPolicy(container, text.value)}>{p.buckets.setPolicy}</Button>
     </details>
   );
 }

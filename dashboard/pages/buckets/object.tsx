@@ -26,15 +26,15 @@ export function FileDetails({ container, folder, entry, close }: DetailsProps) {
     <Dialog title={id.slice(folder.length)} close={close}>
       <PreviewOf key={changed} {...{ container, name: id, type, bytes }} />
       <dl class="facts">
-        <dt>{p.files.bytes}</dt>
+        <dt>{p.buckets.bytes}</dt>
         <dd>{size(bytes)}</dd>
-        <dt>{p.files.changed}</dt>
+        <dt>{p.buckets.changed}</dt>
         <dd>{when(`${changed}Z`)}</dd>
-        <dt>{p.files.type}</dt>
+        <dt>{p.buckets.type}</dt>
         <dd>{type}</dd>
       </dl>
       <Button kind="main" do={() => save(container, id)}>
-        {p.files.saveIt}
+        {p.buckets.saveIt}
       </Button>
       <Sharing container={container} name={id} />
       <Versions key={changed} container={container} name={id} />

@@ -49,7 +49,7 @@ export function Files({ container, folders }: FilesProps) {
   return (
     <>
       <p class="path">
-        <a href="/files">{p.files.title}</a>
+        <a href="/buckets">{p.buckets.title}</a>
         {[container, ...folders].map((name, at, path) => (
           <span key={at}>
             {' '}
@@ -70,13 +70,13 @@ export function Files({ container, folders }: FilesProps) {
         </h1>
         <KeepVersions key={container} container={container} />
         <a class="button" href="?settings">
-          {p.files.settings}
+          {p.buckets.settings}
         </a>
       </div>
       <LoadProblem of={own} />
       <Uploads
-        label={p.files.drop}
-        folders={p.files.dropFolder}
+        label={p.buckets.drop}
+        folders={p.buckets.dropFolder}
         send={async ({ file, path }, progress) => {
           await sendObject(container, folder + path, file, progress);
           own.touch();
@@ -85,7 +85,7 @@ export function Files({ container, folders }: FilesProps) {
       />
       {(isLong || begins !== '') && (
         <Field
-          label={p.files.prefix}
+          label={p.buckets.prefix}
           type="search"
           value={begins}
           set={(text) =>
@@ -93,14 +93,14 @@ export function Files({ container, folders }: FilesProps) {
           }
         />
       )}
-      {shown?.length === 0 && <p class="empty">{begins === '' ? p.files.nothing : w.noMatch}</p>}
+      {shown?.length === 0 && <p class="empty">{begins === '' ? p.buckets.nothing : w.noMatch}</p>}
       {shown !== undefined && shown.length > 0 && (
         <table class="things">
           <thead>
             <tr>
-              <th scope="col">{p.files.name}</th>
-              <th scope="col">{p.files.bytes}</th>
-              <th scope="col">{p.files.changed}</th>
+              <th scope="col">{p.buckets.name}</th>
+              <th scope="col">{p.buckets.bytes}</th>
+              <th scope="col">{p.buckets.changed}</th>
               <td />
             </tr>
           </thead>
@@ -124,13 +124,13 @@ export function Files({ container, folders }: FilesProps) {
           close={() => go(linkTo([container, ...folders]))}
         />
       )}
-      {isLong && <p>{p.files.first(shownMax)}</p>}
+      {isLong && <p>{p.buckets.first(shownMax)}</p>}
     </>
   );
 }
 
 const linkTo = (path: readonly string[]): string =>
-  `/files/${path.map(encodeURIComponent).join('/')}`;
+  `/buckets/${path.map(encodeURIComponent).join('/')}`;
 
 interface RowProps extends FilePlace {
   readonly own: Collection<Entry>;
@@ -152,21 +152,21 @@ function Row({ own, ...place }: RowProps) {
         <td />
         <td />
         <td class="does">
-          <Button label={p.files.remove(name)} do={() => (isAsked.value = true)}>
+          <Button label={p.buckets.remove(name)} do={() => (isAsked.value = true)}>
             ✕
           </Button>
           {isAsked.value && (
             <Dialog
-              title={p.files.remove(name)}
+              title={p.buckets.remove(name)}
               kind="middle"
               close={() => (isAsked.value = false)}
             >
-              <p>{p.files.folderWhy}</p>
+              <p>{p.buckets.folderWhy}</p>
               <Button
                 kind="danger"
                 do={() => deleteFolder(container, id).then(() => own.refresh())}
               >
-                {p.files.remove(name)}
+                {p.buckets.remove(name)}
               </Button>
             </Dialog>
           )}
@@ -184,10 +184,10 @@ function Row({ own, ...place }: RowProps) {
       <td class="time">{when(`${changed}Z`)}</td>
       <td class="does">
         <span class="actions">
-          <Button label={p.files.save(name)} do={() => save(container, id)}>
+          <Button label={p.buckets.save(name)} do={() => save(container, id)}>
             ↓
           </Button>
-          <Button label={p.files.remove(name)} do={() => remove(place, own)}>
+          <Button label={p.buckets.remove(name)} do={() => remove(place, own)}>
             ✕
           </Button>
         </span>

@@ -26,7 +26,7 @@ export function PreviewOf(file: Parameters<typeof previewOf>[0]) {
   }, []);
   const preview = shown.value;
   if (preview === undefined) return <p class="preview empty">{w.loading}</p>;
-  if (preview.kind === 'none') return <p class="preview empty">{p.files.noPreview}</p>;
+  if (preview.kind === 'none') return <p class="preview empty">{p.buckets.noPreview}</p>;
   if (preview.kind === 'picture') return <img class="preview" src={preview.url} alt={file.name} />;
   return (
     <>
@@ -34,7 +34,7 @@ export function PreviewOf(file: Parameters<typeof previewOf>[0]) {
       <pre class="preview" tabIndex={0}>
         {preview.text}
       </pre>
-      {!preview.isWhole && <small>{p.files.beginning}</small>}
+      {!preview.isWhole && <small>{p.buckets.beginning}</small>}
     </>
   );
 }

@@ -28,7 +28,7 @@ export function Remains({ container, folder }: RemainsProps) {
   };
   return (
     <>
-      <Deleted of={gone} why={p.files.deletedWhy} settle={settle} />
+      <Deleted of={gone} why={p.buckets.deletedWhy} settle={settle} />
       {folder === '' && <Leftovers container={container} />}
     </>
   );
@@ -40,14 +40,14 @@ function Leftovers({ container }: { readonly container: string }) {
   if (all.length === 0) return null;
   return (
     <details class="below">
-      <summary>{p.files.brokenOff(all.length)}</summary>
-      <small>{p.files.brokenOffWhy}</small>
+      <summary>{p.buckets.brokenOff(all.length)}</summary>
+      <small>{p.buckets.brokenOffWhy}</small>
       <ul class="rows">
         {all.map((one) => (
           <li key={one.id}>
             <Name of={one.name} />
             <Button
-              label={p.files.forget(one.name)}
+              label={p.buckets.forget(one.name)}
               do={() => deleteLeftover(container, one).then(() => own.refresh())}
             >
               ✕

@@ -30,7 +30,7 @@ export function Rules({ container }: { readonly container: string }) {
   };
   return (
     <section class="below">
-      <h3>{p.files.rules}</h3>
+      <h3>{p.buckets.rules}</h3>
       <LoadProblem of={own} />
       <ul class="rows">
         {all.map((rule) => {
@@ -50,12 +50,12 @@ export function Rules({ container }: { readonly container: string }) {
       </ul>
       <InlineForm
         at="above"
-        button={p.files.addRule}
+        button={p.buckets.addRule}
         do={add}
         disabled={!(Number(days.value) >= 1)}
       >
         <div class="field">
-          <label for="what-ends">{p.files.whatEnds}</label>
+          <label for="what-ends">{p.buckets.whatEnds}</label>
           <select
             id="what-ends"
             value={what.value}
@@ -65,20 +65,20 @@ export function Rules({ container }: { readonly container: string }) {
           >
             {kinds.map((kind) => (
               <option key={kind} value={kind}>
-                {p.files.endings[kind]}
+                {p.buckets.endings[kind]}
               </option>
             ))}
           </select>
         </div>
         <Field
-          label={p.files.days}
+          label={p.buckets.days}
           type="number"
           min={1}
           value={days.value}
           set={(value) => (days.value = value)}
         />
         <Field
-          label={p.files.prefix}
+          label={p.buckets.prefix}
           value={prefix.value}
           set={(value) => (prefix.value = value)}
         />
@@ -89,5 +89,7 @@ export function Rules({ container }: { readonly container: string }) {
 
 const textOf = ({ id, prefix, ends }: Rule): string =>
   ends.length === 0
-    ? p.files.otherRule(id)
-    : ends.map(({ what, days }) => p.files.rule(p.files.endings[what], days, prefix)).join(', ');
+    ? p.buckets.otherRule(id)
+    : ends
+        .map(({ what, days }) => p.buckets.rule(p.buckets.endings[what], days, prefix))
+        .join(', ');

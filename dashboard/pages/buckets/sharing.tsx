@@ -22,19 +22,19 @@ export function Sharing({ container, name }: SharingProps) {
   };
   return (
     <section class="below">
-      <h3>{p.files.share}</h3>
-      <small>{p.files.shareWhy}</small>
+      <h3>{p.buckets.share}</h3>
+      <small>{p.buckets.shareWhy}</small>
       <div class="actions">
         {(['hour', 'day', 'week'] as const).map((span) => (
           <Button key={span} do={() => make(spans[span])}>
-            {p.files.spans[span]}
+            {p.buckets.spans[span]}
           </Button>
         ))}
       </div>
       {made.value !== undefined && (
         <>
           <Copied text={made.value.link} />
-          <small>{p.files.until(when(made.value.until))}</small>
+          <small>{p.buckets.until(when(made.value.until))}</small>
         </>
       )}
     </section>

@@ -36,7 +36,7 @@ export function KeepVersions({ container }: { readonly container: string }) {
           keepVersions(container, event.currentTarget.checked).then(look).catch(report)
         }
       />
-      {p.files.keep}
+      {p.buckets.keep}
     </label>
   );
 }
@@ -53,25 +53,25 @@ export function Versions({ container, name }: VersionsProps) {
   if (all.length < 2) return <LoadProblem of={own} />;
   return (
     <section class="below">
-      <h3>{p.files.versions}</h3>
+      <h3>{p.buckets.versions}</h3>
       <ul class="rows">
         {all.map(({ id, bytes, changed, isLatest }) => {
           const time = when(`${changed}Z`);
           return (
             <li key={id}>
               <span>
-                {time} <small>{isLatest ? p.files.latest : size(bytes)}</small>
+                {time} <small>{isLatest ? p.buckets.latest : size(bytes)}</small>
               </span>
               {!isLatest && (
                 <span class="actions">
-                  <Button label={p.files.saveFrom(time)} do={() => save(container, name, id)}>
+                  <Button label={p.buckets.saveFrom(time)} do={() => save(container, name, id)}>
                     ↓
                   </Button>
                   <Button
-                    label={p.files.bringBackFrom(time)}
+                    label={p.buckets.bringBackFrom(time)}
                     do={() => bringBack(container, name, id).then(touchAll)}
                   >
-                    {p.files.bringBack}
+                    {p.buckets.bringBack}
                   </Button>
                 </span>
               )}

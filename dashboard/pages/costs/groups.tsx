@@ -42,7 +42,7 @@ export function Groups({ months, text, title, nameOf }: GroupsProps) {
           </tr>
         ))}
       </Table>
-      {all.length > shownMax && <p>{p.files.first(shownMax)}</p>}
+      {all.length > shownMax && <p>{p.buckets.first(shownMax)}</p>}
     </>
   );
 }

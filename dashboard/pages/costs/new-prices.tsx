@@ -11,12 +11,12 @@ import { useCollection } from '../../live/collection.ts';
 const firstBook = `currency: EUR
 valid_from: 2026-01-01
 lines:
-  - { name: Processors, kind: server, when: { state: running }, unit: vCPU, quantity: vcpus, price: 0.008, per: hour }
+  - { name: vCPUs, kind: server, when: { state: running }, unit: vCPU, quantity: vcpus, price: 0.008, per: hour }
   - { name: Memory, kind: server, when: { state: running }, unit: GiB, quantity: memory_mib / 1024, price: 0.004, per: hour }
-  - { name: Disks of servers, kind: server, unit: GiB, quantity: disk_gib, price: 0.05, per: month }
-  - { name: Disks, kind: volume, unit: GiB, quantity: size_gib, price: 0.05, per: month }
-  - { name: Files, kind: object-storage, unit: GB, quantity: bytes / 1000000000, price: 0.02, per: month }
-  - { name: Outer addresses, kind: floating-ip, price: 0.005, per: hour, monthly_cap: 3 }
+  - { name: Root disks, kind: server, unit: GiB, quantity: disk_gib, price: 0.05, per: month }
+  - { name: Volumes, kind: volume, unit: GiB, quantity: size_gib, price: 0.05, per: month }
+  - { name: Object storage, kind: object-storage, unit: GB, quantity: bytes / 1000000000, price: 0.02, per: month }
+  - { name: Floating IPs, kind: floating-ip, price: 0.005, per: hour, monthly_cap: 3 }
 `;
 
 const dayMs = 86_400_000;

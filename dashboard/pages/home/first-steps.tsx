@@ -43,7 +43,7 @@ export function FirstSteps() {
       ];
   const steps: readonly Step[] = [
     ...withDisk,
-    { text: texts.files, href: '/files', isDone: (boxes?.length ?? 0) > 0 },
+    { text: texts.files, href: '/buckets', isDone: (boxes?.length ?? 0) > 0 },
     { text: texts.programs, href: '/access', isDone: (programs?.length ?? 0) > 0 },
   ];
   if (steps.every(({ isDone }) => isDone)) return null;

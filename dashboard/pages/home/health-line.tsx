@@ -10,7 +10,7 @@ export function HealthLine() {
   return (
     <a href="/health">
       <State
-        word={cloud.healthy ? w.health.well : (cloud.problems[0] ?? w.health.unwell)}
+        word={cloud.healthy ? w.health.healthy : (cloud.problems[0] ?? w.health.unhealthy)}
         kind={cloud.healthy ? 'good' : 'bad'}
       />
     </a>

@@ -12,8 +12,8 @@ export const Home = () => (
     <div class="title">
       <h1>{w.home.title}</h1>
       {isOperator() && <HealthLine />}
-      <a class="button main" href={isStorageOnly() ? '/files?new' : '/servers?new'}>
-        {isStorageOnly() ? w.forms.container : w.forms.server}
+      <a class="button main" href={isStorageOnly() ? '/buckets?new' : '/servers?new'}>
+        {isStorageOnly() ? w.forms.bucket : w.forms.server}
       </a>
     </div>
     <FirstSteps />

@@ -10,7 +10,7 @@ const isTooLarge = ({ fault }: Server) => noRoom.test(fault?.message ?? '');
 /** Follows the server's name. */
 export const whyFailed = (server: Server): string =>
   isTooLarge(server)
-    ? w.home.noRoom(brief(server.flavor.original_name))
+    ? w.home.noCapacity(brief(server.flavor.original_name))
     : (server.fault?.message ?? w.home.failed);
 
 /** To the form for another one, filled with what was right. */

@@ -8,7 +8,7 @@ const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] 
   [/^OS::Nova::Server$/, (id) => `/servers/${id}`],
   [/^OS::Cinder::/, () => '/volumes'],
   [/^OS::Neutron::/, () => '/networks'],
-  [/^OS::Swift::Container$/, (id) => `/files/${encodeURIComponent(id)}`],
+  [/^OS::Swift::Container$/, (id) => `/buckets/${encodeURIComponent(id)}`],
   [/^OS::Glance::/, () => '/images'],
   [/^OS::Nova::KeyPair$/, () => '/access'],
 ];

@@ -52,7 +52,7 @@ export function Groups({ spans, period, title, groupOf, nameOf }: GroupsProps) {
           </tr>
         ))}
       </Table>
-      {rows.length > shownMax && <p>{p.files.first(shownMax)}</p>}
+      {rows.length > shownMax && <p>{p.buckets.first(shownMax)}</p>}
     </>
   );
 }

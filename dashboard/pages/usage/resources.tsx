@@ -29,7 +29,7 @@ export function Resources({ spans, period }: ThingsProps) {
     .toSorted((a, b) => b.hours - a.hours);
   return (
     <>
-      <h2 class="below">{p.usage.things}</h2>
+      <h2 class="below">{p.usage.byResource}</h2>
       <Table columns={[p.usage.what, p.usage.size, p.usage.from, p.usage.to, p.usage.hours]}>
         {things.slice(0, shownMax).map(({ all, hours }) => {
           const [first] = all;
@@ -51,7 +51,7 @@ export function Resources({ spans, period }: ThingsProps) {
           );
         })}
       </Table>
-      {things.length > shownMax && <p>{p.files.first(shownMax)}</p>}
+      {things.length > shownMax && <p>{p.buckets.first(shownMax)}</p>}
     </>
   );
 }

@@ -11,8 +11,8 @@ const names = ['größe 100%.txt', '<b>.html', 'plain.bin'];
 
 export async function keepFiles(person: Person): Promise<void> {
   const { page } = person;
-  await person.link('Files').click();
-  await page.getByLabel('New container').fill('Fotos & mehr');
+  await person.link('Buckets').click();
+  await page.getByLabel('Create bucket').fill('Fotos & mehr');
   await page.keyboard.press('Enter');
   await person.link('Fotos & mehr').click();
   const files = names.map((name, at) => ({
@@ -22,10 +22,10 @@ export async function keepFiles(person: Person): Promise<void> {
   }));
   await page.getByLabel('Drop files here').setInputFiles(files);
   for (const { name, buffer } of files) {
-    await person.button(`Save ${name}`).waitFor();
+    await person.button(`Download ${name}`).waitFor();
     const [download] = await Promise.all([
       page.waitForEvent('download'),
-      person.button(`Save ${name}`).click(),
+      person.button(`Download ${name}`).click(),
     ]);
     expect(readFileSync(await download.path()).equals(buffer), name).toBe(true);
   }
@@ -39,7 +39,7 @@ async function readOlder(person: Person, first: string): Promise<void> {
   const { page } = person;
   await Promise.all([
     page.waitForResponse((answer) => answer.request().method() === 'POST' && answer.ok()),
-    page.getByLabel('Keep former versions').check(),
+    page.getByLabel('Versioning').check(),
   ]);
   await page.getByLabel('Drop files here').setInputFiles({
     name: '<b>.html',
@@ -54,7 +54,7 @@ async function readOlder(person: Person, first: string): Promise<void> {
   const link = String(await details.getByText('temp_url_sig').textContent());
   expect(await (await fetch(link)).text()).toBe('<b>second</b>');
   expect(await person.broken()).toEqual([]);
-  await details.getByRole('button', { name: /^Bring back/ }).click();
+  await details.getByRole('button', { name: /^Restore/ }).click();
   await details.getByText('<b>.html<b>.html').waitFor();
   expect(await (await fetch(link)).text()).toBe(first);
   await person.button('Close').click();
@@ -66,8 +66,8 @@ async function comeBack(person: Person): Promise<void> {
   await person.button('Undo').waitFor();
   // Leaving the page does not call it off.
   await page.evaluate("dispatchEvent(new Event('pagehide'))");
-  await page.getByText('Deleted lately: 1').click();
-  await person.button('Put plain.bin back').click();
+  await page.getByText('Recently deleted: 1').click();
+  await person.button('Restore plain.bin').click();
   await person.link('plain.bin').waitFor();
 }
 
@@ -75,16 +75,16 @@ async function goByThemselves(person: Person): Promise<void> {
   const { page } = person;
   await person.link('Settings').click();
   await person.button('Add rule').click();
-  await page.getByText('files after 30 days').waitFor();
-  await page.getByText('everybody who has an address').click();
+  await page.getByText('Expire current versions after 30 days').waitFor();
+  await page.getByText('Public read', { exact: true }).click();
   const [set] = await Promise.all([
     page.waitForRequest((request) => request.method() === 'POST'),
-    person.button('Set who may').click(),
+    person.button('Save').click(),
   ]);
   expect(set.headers()['x-container-read']).toBe('.r:*');
   expect(await person.broken()).toEqual([]);
-  await person.button('Delete files after 30 days').click();
-  await page.getByText('files after 30 days').waitFor({ state: 'detached' });
+  await person.button('Delete Expire current versions after 30 days').click();
+  await page.getByText('Expire current versions after 30 days').waitFor({ state: 'detached' });
   await person.button('Close').click();
 }
 
@@ -94,8 +94,8 @@ export async function dropFolder(person: Person, folder: string): Promise<void> 
   mkdirSync(join(folder, 'deep', 'deeper'), { recursive: true });
   writeFileSync(join(folder, 'top.txt'), 'top');
   writeFileSync(join(folder, 'deep', 'deeper', 'ünten.txt'), 'below');
-  await person.link('Files').first().click();
-  await page.getByLabel('New container').fill('dropped');
+  await person.link('Buckets').first().click();
+  await page.getByLabel('Create bucket').fill('dropped');
   await page.getByLabel('Storage policy').selectOption('silver');
   await page.keyboard.press('Enter');
   await person.link('dropped').click();

@@ -95,7 +95,7 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   return [
     ...made.map((id) => `servers/${id}`),
     `stacks/words/${stack.id}`,
-    'files/holiday',
+    'buckets/holiday',
     `secrets/${secret.split('/').at(-1)}`,
   ];
 }

@@ -37,7 +37,7 @@ export async function signOn({ person, cloud, client }: World): Promise<void> {
     await page.context().clearCookies();
     await person.link('Log in with Acme & <b>Sons</b>').click();
     await person.button('Refuse').click();
-    await page.getByText('That did not work').waitFor();
+    await page.getByText('Single sign-on failed').waitFor();
     const elsewhere = person.faults.splice(0).filter((one) => !one.includes(provider.issuer));
     expect(elsewhere).toEqual([]);
   } finally {

@@ -6,21 +6,21 @@ export async function keepSecret(person: Person): Promise<void> {
   const { page } = person;
   const text = 'correct horse <b>battery</b>';
   await person.link('Secrets').click();
-  await person.link('New secret').click();
+  await person.link('Create secret').click();
   await page.getByLabel('Name', { exact: true }).fill('database');
-  await page.getByLabel('Secret', { exact: true }).fill(text);
-  await page.getByText('The request behind it').click();
+  await page.getByLabel('Payload', { exact: true }).fill(text);
+  await page.getByText('API request').click();
   await page.getByText('POST /key-manager/v1/secrets').waitFor();
-  await person.button('Store secret').click();
-  await page.getByRole('row', { name: /^database password/ }).waitFor();
+  await person.button('Create secret').click();
+  await page.getByRole('row', { name: /^database passphrase/ }).waitFor();
 
   await page.keyboard.press('Control+k');
   await page.getByRole('combobox', { name: 'Search' }).fill('DATAB');
   await page.getByRole('option', { name: 'database secret' }).click();
   const dialog = page.getByRole('dialog', { name: 'database' });
-  await dialog.getByText('Stored').waitFor();
+  await dialog.getByText('Created').waitFor();
   expect(await dialog.textContent()).not.toContain(text);
-  await person.button('Show what it holds').click();
+  await person.button('Show payload').click();
   await dialog.getByText(text).waitFor();
   expect(await person.broken()).toEqual([]);
   await person.button('Close').click();
@@ -29,7 +29,7 @@ export async function keepSecret(person: Person): Promise<void> {
   await person.button('Delete database').click();
   await page.evaluate("dispatchEvent(new Event('pagehide'))");
   await person.button('Undo').waitFor({ state: 'detached' });
-  await page.getByText('There are no secrets').waitFor();
+  await page.getByText('No secrets yet').waitFor();
 }
 
 /** There is a server with the label `team: red`. */
@@ -38,11 +38,11 @@ export async function setPrices(person: Person): Promise<void> {
   await person.link('Costs').click();
   await person.link('Prices').click();
   await person.button('Set prices').click();
-  await page.getByRole('columnheader', { name: 'All together' }).waitFor();
+  await page.getByRole('columnheader', { name: 'Total' }).waitFor();
   await page.getByRole('cell', { name: /^€/ }).first().waitFor();
   await page.getByLabel('Name', { exact: true }).fill('Tests');
-  await page.getByLabel('At most in a month').fill('40');
-  await person.button('Set budget').click();
+  await page.getByLabel('Monthly amount').fill('40');
+  await person.button('Create budget').click();
   await page.getByRole('row', { name: /^Tests .* of €40\.00/ }).waitFor();
   for (const place of ['Costs', 'Usage']) {
     await person.link(place).click();
@@ -53,8 +53,8 @@ export async function setPrices(person: Person): Promise<void> {
   expect(await person.broken()).toEqual([]);
   // `n` is for something new, wherever one is.
   await person.link('Servers').click();
-  await person.link('New server').waitFor();
+  await person.link('Create server').waitFor();
   await page.keyboard.press('n');
-  await page.getByText(/^€.* an hour, €.* a month$/).waitFor();
+  await page.getByText(/^€.* per hour, €.* per month$/).waitFor();
   await person.button('Close').click();
 }

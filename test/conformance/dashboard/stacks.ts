@@ -13,17 +13,17 @@ outputs: {name: {value: {get_attr: [net, name]}}}
 export async function keepStack(person: Person): Promise<void> {
   const { page } = person;
   await person.link('Stacks').click();
-  await person.link('New stack').click();
+  await person.link('Create stack').click();
   await page.getByLabel('Name', { exact: true }).fill('inside');
   await page.getByLabel('Template').fill(`${template}  wrong`);
   await page.getByText('line 7').waitFor();
   await page.getByLabel('Template').fill(template);
   await page.getByLabel('called').fill('first');
-  await page.getByText('new: subnet').waitFor();
+  await page.getByText('Create: subnet').waitFor();
   expect(await person.broken()).toEqual([]);
   await person.button('Create stack').click();
   // What goes on is seen without a reload.
-  const state = page.locator('.title').first().getByText('ready');
+  const state = page.locator('.title').first().getByText('complete');
   await state.waitFor();
   await person.button('subnet, Subnet, needs net').click();
   await page.getByText('OS::Neutron::Subnet').waitFor();
@@ -33,10 +33,10 @@ export async function keepStack(person: Person): Promise<void> {
   await page.keyboard.press('Control+k');
   await page.getByRole('combobox', { name: 'Search' }).fill('INSID');
   await page.getByRole('option', { name: 'inside stack' }).click();
-  await person.link('Change').click();
+  await person.link('Update').click();
   await page.getByLabel('called').fill('second');
   await page.getByText('"first" → "second"').waitFor();
-  await person.button('Change').click();
+  await person.button('Update').click();
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   await page.locator('.output').getByText('second').waitFor();
   await state.waitFor();
@@ -44,5 +44,5 @@ export async function keepStack(person: Person): Promise<void> {
   await person.button('Delete').click();
   await page.getByRole('dialog').getByText('OS::Neutron::Net').waitFor();
   await person.button('Delete inside').click();
-  await page.getByText('There are no stacks').waitFor();
+  await page.getByText('No stacks yet').waitFor();
 }

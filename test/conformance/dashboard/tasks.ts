@@ -42,13 +42,13 @@ export const userTasks: readonly Task[] = [
     name: 'a server from an image, with an ssh key',
     effort: effort(3, 2),
     run: async (person, as) => {
-      await person.click(person.link('New server'));
+      await person.click(person.link('Create server'));
       await person.fill(person.page.getByLabel('Name', { exact: true }), as);
-      await person.choose(person.page.getByLabel('paste one'));
+      await person.choose(person.page.getByLabel('Import key'));
       await person.fill(person.page.getByLabel('Public key'), publicKeyOf(as));
       await person.click(person.button('Create server'));
       await row(person, new RegExp(`^${as}`))
-        .getByText('running')
+        .getByText('Active')
         .waitFor();
     },
   },
@@ -57,8 +57,8 @@ export const userTasks: readonly Task[] = [
     effort: effort(2),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button('Add an outer address'));
-      await person.button(/^Remove 172\./).waitFor();
+      await person.click(person.button('Associate floating IP'));
+      await person.button(/^Release 172\./).waitFor();
     },
   },
   {
@@ -78,7 +78,7 @@ export const userTasks: readonly Task[] = [
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.fill(person.page.getByLabel('Size in GiB'), '1');
-      await person.click(person.button('Add disk'));
+      await person.click(person.button('Add volume'));
       await person.page.getByText('/dev/vdb').waitFor();
     },
   },
@@ -88,12 +88,12 @@ export const userTasks: readonly Task[] = [
     only: 'mouse',
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button(`Take ${as}-1 away`));
-      await person.page.getByLabel('Or a free disk').getByText(`${as}-1`).waitFor({
+      await person.click(person.button(`Detach ${as}-1`));
+      await person.page.getByLabel('Existing volume').getByText(`${as}-1`).waitFor({
         state: 'attached',
       });
       await person.click(person.button('Attach'));
-      await person.button(`Take ${as}-1 away`).waitFor();
+      await person.button(`Detach ${as}-1`).waitFor();
     },
   },
   {
@@ -112,8 +112,8 @@ export const userTasks: readonly Task[] = [
     only: 'keys',
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button('Make a snapshot'));
-      await person.button('Go back to this').waitFor();
+      await person.click(person.button('Create snapshot'));
+      await person.button('Revert to snapshot').waitFor();
     },
   },
   {
@@ -122,12 +122,12 @@ export const userTasks: readonly Task[] = [
     only: 'keys',
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      await person.click(person.button('Go back to this'));
+      await person.click(person.button('Revert to snapshot'));
       await person.button('Undo').waitFor();
       // What waits to be called off is done when the page is closed.
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
       await person.button('Undo').waitFor({ state: 'detached' });
-      await expect.poll(() => person.button('Make a snapshot').isEnabled()).toBe(true);
+      await expect.poll(() => person.button('Create snapshot').isEnabled()).toBe(true);
     },
   },
   {
@@ -147,10 +147,10 @@ export const userTasks: readonly Task[] = [
       await person.click(person.button('Delete'));
       await person.button('Undo').waitFor();
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
-      await person.click(person.page.getByText('Deleted lately: 1'));
-      await person.click(person.button(`Put ${as} back`));
+      await person.click(person.page.getByText('Recently deleted: 1'));
+      await person.click(person.button(`Restore ${as}`));
       await row(person, new RegExp(`^${as}`))
-        .getByText('running')
+        .getByText('Active')
         .waitFor();
     },
   },
@@ -158,7 +158,7 @@ export const userTasks: readonly Task[] = [
     name: 'credentials for tools',
     effort: effort(2, 1),
     run: async (person, as) => {
-      await person.click(person.link('Access'));
+      await person.click(person.link('Credentials'));
       await person.fill(person.page.getByLabel('Name'), as);
       await person.click(person.button('Create'));
       await person.page.getByRole('dialog').getByText('export OS_AUTH_TYPE').waitFor();
@@ -170,7 +170,7 @@ export const userTasks: readonly Task[] = [
     effort: effort(2),
     only: 'mouse',
     run: async (person) => {
-      await person.click(person.link('Files'));
+      await person.click(person.link('Buckets'));
       await person.click(person.link('box'));
       const buffer = Buffer.from('text');
       const files = ['a.txt', 'b.txt'].map((name) => ({ name, mimeType: 'text/plain', buffer }));
@@ -186,8 +186,8 @@ export const userTasks: readonly Task[] = [
       await person.click(person.link('Images'));
       const file = { name: 'own.img', mimeType: '', buffer: Buffer.alloc(300_000, 'disk') };
       await person.page.getByLabel('Drop disk images here').setInputFiles(file);
-      await row(person, /^own/).getByText('ready').waitFor();
-      await person.click(person.page.getByLabel('own for all projects'));
+      await row(person, /^own/).getByText('Active').waitFor();
+      await person.click(person.page.getByLabel('Make own public'));
     },
   },
 ];
@@ -204,13 +204,13 @@ export const operatorTasks: readonly Task[] = [
     name: 'a new team with people and limits',
     effort: effort(2, 3),
     run: async (person, as) => {
-      await person.click(person.link('People'));
+      await person.click(person.link('Projects'));
       await person.fill(person.page.getByLabel('New project'), `${as}-team`);
-      await person.fill(person.page.getByLabel('With (user names)'), 'ada');
-      await person.fill(person.page.getByLabel('Servers at most'), '3');
+      await person.fill(person.page.getByLabel('Members (user names)'), 'ada');
+      await person.fill(person.page.getByLabel('Server quota'), '3');
       await person.click(person.button('Create project'));
       const card = person.page.getByRole('article').filter({ hasText: `${as}-team` });
-      await card.getByRole('button', { name: 'Take member from ada' }).waitFor();
+      await card.getByRole('button', { name: 'Remove role member from ada' }).waitFor();
     },
   },
   {
@@ -243,12 +243,12 @@ export const operatorTasks: readonly Task[] = [
       const host = page
         .getByRole('row')
         .filter({ has: page.getByRole('rowheader', { name, exact: true }) });
-      await person.click(host.getByRole('button', { name: /^Empty/ }));
-      await page.getByText('and these move:').waitFor();
-      await person.click(person.button('Begin'));
+      await person.click(host.getByRole('button', { name: /^Drain/ }));
+      await page.getByText('these servers migrated:').waitFor();
+      await person.click(person.button('Apply'));
       await host.getByRole('cell', { name: '0', exact: true }).waitFor();
       // The other host is the one that is open to what leaves next time.
-      await host.getByRole('button', { name: 'New servers again' }).click();
+      await host.getByRole('button', { name: 'Enable' }).click();
     },
   },
   {
@@ -257,13 +257,13 @@ export const operatorTasks: readonly Task[] = [
     only: 'mouse',
     run: async (person) => {
       await person.click(person.link('Health'));
-      await person.click(person.button('Add disk'));
+      await person.click(person.button('Add device'));
       const { page } = person;
       await page.getByText('Data to move').waitFor();
-      await person.click(person.button('Begin'));
+      await person.click(person.button('Apply'));
       // It goes on beside what others do; whoever looks at the disks next sees its end.
       await page
-        .getByText(/^(Data is moving|The last change is done)/)
+        .getByText(/^(Rebalancing|Rebalance complete)/)
         .first()
         .waitFor();
     },
@@ -275,9 +275,9 @@ export const operatorTasks: readonly Task[] = [
     run: async (person) => {
       const { page } = person;
       await person.click(person.link('Health'));
-      await page.getByText('The last change is done').waitFor();
+      await page.getByText('Rebalance complete').waitFor();
       await page.getByText('controller, zone 5').waitFor();
-      await person.click(person.button('Empty d5'));
+      await person.click(person.button('Drain d5'));
       await page.getByText('Data to move').waitFor();
       await person.click(person.page.getByRole('dialog').getByRole('button', { name: 'Close' }));
     },
@@ -286,8 +286,8 @@ export const operatorTasks: readonly Task[] = [
     name: 'a new size',
     effort: effort(2, 1),
     run: async (person, as) => {
-      await person.click(person.link('Sizes'));
-      await person.fill(person.page.getByLabel('New size'), `${as}.small`);
+      await person.click(person.link('Flavors'));
+      await person.fill(person.page.getByLabel('New flavor'), `${as}.small`);
       await person.click(person.button('Create'));
       await person.button(`Delete ${as}.small`).waitFor();
     },
@@ -296,7 +296,7 @@ export const operatorTasks: readonly Task[] = [
     name: 'who did what',
     effort: effort(1),
     run: async (person) => {
-      await person.click(person.link('Audit'));
+      await person.click(person.link('Audit log'));
       await row(person, /create_project/)
         .first()
         .waitFor();
