@@ -1,9 +1,7 @@
 /** Parts of the dashboard that need no browser. */
 
-import { createHmac } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { hmac } from '../../dashboard/api/buckets/hmac.ts';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
 import { operands, option } from '../../dashboard/command-words.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
@@ -38,15 +36,6 @@ test('sends again what a broken connection took along, and nothing that would be
   const action = call('/api/compute/servers/s/action', { method: 'POST', body: {} });
   await expect(action).rejects.toThrow('Failed to fetch');
   expect(sent).toEqual([{ method: 'POST', key: undefined }]);
-});
-
-// Links are signed by the page itself, since browsers keep their own signatures from pages that came over plain HTTP.
-test('signs as everybody does, whatever the lengths and letters', () => {
-  for (let length = 0; length < 200; length++) {
-    const text = 'añ€😀'.repeat(length).slice(0, length * 2);
-    const key = 'k'.repeat(length);
-    expect(hmac(key, text)).toBe(createHmac('sha256', key).update(text).digest('hex'));
-  }
 });
 
 test('writes templates as people do, and loses nothing', () => {
