@@ -25,7 +25,11 @@ export async function readPassword(
         '',
       );
   if (password !== '') return password;
-  throw new Failure('invalid', 'no-password', 'The password is empty');
+  throw new Failure(
+    'invalid',
+    'no-password',
+    'The password is empty. Enter at least one character',
+  );
 }
 
 async function ask(
@@ -43,7 +47,11 @@ async function ask(
     const answer = await typed.next();
     questions.write('\n');
     if (answer.done !== true) return answer.value;
-    throw new Failure('closed', 'interrupted', 'No password was given');
+    throw new Failure(
+      'closed',
+      'interrupted',
+      'No password was given. Type it at the prompt, or pass it on standard input',
+    );
   };
   try {
     const password = await question('New password: ');
@@ -51,5 +59,9 @@ async function ask(
   } finally {
     lines.close();
   }
-  throw new Failure('invalid', 'passwords-differ', 'The two are not the same; nothing was changed');
+  throw new Failure(
+    'invalid',
+    'passwords-differ',
+    'The passwords do not match, so nothing was changed. Run the command again',
+  );
 }

@@ -31,7 +31,7 @@ import { volumeCommand } from './commands/volume/volume.ts';
 export function program(): Command {
   const root = new Command('pileus')
     .description(
-      'A private cloud that starts with one command: S3 and Swift storage, volumes, OpenStack APIs.',
+      'Distributed object and block storage (S3, Swift, Cinder, NBD) with an OpenStack-compatible cloud.',
     )
     .version(version)
     .exitOverride()

@@ -43,15 +43,25 @@ function readBounded(path: string, bytesMax: number): Buffer {
   try {
     const size = fs.statSync(path).size;
     if (size > bytesMax)
-      throw new Failure('invalid', 'file-too-large', 'The file is too large', {
-        facts: { path, size, bytesMax },
-      });
+      throw new Failure(
+        'invalid',
+        'file-too-large',
+        'The file is too large for a ring or a ring specification. Check the path',
+        {
+          facts: { path, size, bytesMax },
+        },
+      );
     return fs.readFileSync(path);
   } catch (error) {
     if (error instanceof Failure) throw error;
-    throw new Failure('missing', 'file-unreadable', 'The file cannot be read', {
-      facts: { path, system: systemCodeOf(error) },
-      cause: error,
-    });
+    throw new Failure(
+      'missing',
+      'file-unreadable',
+      'The file cannot be read. Check its path and permissions',
+      {
+        facts: { path, system: systemCodeOf(error) },
+        cause: error,
+      },
+    );
   }
 }

@@ -34,10 +34,15 @@ export function findCluster(folder: DataFolder): ClusterFile | undefined {
     text = fs.readFileSync(path, 'utf8');
   } catch (error) {
     if (systemCodeOf(error) === 'ENOENT') return refuseStrangers(folder);
-    throw new Failure('denied', 'data-unreadable', 'The data folder cannot be read', {
-      facts: { path },
-      cause: error,
-    });
+    throw new Failure(
+      'denied',
+      'data-unreadable',
+      'The data folder cannot be read. Check its permissions, or run the command as its owner',
+      {
+        facts: { path },
+        cause: error,
+      },
+    );
   }
   return parseCluster(text, path);
 }
@@ -47,10 +52,15 @@ function parseCluster(text: string, path: string): ClusterFile {
   try {
     document = JSON.parse(text);
   } catch (error) {
-    throw new Failure('corrupt', 'data-damaged', 'The cluster file is not JSON', {
-      facts: { path },
-      cause: error,
-    });
+    throw new Failure(
+      'corrupt',
+      'data-damaged',
+      'The cluster file is not JSON. Restore it from a backup',
+      {
+        facts: { path },
+        cause: error,
+      },
+    );
   }
   const version = Value.Check(Type.Object({ formatVersion: Type.Integer() }), document)
     ? document.formatVersion
@@ -60,14 +70,19 @@ function parseCluster(text: string, path: string): ClusterFile {
     throw new Failure(
       'invalid',
       'newer-data',
-      'The data folder was written by a newer version of Pileus',
+      'The data folder was written by a newer version of Pileus. Upgrade this installation',
       { facts },
     );
   }
   if (!Value.Check(ClusterFile, document)) {
-    throw new Failure('corrupt', 'data-damaged', 'The cluster file lacks what it must have', {
-      facts: { path },
-    });
+    throw new Failure(
+      'corrupt',
+      'data-damaged',
+      'The cluster file is missing required fields. Restore it from a backup',
+      {
+        facts: { path },
+      },
+    );
   }
   return document;
 }
@@ -81,7 +96,7 @@ function refuseStrangers(folder: DataFolder): undefined {
   throw new Failure(
     'invalid',
     'not-a-data-folder',
-    'This folder holds something else: name an empty or new one',
+    'The directory is not empty and is not a Pileus data folder. Specify a new or empty one with --data',
     {
       facts: { path: folder.root, found: foreign },
     },

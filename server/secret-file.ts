@@ -23,7 +23,7 @@ export function readSecretFile<const S extends TSchema>(
   if (!fs.existsSync(path)) return undefined;
   const refused = (why: string) => new Failure('invalid', code, why);
   if ((fs.statSync(path).mode & othersBits) !== 0)
-    throw refused(`${path} holds keys and may be read by others; chmod 600 ${path}`);
+    throw refused(`${path} contains secrets and is readable by other users. Run chmod 600 ${path}`);
   const read = (found: unknown): Static<S> => {
     const document = found ?? {};
     if (Value.Check(schema, document)) return document;

@@ -66,7 +66,7 @@ export async function checkStart(folder: DataFolder, choice: StartChoice): Promi
   const freeBytesMin = cluster === undefined ? newFreeBytesMin : againFreeBytesMin;
   if (space.freeBytes < freeBytesMin) {
     const facts = { path: folder.root };
-    const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed`;
+    const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;
     throw new Failure('busy', 'disk-full', message, { facts });
   }
   const place = placeOf(cluster, choice);
@@ -96,9 +96,14 @@ function makeFolder(folder: DataFolder): void {
     fs.accessSync(folder.root, fs.constants.W_OK);
   } catch (error) {
     const facts = { path: folder.root, parent: dirname(folder.root), system: systemCodeOf(error) };
-    throw new Failure('denied', 'data-not-writable', 'The data folder cannot be written', {
-      facts,
-      cause: error,
-    });
+    throw new Failure(
+      'denied',
+      'data-not-writable',
+      'The data folder cannot be written. Check its permissions, or choose another with --data',
+      {
+        facts,
+        cause: error,
+      },
+    );
   }
 }

@@ -29,7 +29,5 @@ export function tellReady(): void {
   const options = { env, encoding: 'utf8', timeout: tellMsMax } as const;
   const { status, error, stderr } = spawnSync('systemd-notify', ['--ready'], options);
   if (status !== 0)
-    process.stderr.write(
-      `systemd was not told that this is ready: ${messageOf(error ?? stderr)}\n`,
-    );
+    process.stderr.write(`cannot notify systemd of readiness: ${messageOf(error ?? stderr)}\n`);
 }

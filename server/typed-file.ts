@@ -23,7 +23,11 @@ export function readSmallFile(path: string): Buffer {
     });
   }
   if (bytes.length <= bytesMax) return bytes;
-  throw new Failure('invalid', 'unreadable-text', `${path} is larger than 1 MiB, the limit`);
+  throw new Failure(
+    'invalid',
+    'unreadable-text',
+    `${path} is larger than 1 MiB, the limit. Check that it is the right file`,
+  );
 }
 
 const causes: Readonly<Record<string, string>> = {

@@ -19,18 +19,16 @@ const load = () => import('../test-cluster/test-cluster.ts');
 
 export function clusterCommand(): Command {
   const up = new Command('up')
-    .description(
-      'make machines (network namespaces with addresses of their own) and start a cluster on them; needs root',
-    )
-    .argument('<folder>', 'where it lives: new or empty, or one whose machines were stopped')
+    .description('start a cluster on machines simulated with network namespaces; needs root')
+    .argument('<folder>', "the cluster's directory: new, empty, or that of a stopped cluster")
     .option('--zones <n>', '', integerArgument(1, 16), 3)
     .option('--nodes <n>', 'storage machines in each zone', integerArgument(1, 8), 2)
-    .option('--devices <n>', 'of each storage machine', integerArgument(1, 16), 1)
-    .option('--replicas <n>', 'copies of everything', integerArgument(1, 16), 3)
+    .option('--devices <n>', 'devices on each storage machine', integerArgument(1, 16), 1)
+    .option('--replicas <n>', 'number of replicas', integerArgument(1, 16), 3)
     .option('--part-power <n>', 'the ring has 2^n partitions', integerArgument(1, 20), 10)
     .option(
       '--disk-mib <n>',
-      'a disk of its own for each device, of so many MiB: a file, mounted',
+      'mount a loop device of this many MiB for each device',
       integerArgument(64, 1024 * 1024),
     )
     .option('--settings <file>', 'settings of all machines (YAML)')
@@ -69,7 +67,7 @@ export function clusterCommand(): Command {
   });
   const restart = new Command('restart')
     .description(
-      'restart all machines one after the other, as for an upgrade; clients notice the restart of the front only',
+      "restart the machines one at a time, as in an upgrade; clients notice only the API node's restart",
     )
     .argument('<folder>')
     .action(async (folder: string) => (await load()).restartAll(folder, print));
@@ -77,7 +75,7 @@ export function clusterCommand(): Command {
     .description('stop the cluster and remove its machines; the data stays')
     .argument('<folder>')
     .action(async (folder: string) => (await load()).removeCluster(folder));
-  return groupCommand('cluster', 'try a cluster of several machines on this one', [
+  return groupCommand('cluster', 'simulate a cluster on this machine', [
     up,
     start,
     stop,

@@ -24,12 +24,12 @@ export function renderShards({ account, container, shards, moving }: ShardState)
   const place = `${account}/${container}`;
   if (moving === undefined) return `${place}  ${shards} shard${shards === 1 ? '' : 's'}`;
   const step =
-    moving.step === 'prepare' ? 'telling all processes' : `${moving.rowsMoved} rows moved`;
+    moving.step === 'prepare' ? 'notifying the API nodes' : `${moving.rowsMoved} rows moved`;
   return `${place}  from ${shards} to ${moving.shards} shards: ${step}`;
 }
 
 export function containerCommand(): Command {
-  return groupCommand('container', 'spread the rows of large containers over several shards', [
+  return groupCommand('container', 'manage the shards of large containers', [
     command(
       'show',
       'show the objects and shards of a container, and the progress of a change',
@@ -38,8 +38,8 @@ export function containerCommand(): Command {
       const text = `${renderShards(state)}, ${state.objects} objects, ${state.bytes} bytes`;
       print(options.json === true ? state : text);
     }),
-    change('split', 'spread a container over more shards, while it is used', 'four times as many'),
-    change('merge', 'spread a container over fewer shards, while it is used', '1'),
+    change('split', "increase a container's number of shards, online", 'four times as many'),
+    change('merge', "reduce a container's number of shards, online", '1'),
   ]);
 }
 
@@ -55,7 +55,7 @@ function command(name: string, about: string): Command {
 function change(name: 'split' | 'merge', about: string, usual: string): Command {
   return command(name, about)
     .option('--shards <n>', `number of shards (default: ${usual})`, integerArgument(1, 256))
-    .option('--wait', 'wait until it is done')
+    .option('--wait', 'wait until the change has finished')
     .action(async (account: string, container: string, options: Options) => {
       const { shards } = options;
       const place = { account, container };

@@ -21,29 +21,23 @@ interface DemoOptions {
 
 export function demoCommand(): Command {
   return new Command('demo')
-    .description(
-      'show network → server → ssh → volume → kill -9 → image → end with the openstack client, on a cloud of its own',
-    )
+    .description('demonstrate networks, servers, volumes and crash recovery on a temporary cloud')
     .addOption(
       new Option(
         '--only <services>',
-        'storage: show bucket → object → volume → kill -9, with curl and without root',
+        'storage: demonstrate only buckets, volumes and crash recovery, without root',
       )
         .choices(['storage', 'all'])
         .default('all'),
     )
     .option('--keep', 'leave the data folder of the demonstration in place')
-    .option(
-      '--port-base <n>',
-      'first of the ports (default: looked for)',
-      integerArgument(1024, 65_000),
-    )
+    .option('--port-base <n>', 'first port (default: a free one)', integerArgument(1024, 65_000))
     .action(async (options: DemoOptions) => {
       if (options.only === 'all' && process.getuid?.() !== 0)
         throw new Failure(
           'denied',
           'demo-needs-root',
-          'The demonstration connects networks and builds a guest image, which only root may: run it as root, or add --only storage',
+          'The demo needs root to set up networks and build the guest image: run it as root, or add --only storage',
         );
       const folder = fs.mkdtempSync(join(tmpdir(), 'pd-'));
       const data = join(folder, 'data');
@@ -88,6 +82,6 @@ async function findPortBase(): Promise<number> {
   throw new Failure(
     'busy',
     'no-free-ports',
-    'No free ports were found; name some with --port-base',
+    'No free ports were found for the demo; specify the first port with --port-base',
   );
 }

@@ -17,9 +17,12 @@ import {
 
 export function hostCommand(): Command {
   const add = new Command('add')
-    .description('let a compute host join; writes its settings file and its certificate')
-    .argument('<name>', 'letters, digits and dashes; what `openstack hypervisor list` calls it')
-    .option('--folder <dir>', 'where to write them (default: hosts/NAME in the data folder)')
+    .description('add a compute host, and write its settings file and certificate')
+    .argument(
+      '<name>',
+      'host name as shown by `openstack hypervisor list`: letters, digits and dashes',
+    )
+    .option('--folder <dir>', 'output directory (default: hosts/NAME in the data folder)')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions & { folder?: string }) => {
       const folder = folderOf(options);
@@ -41,17 +44,17 @@ export function hostCommand(): Command {
       const hosts = (await call(folderOf(options), 'host-list')) as HostLine[];
       if (options.json === true) return print(hosts);
       for (const { name, tunnel, joined, since } of hosts)
-        print(`${name}  ${tunnel}  ${joined ? `here since ${since}` : 'out of reach'}`);
+        print(`${name}  ${tunnel}  ${joined ? `here since ${since}` : 'unreachable'}`);
     });
   const remove = new Command('remove')
     .description(
-      'refuse a compute host from now on; its servers stay there until they are evacuated',
+      "revoke a compute host's certificate; its servers stay there until they are evacuated",
     )
     .argument('<name>')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
       await call(folderOf(options), 'host-remove', { name });
-      print(`${name} is let in no more.`);
+      print(`Removed ${name}.`);
     });
   return groupCommand('host', 'manage compute hosts on other machines', [add, list, remove]);
 }

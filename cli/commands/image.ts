@@ -41,11 +41,11 @@ function listCommand(): Command {
 
 function createCommand(): Command {
   return new Command('create')
-    .description('make an image of a file (its format is told by its content) or of a URL')
+    .description('create an image from a URL, or from a file, whose format is detected')
     .argument('<source>', 'a file, or http(s)://…')
     .requiredOption('--name <name>', 'name of the image')
     .option('--format <format>', 'disk format of a download: raw, qcow2, …')
-    .option('--public', 'for all projects')
+    .option('--public', 'make the image visible to all projects')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (source: string, { data, json, ...options }: CreateOptions) => {

@@ -43,10 +43,10 @@ const followMs = 500;
 
 export function eventsCommand(): Command {
   return new Command('events')
-    .description('print changes of resources, the oldest first; --follow waits for more')
-    .option('--type <type>', 'a type, or its beginning with a dot at the end: image.')
-    .option('--after <cursor>', 'only what came after this cursor')
-    .option('--limit <n>', 'at most so many', integerArgument(1, 1_000), 100)
+    .description('list resource events, oldest first')
+    .option('--type <type>', 'an event type, or a prefix that ends with a dot: image.')
+    .option('--after <cursor>', 'only events after this cursor')
+    .option('--limit <n>', 'maximum number of entries', integerArgument(1, 1_000), 100)
     .option('--follow', 'wait for further events')
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -90,14 +90,14 @@ interface AuditOptions extends DataOptions {
 
 export function auditCommand(): Command {
   return new Command('audit')
-    .description('print who did what, when, from where and with what result, the newest first')
+    .description('list the audit log, newest first')
     .option('--user <id>', 'only this user')
     .option('--project <id>', 'only in this project')
     .option('--service <name>', 'only this service: identity, image …')
     .option('--action <rule>', 'only this action, such as identity:create_user')
-    .option('--since <time>', 'only since then, such as 2026-01-31T12:00:00Z')
-    .option('--failed', 'only what was refused or failed')
-    .option('--limit <n>', 'at most so many', integerArgument(1, 1_000), 100)
+    .option('--since <time>', 'only entries since this time, such as 2026-01-31T12:00:00Z')
+    .option('--failed', 'only denied or failed requests')
+    .option('--limit <n>', 'maximum number of entries', integerArgument(1, 1_000), 100)
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: AuditOptions) => {

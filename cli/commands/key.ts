@@ -14,7 +14,7 @@ import {
 type Options = DataOptions & { readonly json?: boolean };
 
 function render(versions: readonly KeyVersion[]): string {
-  if (versions.length === 0) return 'no such key: the first encrypted object makes it';
+  if (versions.length === 0) return 'no such key: it is created with the first encrypted object';
   return versions
     .map((each) => `${each.name}  version ${each.version}  ${each.created}`)
     .join('\n');
@@ -23,7 +23,7 @@ function render(versions: readonly KeyVersion[]): string {
 function command(name: string, description: string): Command {
   return new Command(name)
     .description(description)
-    .argument('[key]', 'name of the key; `default` is the one of SSE-S3', 'default')
+    .argument('[key]', 'key name; SSE-S3 uses `default`', 'default')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (key: string, options: Options) => {
@@ -35,9 +35,6 @@ function command(name: string, description: string): Command {
 export function keyCommand(): Command {
   return groupCommand('key', 'manage the master keys of encrypted objects', [
     command('show', 'show the versions of a key'),
-    command(
-      'rotate',
-      'make a new version, which new objects are encrypted under; older ones stay readable',
-    ),
+    command('rotate', 'create a key version for new objects; existing objects stay readable'),
   ]);
 }

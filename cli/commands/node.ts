@@ -15,13 +15,11 @@ import {
 
 export function nodeCommand(): Command {
   const add = new Command('add')
-    .description(
-      'let a machine join as a storage node; prints a token that works once, within an hour',
-    )
+    .description('print a join token for a new storage node; it is valid once, for an hour')
     .argument('<name>', 'letters, digits and dashes')
     .requiredOption(
       '--zone <n>',
-      'zone: machines that can fail together have the same',
+      'zone number; use the same zone for machines that can fail together',
       integerArgument(0, 65_535),
     )
     .addOption(dataOption())
@@ -44,16 +42,16 @@ export function nodeCommand(): Command {
       for (const node of nodes) print(lineOf(node));
     });
   const remove = new Command('remove')
-    .description('remove a node whose devices are out of the ring')
+    .description('remove a node that has no devices in the ring')
     .argument('<name>')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
       await call(folderOf(options), 'node-remove', { name });
-      print(`${name} is let in no more.`);
+      print(`Removed ${name}.`);
     });
   const mayStop = new Command('may-stop')
     .description(
-      'exits 0 when clients would not notice that a node stops; otherwise prints why they would',
+      'exit with 0 if the node can stop without loss of quorum; otherwise print the reason',
     )
     .argument('<name>')
     .addOption(dataOption())
@@ -71,19 +69,19 @@ export function nodeCommand(): Command {
 
 function lineOf({ name, host, port, devices, since, version, epoch, refused }: NodeLine): string {
   const here =
-    since === null ? 'out of reach' : `here since ${since}, version ${version}, epoch ${epoch}`;
+    since === null ? 'unreachable' : `here since ${since}, version ${version}, epoch ${epoch}`;
   return `${name}  ${host}:${port}  ${devices.join(',')}  ${refused ?? here}`;
 }
 
 export function joinCommand(): Command {
   return new Command('join')
-    .description('make this machine a storage node of the cluster that made the token')
-    .argument('<token>', 'as `pileus node add` printed it')
-    .requiredOption('--host <address>', "this machine's address, as the others reach it")
-    .option('--port <n>', 'where the node listens', integerArgument(1, 65_535), 8090)
+    .description('join this machine to a cluster as a storage node')
+    .argument('<token>', 'the token from `pileus node add`')
+    .requiredOption('--host <address>', 'the address at which other machines reach this one')
+    .option('--port <n>', 'the port to listen on', integerArgument(1, 65_535), 8090)
     .option(
       '--device <folder>',
-      'where a disk is mounted (repeatable; one device in the data folder when left out)',
+      'mount point of a disk (repeatable; default: one device in the data folder)',
       (path: string, before: readonly string[]) => [...before, path],
       [],
     )

@@ -53,11 +53,11 @@ interface ListOptions extends DataOptions {
 
 export function operationCommand(): Command {
   const list = new Command('list')
-    .description('list operations, the newest first')
+    .description('list operations, newest first')
     .option('--state <state>', 'waiting, running, undoing, succeeded, failed or cancelled')
     .option('--workflow <name>', 'such as image.import')
-    .option('--resource <id>', 'only those on this resource')
-    .option('--limit <n>', 'at most so many', integerArgument(1, 1_000), 100)
+    .option('--resource <id>', 'only operations on this resource')
+    .option('--limit <n>', 'maximum number of entries', integerArgument(1, 1_000), 100)
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: ListOptions) => {
@@ -65,7 +65,7 @@ export function operationCommand(): Command {
       print(json === true ? found : renderOperations(printable(found)));
     });
   const show = new Command('show')
-    .description('show one operation and what it has done so far')
+    .description('show an operation and its steps')
     .argument('<id>')
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -76,7 +76,7 @@ export function operationCommand(): Command {
       print(options.json === true ? found : renderOperation(printable(found)));
     });
   const cancel = new Command('cancel')
-    .description('cancel an operation, and undo what it has done')
+    .description('cancel an operation and roll it back')
     .argument('<id>')
     .addOption(dataOption())
     .action(async (id: string, options: DataOptions) => {
@@ -85,13 +85,15 @@ export function operationCommand(): Command {
       })) as OperationLine;
       print(
         state === 'cancelled'
-          ? `Operation ${id} was held, and has ended without being undone.`
-          : `Operation ${id} is being undone.`,
+          ? `Operation ${id} was held, and was cancelled without a rollback.`
+          : `Operation ${id} is being rolled back.`,
       );
     });
-  return groupCommand('operation', 'see and cancel long changes', [list, show, cancel]).alias(
-    'operations',
-  );
+  return groupCommand('operation', 'list and cancel long-running operations', [
+    list,
+    show,
+    cancel,
+  ]).alias('operations');
 }
 
 function renderOperations(found: readonly OperationLine[]): string {

@@ -29,7 +29,7 @@ const bareBytesMin = 1024 ** 2;
 export function sizeArgument(text: string): number {
   const bytes = bytesArgument(text);
   if (/^[\d.]+$/.test(text.trim()) && bytes < bareBytesMin)
-    throw new InvalidArgumentError(`${text} of what? Name the unit, as in ${text}GiB.`);
+    throw new InvalidArgumentError(`The size ${text} has no unit. Add one, as in ${text}GiB.`);
   return bytes;
 }
 

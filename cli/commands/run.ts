@@ -36,7 +36,7 @@ export function runCommand(): Command {
       throw new Failure(
         'invalid',
         'roles-apart',
-        'Run storage alone, compute alone, or proxy, controller and gateway together',
+        'These roles cannot be combined. Run storage alone, compute alone, or proxy, controller and gateway together',
       );
     });
 }
@@ -44,10 +44,10 @@ export function runCommand(): Command {
 export function prepareCommand(): Command {
   return new Command('prepare')
     .description('write settings files and certificates for a cluster of separate processes')
-    .argument('<folder>', 'where to write them')
+    .argument('<folder>', 'output directory')
     .option('--nodes <n>', 'storage processes, one device and zone each', integerArgument(1, 64), 4)
-    .option('--replicas <n>', 'copies of everything', integerArgument(1, 16), 3)
-    .option('--port-base <n>', 'first of the ports', integerArgument(1024, 60_000), 18_080)
+    .option('--replicas <n>', 'number of replicas', integerArgument(1, 16), 3)
+    .option('--port-base <n>', 'first port', integerArgument(1024, 60_000), 18_080)
     .option('--host <address>', 'address of all processes', '127.0.0.1')
     .action(
       async (

@@ -37,20 +37,23 @@ async function simulate(args: readonly string[]): Promise<{ days: number; status
 
 export function simCommand(): Command {
   return new Command('sim')
-    .description('simulate clusters under faults, and look for broken promises')
+    .description('simulate clusters under faults, and check their guarantees')
     .option('--seed <n>', 'the first seed', integerArgument(0, 2 ** 32 - 1), 1)
     .option('--seeds <n>', 'how many', integerArgument(1, 2 ** 31), 10)
     .option(
       '--jobs <n>',
-      'how many at a time (default: one for each processor)',
+      'seeds to run in parallel (default: one for each processor)',
       integerArgument(1, 1024),
       availableParallelism(),
     )
-    .option('--days <n>', 'simulated days for each', '1')
-    .option('--minutes <n>', 'begin no further seed after so many real minutes')
-    .option('--ring <file>', 'on the devices and zones of this ring file; else three zones of two')
-    .option('--only <parts>', 'of cluster, objects, volumes: separated by commas; all by default')
-    .option('--without <kinds>', 'kinds of trouble and of operation to leave out, for volumes')
+    .option('--days <n>', 'simulated days for each seed', '1')
+    .option('--minutes <n>', 'start no new seed after this many minutes')
+    .option(
+      '--ring <file>',
+      'use the devices and zones of this ring file (default: three zones of two devices)',
+    )
+    .option('--only <parts>', 'comma-separated list of cluster, objects, volumes (default: all)')
+    .option('--without <kinds>', 'fault and operation types to omit from the volume simulation')
     .option('--events', 'print every fault and check')
     .action(async (options: SimOptions) => {
       const { seed, seeds, days, minutes, ring, only, without, events } = options;

@@ -26,7 +26,7 @@ const collect = (value: string, all: readonly string[]): string[] => [...all, va
 
 export function stackCommand(): Command {
   const plan = withNews(new Command('plan'))
-    .description('show what a change of a stack would do, and why, without changing it')
+    .description('preview a stack update, with the reason for each change')
     .argument('<stack>', 'name or id')
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -38,7 +38,7 @@ export function stackCommand(): Command {
       print(options.json === true ? found : renderPlan(printable(found)));
     });
   const replay = withNews(new Command('replay'))
-    .description('show what a scaling group would have done with the load of the last days')
+    .description("replay the recent load against a scaling group's policies")
     .argument('<stack>', 'name or id')
     .argument('<group>', 'the name of the group in the template')
     .addOption(new Option('--days <count>', 'up to 30').argParser(daysOf).default(7))
@@ -58,19 +58,19 @@ export function stackCommand(): Command {
       const found = (await call(folderOf(options), 'stack-explain', { stack })) as StackExplanation;
       print(options.json === true ? found : renderExplanation(printable(found)));
     });
-  return groupCommand(
-    'stack',
-    'stacks of a running cloud; `openstack stack` creates and changes them',
-    [plan, explain, replay],
-  );
+  return groupCommand('stack', 'inspect stacks; use `openstack stack` to create and update them', [
+    plan,
+    explain,
+    replay,
+  ]);
 }
 
 /** What a stack shall be, where it is not what it is. */
 const withNews = (command: Command): Command =>
   command
-    .option('-t, --template <file>', 'the new template; without it, the one that the stack has')
-    .option('-e, --environment <file>', 'an environment; may be given several times', collect, [])
-    .option('--parameter <name=value>', 'a parameter; may be given several times', collect, []);
+    .option('-t, --template <file>', 'the new template (default: the current one)')
+    .option('-e, --environment <file>', 'an environment file (repeatable)', collect, [])
+    .option('--parameter <name=value>', 'a parameter (repeatable)', collect, []);
 
 function daysOf(text: string): number {
   const days = Number(text);
@@ -96,7 +96,7 @@ function renderPlan(lines: readonly StackPlanLine[]): string {
       `${signs[effect]} ${effect === 'none' ? 'clean up' : effect} ${resource} (${type})${why}`,
       ...properties.map(({ property, before, replaces, ...rest }) => {
         const after = 'after' in rest ? shown(rest.after) : 'known after the change';
-        return `    ${property}: ${shown(before)} -> ${after}${replaces ? '  (needs a new one)' : ''}`;
+        return `    ${property}: ${shown(before)} -> ${after}${replaces ? '  (requires replacement)' : ''}`;
       }),
       ...(refusal === null ? [] : [`    ! the update would fail: ${refusal}`]),
       ...data_loss.map((loss) => `    ! ${renderLoss(loss)}`),
@@ -127,12 +127,12 @@ function renderExplanation({ stack, status, reason, resources }: StackExplanatio
 function renderReplay(found: StackReplay): string {
   const { group, from, to, changes, member_hours: hours, was_member_hours: was, cost } = found;
   const before = (value: string | number | null) => (value === null ? '' : ` (was ${value})`);
-  const head = `${group} from ${from} to ${to}: ${hours} hours of members${before(was)}`;
+  const head = `${group} from ${from} to ${to}: ${hours} member hours${before(was)}`;
   const price = cost === null ? [] : [`Cost: ${cost.amount} ${cost.currency}${before(cost.was)}`];
   const rows = changes.map((one) => [one.at, `${one.from} -> ${one.to}`, one.policy]);
   const table =
     rows.length === 0
-      ? 'It would not have changed.'
+      ? "The group's size would not have changed."
       : renderTable(['WHEN', 'MEMBERS', 'POLICY'], rows);
   return [head, ...price, '', table].join('\n');
 }

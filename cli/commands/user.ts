@@ -25,18 +25,18 @@ interface CreateOptions extends DataOptions {
 
 export function userCommand(): Command {
   const create = new Command('create')
-    .description('create a user, and the project when it is new')
-    .requiredOption('--project <name>', 'project to be a member of')
+    .description('create a user, and the project if it does not exist')
+    .requiredOption('--project <name>', "the user's project")
     .requiredOption('--name <name>', 'user name')
-    .option('--password <word>', 'password; others on this machine may see it among its processes')
+    .option('--password <word>', 'password; other local users can see it in the process list')
     .option('--password-stdin', 'read the password from standard input')
     .option('--role <role>', 'admin, manager, member or reader', 'member')
-    .option('--s3', 'also make an S3 key pair')
+    .option('--s3', 'also create an S3 access key')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, password: given, passwordStdin, ...args }: CreateOptions) => {
       if ((given === undefined) !== (passwordStdin === true))
-        create.error('error: name one of --password <word> and --password-stdin');
+        create.error('error: specify either --password <word> or --password-stdin');
       const password = given ?? (await readPassword(process.stdin, process.stderr));
       const wanted = { ...args, password };
       const user = (await call(folderOf({ data }), 'user-create', wanted)) as CreatedUser;
@@ -69,7 +69,7 @@ export function userCommand(): Command {
     .action(async (name: string, options: DataOptions) => {
       const wanted = await readPassword(process.stdin, process.stderr, { twice: true });
       await call(folderOf(options), 'user-password', { name, password: wanted });
-      print(`${name} has a new password; earlier log-ins have ended`);
+      print(`${name} has a new password; existing tokens are revoked`);
     });
   return groupCommand('user', 'manage users', [create, list, password]);
 }

@@ -61,7 +61,11 @@ export async function unmountDisk({ file, place }: Disk): Promise<void> {
   if (isMounted(place)) await unmount(place);
   for (let waitedMs = 0; isHeld(file); waitedMs += stepMs) {
     if (waitedMs > heldMsMax)
-      throw new Failure('busy', 'disk-held', `Something has ${file} mounted still`);
+      throw new Failure(
+        'busy',
+        'disk-held',
+        `The disk image ${file} is still mounted. Stop the processes that use it, then retry`,
+      );
     await sleep(stepMs);
   }
 }
@@ -98,7 +102,11 @@ async function unmount(place: string): Promise<void> {
 export function kernelNameOf({ place }: Disk): string {
   const source = mountsOf().find(([, at]) => at === place)?.[0] ?? '';
   if (source.startsWith('/dev/')) return source.slice('/dev/'.length);
-  throw new Failure('missing', 'not-mounted', `Nothing is mounted on ${place}`);
+  throw new Failure(
+    'missing',
+    'not-mounted',
+    `Nothing is mounted on ${place}. Create the cluster with a disk for each device`,
+  );
 }
 
 export const diskOf = (folder: string, machine: string, device: string): Disk => ({

@@ -126,17 +126,25 @@ export function readCluster(folder: string): ClusterFile {
     throw new Failure(
       'missing',
       'no-cluster',
-      `There is no cluster of pileus cluster up in ${folder}`,
+      `There is no test cluster in ${folder}. Create one with pileus cluster up`,
     );
   const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
   if (Value.Check(ClusterFile, document)) return document;
-  throw new Failure('corrupt', 'cluster-damaged', `${path} cannot be read`);
+  throw new Failure(
+    'corrupt',
+    'cluster-damaged',
+    `The cluster description ${path} is invalid. Create the cluster again in an empty directory`,
+  );
 }
 
 export function machineCalled(folder: string, name: string): Machine {
   const machine = readCluster(folder).machines.find((one) => one.name === name);
   if (machine !== undefined) return machine;
-  throw new Failure('missing', 'no-such-machine', `The cluster has no machine ${name}`);
+  throw new Failure(
+    'missing',
+    'no-such-machine',
+    `The cluster has no machine ${name}. Use a name that pileus cluster up printed`,
+  );
 }
 
 export const dataOf = (folder: string, machine: Pick<Machine, 'name'>) =>
@@ -220,7 +228,7 @@ export async function restartAll(folder: string, say: (line: string) => void): P
     if (machine.name !== 'front') await untilSpared(front, machine.name);
     await stopMachine(folder, machine);
     await startMachine(folder, machine);
-    say(`${machine.name} was started anew`);
+    say(`${machine.name} was restarted`);
   }
 }
 

@@ -198,7 +198,7 @@ describe('the control service', () => {
     const again = await get('member@p', `operations/${mine}/cancel`, 'POST');
     expect([again.status, again.body.error.message]).toEqual([
       409,
-      'The operation has ended, or gone too far to be taken back.',
+      'The operation cannot be cancelled: it has ended, or can no longer be rolled back. Check its state.',
     ]);
     expect((await get('admin@p', `operations/${theirs}/cancel`, 'POST')).status).toBe(202);
     await operations.outcome(theirs, AbortSignal.timeout(5_000));
@@ -313,7 +313,7 @@ describe('the control service', () => {
       [{ ...seen, way: null, to: null, reason: 'No valid host was found' }],
     ]);
     expect(asked.slice(1)).toEqual([
-      ['PUT', '/compute/v2.1/os-services/one', expect.stringContaining('is being emptied')],
+      ['PUT', '/compute/v2.1/os-services/one', expect.stringContaining('is being drained')],
       ['empty', 'here', 'admin@p'],
     ]);
   });

@@ -12,12 +12,21 @@ export const controlFailures = {
     say: (facts) => `You are not authorized to perform the requested action: ${facts.action}.`,
   },
   'body-invalid': { kind: 'invalid', status: 400, say: (facts) => `Bad body: ${facts.detail}.` },
-  'bad-cursor': { kind: 'invalid', status: 400, say: () => 'marker is no cursor of the feed.' },
-  'no-such-operation': { kind: 'missing', status: 404, say: () => 'There is no such operation.' },
+  'bad-cursor': {
+    kind: 'invalid',
+    status: 400,
+    say: () => 'Invalid event marker. Use the cursor of the previous response.',
+  },
+  'no-such-operation': {
+    kind: 'missing',
+    status: 404,
+    say: () => 'There is no such operation. GET /v1/operations lists the operations.',
+  },
   'operation-too-late': {
     kind: 'conflict',
     status: 409,
-    say: () => 'The operation has ended, or gone too far to be taken back.',
+    say: () =>
+      'The operation cannot be cancelled: it has ended, or can no longer be rolled back. Check its state.',
   },
   // Of calls that are handed on to others, in their words.
   'operator-invalid': { kind: 'invalid', status: 400, say: detail },

@@ -49,7 +49,7 @@ export function operationRoutes(operations: Operations): Route<Caller>[] {
     // Who may see it, but not do this, is told so.
     if (operation !== undefined && request.may('operation:get', target))
       throw new Failure('denied', 'forbidden-action', 'Not allowed', { facts: { action: rule } });
-    throw new Failure('missing', 'no-such-operation', 'There is no such operation');
+    throw new Failure('missing', 'no-such-operation', 'There is no such operation. Check its id');
   }
   return [
     route({

@@ -75,7 +75,7 @@ function placeOf(marker: string) {
   const [, kind, resourceId, from] =
     /^([a-z-]{1,32})\/([^/]{1,255})\/(\d{1,16})$/.exec(marker) ?? [];
   if (kind === undefined || resourceId === undefined)
-    throw invalidPage('marker is not one of ours.');
+    throw invalidPage('Invalid usage marker. Use the marker of the previous page.');
   return { kind, resourceId, fromUs: Number(from) };
 }
 

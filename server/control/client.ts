@@ -31,7 +31,7 @@ export async function call(
   throw new Failure(
     'unreachable',
     'cloud-went-away',
-    'The cloud ended the call without an answer; see its log',
+    'The cloud closed the control socket without a response. See log/pileus.log in the data folder',
   );
 }
 
@@ -54,9 +54,14 @@ function unreachable(error: Error, folder: DataFolder): Failure {
       `No cloud runs on ${folder.root}: start it with ${self} up --data ${folder.root}`,
     );
   }
-  return new Failure('unreachable', 'control-failed', 'The running cloud cannot be reached', {
-    cause: error,
-  });
+  return new Failure(
+    'unreachable',
+    'control-failed',
+    "Cannot connect to the cloud's control socket. Run the command as the owner of the data folder",
+    {
+      cause: error,
+    },
+  );
 }
 
 function asFailure(described: unknown): Failure {

@@ -16,7 +16,7 @@ export interface ControlServer {
 export async function serveControl(path: string, call: Call, log: Logger): Promise<ControlServer> {
   const server = http.createServer((request, response) => {
     answer(request, response, call, log).catch((error) => {
-      log.error({ err: error }, 'control call ended badly');
+      log.error({ err: error }, 'could not answer a control call');
       response.destroy();
     });
   });
@@ -64,11 +64,19 @@ async function readArguments(request: http.IncomingMessage): Promise<Record<stri
   for await (const chunk of request) {
     size += chunk.length;
     if (size > requestBytesMax)
-      throw new Failure('invalid', 'request-too-large', 'The request is too large');
+      throw new Failure(
+        'invalid',
+        'request-too-large',
+        "The command's input is too large: the limit is 4 MiB. Use smaller files",
+      );
     chunks.push(chunk);
   }
   const parsed: unknown = size === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString('utf8'));
   if (typeof parsed !== 'object' || parsed === null)
-    throw new Failure('invalid', 'bad-request', 'Expected an object');
+    throw new Failure(
+      'invalid',
+      'bad-request',
+      'The arguments of a control call must be a JSON object',
+    );
   return { ...parsed };
 }

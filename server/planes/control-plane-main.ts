@@ -94,7 +94,11 @@ function remoteDataPlane({ tls, tables, gateway, ...rest }: ServedDataPlane): Da
   const forwarder = new Forwarder(sockets.objects);
   const forward: DataPlane['swift'] = (request, response) =>
     forwarder.request(request, response, () =>
-      refuse(response, 502, 'The object store closed the connection before it answered'),
+      refuse(
+        response,
+        502,
+        'The object store closed the connection before it answered. Retry the request',
+      ),
     );
   return {
     ...rest,

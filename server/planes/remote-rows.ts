@@ -55,9 +55,14 @@ export function remoteRows({ replace, ...rest }: ServedRows): Rows {
       const seen = answer.present;
       attempt = { seen, next: change(seen.row, seen.deletedAs) };
     }
-    throw new Failure('conflict', 'update-contended', 'Others keep changing the row', {
-      facts: { table: ref.table },
-    });
+    throw new Failure(
+      'conflict',
+      'update-contended',
+      'A row update kept conflicting with concurrent updates. Retry the request',
+      {
+        facts: { table: ref.table },
+      },
+    );
   };
   // Updates of one row take turns; otherwise all but one of them would start again.
   const last = new Map<string, Promise<unknown>>();

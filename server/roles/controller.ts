@@ -203,7 +203,11 @@ export async function openController(
   let server: ApiServer | undefined;
   const started = (): ApiServer => {
     if (server === undefined)
-      throw new Failure('busy', 'services-starting', 'The services are still starting');
+      throw new Failure(
+        'busy',
+        'services-starting',
+        'The services are still starting. Retry in a few seconds',
+      );
     return server;
   };
   const listeners: ((record: AuditRecord) => void)[] = [];

@@ -110,7 +110,7 @@ export async function openDevices(
     throw reason;
   }
   for (const [id, failure] of broken) {
-    context.log.error({ device: deviceName(id), err: failure }, 'a device does not open');
+    context.log.error({ device: deviceName(id), err: failure }, 'cannot open a device');
     opened.set(id, { ...absentDevice(doesNotOpen(id, failure)), close: async () => undefined });
   }
   const map = loadMap(folder);
@@ -123,7 +123,7 @@ export async function openDevices(
 const operatorErrors: ReadonlySet<FailureKind> = new Set(['invalid', 'denied', 'bug', 'closed']);
 
 function doesNotOpen(id: number, cause: Failure): Failure {
-  const message = `${deviceName(id)} does not open: ${cause.message}`;
+  const message = `Cannot open device ${deviceName(id)}: ${cause.message}`;
   return new Failure('unreachable', 'device-broken', message, { cause });
 }
 

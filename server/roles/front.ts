@@ -29,7 +29,11 @@ export async function openFront(
   let control: ControlPlane | undefined;
   const started = (): ControlPlane => {
     if (control !== undefined) return control;
-    throw new Failure('busy', 'services-starting', 'The services are still starting');
+    throw new Failure(
+      'busy',
+      'services-starting',
+      'The services are still starting. Retry in a few seconds',
+    );
   };
   const dataPlane = await openDataPlane(parts, started, context, opened);
   const controlPlane = await openControlPlane(parts, dataPlane.data, context, opened);

@@ -56,9 +56,14 @@ export async function prepareCluster(
 ): Promise<PreparedFile[]> {
   const folder = resolve(options.folder);
   if (fs.existsSync(folder) && fs.readdirSync(folder).length > 0) {
-    throw new Failure('conflict', 'folder-not-empty', 'The folder is not empty', {
-      facts: { folder },
-    });
+    throw new Failure(
+      'conflict',
+      'folder-not-empty',
+      'The output folder is not empty. Specify a new or empty one',
+      {
+        facts: { folder },
+      },
+    );
   }
   fs.mkdirSync(join(folder, 'secrets'), { recursive: true, mode: 0o700 });
   let id = 0;

@@ -128,7 +128,11 @@ export class Services implements OtherServices {
     if (service !== undefined) return service;
     const outage = this.outages.get(name);
     if (outage !== undefined) throw outageFailure(outage);
-    throw new Failure('busy', 'services-starting', 'The services are still starting');
+    throw new Failure(
+      'busy',
+      'services-starting',
+      'The services are still starting. Retry in a few seconds',
+    );
   }
 
   /** One table of what all running services have under `key`. */

@@ -175,11 +175,11 @@ describe('a start that cannot succeed', () => {
     const data = join(scratch, 'other');
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'thesis.tex'), '');
-    await refusedStart(['--data', data], /holds something else/);
+    await refusedStart(['--data', data], /is not a Pileus data folder/);
     fs.rmSync(join(data, 'thesis.tex'));
     // Disks that hold something.
     fs.mkdirSync(join(data, 'devices/d1/photos'), { recursive: true });
-    await refusedStart(['--data', data], /holds something else/);
+    await refusedStart(['--data', data], /is not a Pileus data folder/);
   });
 
   test('a full disk', async () => {

@@ -34,10 +34,10 @@ export function backupCommand(): Command {
         to.write(seal(packFolder(folder, scratch), { passphrase, random: systemRandom })),
       );
       print(
-        `Saved to ${address}. Objects and volumes are not in it: they stay on the devices, which only its keys make readable.`,
+        `Saved to ${address}. The backup does not contain objects or volumes. They stay on the devices, and cannot be read without its keys.`,
       );
       if (!fs.existsSync(folder.path('state', 'pileus.sqlite')))
-        print('The state is in PostgreSQL: back that up with pg_dump.');
+        print('The database is in PostgreSQL and is not included: back it up with pg_dump.');
     });
 }
 
@@ -52,7 +52,7 @@ export function restoreCommand(): Command {
         throw new Failure(
           'conflict',
           'cloud-runs',
-          `The cloud runs: stop it first with ${self} down --data ${folder.root}`,
+          `Cannot restore while the cloud is running: stop it first with ${self} down --data ${folder.root}`,
         );
       const [{ unpackInto }, { backupPlace }, { unseal }, { replaceWith }] = await Promise.all([
         import('../../backup/contents.ts'),
@@ -67,7 +67,9 @@ export function restoreCommand(): Command {
         return replaceWith(folder, dataFolder(scratch));
       });
       if (aside !== undefined)
-        print(`What was there is in ${aside}: delete it when all is as you want it.`);
+        print(
+          `The previous state was moved to ${aside}. Delete it after you have verified the restore.`,
+        );
       print(`Restored. Start the cloud: ${self} up --data ${folder.root}`);
       print(
         `It will hold automatic deletions until you have reviewed: ${self} recovery list --data ${folder.root}`,
@@ -76,7 +78,11 @@ export function restoreCommand(): Command {
 }
 
 const noCloud = (folder: DataFolder): Failure =>
-  new Failure('missing', 'no-cloud', `There is no cloud in ${folder.root}`);
+  new Failure(
+    'missing',
+    'no-cloud',
+    `There is no cloud in ${folder.root}. Specify its data folder with --data`,
+  );
 
 /** A folder beside what it is for, on the same file system, for its owner alone. */
 async function withScratch<T>(

@@ -43,33 +43,36 @@ export function recoveryCommand(): Command {
       );
   const repair = command(
     'repair',
-    'correct the database where that deletes no data; the start after a restore does this too',
+    'apply the database corrections that delete no data; the first start after a restore does this too',
   ).action((options: Options) => act('repair', {}, options));
   const adopt = command(
     'adopt',
-    'add data that only the store has to the database, or take a server out of the bin',
+    'add orphaned data to the database, or restore a soft-deleted server',
   )
     .argument('<ids...>', 'ids of differences')
     .option(
       '--project <project>',
-      'the new owner, by name or id; by default the project that the store names',
+      'the new owner, by name or id (default: the project recorded with the data)',
     )
     .action((ids: string[], options: Options) =>
       act('adopt', { ids, project: options.project }, options),
     );
   const remove = command(
     'delete',
-    'delete data that only the store has, or records whose data is gone; cannot be undone',
+    'delete orphaned data, or records whose data is gone; cannot be undone',
   )
     .argument('[ids...]', 'ids of differences')
     .option('--missing', 'every record whose data is gone')
     .action((ids: string[], options: Options) =>
       act('delete', { ids: chosen(ids, options.missing, '--missing') }, options),
     );
-  const finish = command('finish', 'end the recovery: bins, clean-up and scaling resume')
+  const finish = command(
+    'finish',
+    'finish the recovery, and resume automatic deletions and scaling',
+  )
     .option(
       '--force',
-      'also when that deletes guests, servers or uploads that are listed as at risk',
+      'finish even if that deletes the guests, servers or uploads listed as at risk',
     )
     .action(async (options: Options) => {
       const left = (await call(folderOf(options), 'recovery-finish', {

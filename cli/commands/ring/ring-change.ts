@@ -30,24 +30,24 @@ type Answers = DataOptions & { readonly json?: boolean };
 export function ringChangeCommands(): Command[] {
   const plan = wishes(
     new Command('plan'),
-    'show what a change would move, how long it would take, and the risk meanwhile',
+    'show how much data a ring change would move, its duration and its risk',
   ).action(async (options: WishOptions) =>
     show(options, await call(folderOf(options), 'ring-plan', wishOf(options))),
   );
-  const apply = wishes(new Command('apply'), 'change the ring in waves, while clients work')
-    .option('--wait', 'wait until it is done')
+  const apply = wishes(new Command('apply'), 'change the ring and rebalance online')
+    .option('--wait', 'wait until the change has finished')
     .action(async (options: WishOptions) => {
       show(options, await call(folderOf(options), 'ring-apply', wishOf(options)));
       if (options.wait === true) await untilDone(options);
     });
   const addDevice = new Command('add-device')
     .description(
-      'add a device of this machine; it has no weight at first: `ring apply --weight dN=100` fills it',
+      'add a device on this machine with weight 0; `ring apply --weight dN=100` starts using it',
     )
-    .argument('[folder]', 'where its disk is mounted (default: devices/dN in the data folder)')
+    .argument('[folder]', 'mount point of the disk (default: devices/dN in the data folder)')
     .requiredOption(
       '--zone <n>',
-      'zone: machines that can fail together have the same',
+      'zone number; use the same zone for machines that can fail together',
       integerArgument(0, 65_535),
     )
     .addOption(dataOption())
@@ -62,10 +62,10 @@ export function ringChangeCommands(): Command[] {
     plan,
     apply,
     addDevice,
-    told('status', 'show the progress of a change'),
+    told('status', 'show the progress of a ring change'),
     told('pause', 'pause a change after its current wave'),
     told('resume', 'resume a paused change'),
-    told('undo', 'undo a change: move data back to where it was before'),
+    told('undo', 'roll back a ring change, and move the data back'),
   ];
 }
 
@@ -83,18 +83,18 @@ function told(name: string, about: string): Command {
 function wishes(command: Command, about: string): Command {
   return command
     .description(about)
+    .option('--weight <device=n>', "a device's relative weight (repeatable)", takeWeight, {})
+    .option('--drain <device>', 'a device to drain (repeatable)', takeName, [])
     .option(
-      '--weight <device=n>',
-      "a device's share relative to others (repeatable)",
-      takeWeight,
-      {},
+      '--remove <device>',
+      'a device to remove, even if it has failed (repeatable)',
+      takeName,
+      [],
     )
-    .option('--drain <device>', 'a device to empty (repeatable)', takeName, [])
-    .option('--remove <device>', 'a device to remove, dead or not (repeatable)', takeName, [])
-    .option('--replicas <n>', 'copies of everything', takeNumber)
+    .option('--replicas <n>', 'number of replicas', takeNumber)
     .option(
       '--rate <bytes>',
-      'per second, for the estimate (default: replicator.copyBytesPerSecond)',
+      'bytes per second, for the estimate (default: replicator.copyBytesPerSecond)',
       bytesArgument,
     )
     .addOption(dataOption())

@@ -15,7 +15,7 @@ export function ringCommand(): Command {
       'JSON: {"part_power", "replicas", "overload", "devices": [{"id", "region", "zone", "ip", "port", "device", "weight"}]}',
     )
     .argument('<out>', 'the ring file to write (.ring.gz)')
-    .argument('[old]', 'the ring file in use so far')
+    .argument('[old]', 'the current ring file')
     .action(async (specPath: string, outPath: string, oldPath?: string) => {
       const { buildRingFile } = await load();
       print(await buildRingFile(specPath, outPath, oldPath));
@@ -24,9 +24,9 @@ export function ringCommand(): Command {
     .description('print a summary of a ring file as JSON')
     .argument('<file>', 'a .ring.gz file')
     .action(async (path: string) => print((await load()).summaryOfRingFile(path)));
-  return groupCommand(
-    'ring',
-    'change on which disks data lies, while clients work; build and show ring files',
-    [...ringChangeCommands(), build, show],
-  );
+  return groupCommand('ring', 'rebalance data between devices; build and inspect ring files', [
+    ...ringChangeCommands(),
+    build,
+    show,
+  ]);
 }

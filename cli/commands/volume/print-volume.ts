@@ -9,7 +9,7 @@ export function printVolume(volume: VolumeLine, json: boolean | undefined): void
     return;
   }
   const lines = [`id    ${volume.id}`, `name  ${volume.name}`, `size  ${renderBytes(volume.size)}`];
-  if (volume.shares === true) lines.push('data  shared with the object it was made of');
+  if (volume.shares === true) lines.push('data  shared with the source object');
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
   if (volume.nbd_unix !== undefined) lines.push(`      ${volume.nbd_unix}`);
   print(lines.join('\n'));

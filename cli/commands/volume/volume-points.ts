@@ -83,7 +83,7 @@ function instantArgument(text: string): number {
 }
 
 function snapshotCommand(): Command {
-  return shown('snapshot', 'take a snapshot of a volume as it is now, in use or not')
+  return shown('snapshot', 'create a snapshot of a volume, attached or not')
     .option('--name <name>', 'name of the snapshot')
     .action(async (volume: string, { data, json, ...rest }: Shown & { name?: string }) => {
       const made = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
@@ -119,7 +119,7 @@ function printSnapshots(
 
 function snapshotDeleteCommand(): Command {
   return new Command('snapshot-delete')
-    .description('delete a snapshot; clones made from it stay')
+    .description('delete a snapshot; its clones are not affected')
     .argument('<volume>', 'id or name')
     .argument('<snapshot>', 'id or name')
     .addOption(dataOption())
@@ -129,10 +129,10 @@ function snapshotDeleteCommand(): Command {
 }
 
 function cloneCommand(): Command {
-  return shown('clone', 'make a new volume with the content of another; nothing is copied')
+  return shown('clone', 'create a copy-on-write clone of a volume')
     .argument('<name>', 'name of the new volume')
-    .option('--snapshot <snapshot>', 'of this snapshot instead of now')
-    .option('--size <size>', 'larger than the source', sizeArgument)
+    .option('--snapshot <snapshot>', 'clone this snapshot instead of the current content')
+    .option('--size <size>', 'size of the clone, if larger than the source', sizeArgument)
     .action(
       async (
         volume: string,
@@ -146,7 +146,7 @@ function cloneCommand(): Command {
 }
 
 function branchCommand(): Command {
-  return shown('branch', 'make a new volume with the content another had at an instant it retains')
+  return shown('branch', 'clone a volume as it was at a time within its retention period')
     .argument('<name>', 'name of the new volume')
     .requiredOption('--at <time>', 'a date, or -90s, -10m, -2h, -1d', instantArgument)
     .action(async (volume: string, name: string, { data, json, at }: Shown & { at: number }) => {
@@ -156,9 +156,9 @@ function branchCommand(): Command {
 }
 
 function revertCommand(): Command {
-  return shown('revert', 'return an unused volume to the content that it had before')
+  return shown('revert', 'revert a volume that is not in use to a snapshot or an earlier time')
     .option('--snapshot <snapshot>', 'id or name')
-    .option('--at <time>', 'an instant it retains', instantArgument)
+    .option('--at <time>', 'a time within the retention period', instantArgument)
     .action(
       async (
         volume: string,
@@ -166,7 +166,7 @@ function revertCommand(): Command {
         command: Command,
       ) => {
         if ((snapshot === undefined) === (at === undefined))
-          command.error('error: say one of --snapshot and --at');
+          command.error('error: specify either --snapshot or --at');
         const point = snapshot === undefined ? { atMs: at } : { snapshot };
         const line = await call(folderOf({ data }), 'volume-revert', { volume, ...point });
         printVolume(line as VolumeLine, json);
@@ -175,7 +175,7 @@ function revertCommand(): Command {
 }
 
 function extendCommand(): Command {
-  return shown('extend', 'make a volume larger, in use or not')
+  return shown('extend', 'extend a volume, attached or not')
     .argument('<size>', 'the new size, such as 2GiB', sizeArgument)
     .option(
       '--reconnect',
@@ -193,15 +193,22 @@ function setCommand(): Command {
     .option('--name <name>', 'a new name')
     .option('--iops <n>', 'requests per second', integerArgument(1, 10_000_000))
     .option('--bandwidth <bytes>', 'bytes per second, such as 100MiB', bytesArgument)
-    .option('--burst <seconds>', 'how much may be saved up', integerArgument(1, 3600))
-    .option('--unlimited', 'no limits but those given here')
+    .option(
+      '--burst <seconds>',
+      'seconds of unused allowance that can be spent in a burst',
+      integerArgument(1, 3600),
+    )
+    .option('--unlimited', 'remove all limits that this command does not set')
     .option(
       '--retention <seconds>',
-      'how long the past can be read',
+      'retention period for point-in-time recovery',
       integerArgument(0, 31_622_400),
     )
     .addOption(
-      new Option('--durability <kind>', 'what a flush waits for').choices(['local', 'replicated']),
+      new Option(
+        '--durability <kind>',
+        'whether a flush waits for the local disk or for the replicas',
+      ).choices(['local', 'replicated']),
     )
     .action(
       async (
@@ -230,9 +237,9 @@ function setCommand(): Command {
 }
 
 function attachCommand(): Command {
-  return shown('attach', 'let one NBD client in, and print what it needs')
+  return shown('attach', 'create an attachment, and print its NBD credentials')
     .option('--id <id>', 'a name for the attachment')
-    .option('--read-only', 'for reading only')
+    .option('--read-only', 'attach read-only')
     .action(
       async (
         volume: string,
@@ -245,7 +252,7 @@ function attachCommand(): Command {
 }
 
 function attachmentsCommand(): Command {
-  return shown('attachments', 'list who may reach a volume').action(
+  return shown('attachments', 'list the attachments of a volume').action(
     async (volume: string, { data, json }: Shown) => {
       const list = await call(folderOf({ data }), 'volume-attachments', { volume });
       printAttachments(list as AttachmentLine[], json, list);
@@ -271,10 +278,10 @@ function printAttachments(
 
 function detachCommand(): Command {
   return new Command('detach')
-    .description('end an attachment and disconnect its client')
+    .description('delete an attachment and disconnect its client')
     .argument('<volume>', 'id or name')
     .argument('<attachment>', 'id')
-    .option('--force', 'also take the volume from whichever gateway has it')
+    .option('--force', 'also take over the volume from the gateway that has it open')
     .addOption(dataOption())
     .action(
       async (volume: string, attachment: string, options: DataOptions & { force?: boolean }) => {
@@ -293,16 +300,13 @@ interface Target {
 function targetOf({ to, from, container }: Target, command: Command): object {
   const folder = to ?? from;
   if ((folder === undefined) === (container === undefined))
-    command.error('error: say either a folder or a container');
+    command.error('error: specify either a folder or a container');
   return folder === undefined ? { container } : { folder: resolve(folder) };
 }
 
 function backupCommand(): Command {
-  return shown(
-    'backup',
-    'send a volume, or what changed since its last backup there, to a backup store',
-  )
-    .option('--to <folder>', "a folder of the cloud's machine")
+  return shown('backup', 'back up a volume; incremental if the target has an earlier backup')
+    .option('--to <folder>', "a directory on the cloud's machine")
     .option('--container <name>', 'a container of the admin project')
     .option('--full', 'a full backup, even if there is an earlier one')
     .action(
@@ -338,10 +342,10 @@ function printBackup(made: BackupLine, json: boolean | undefined): void {
 
 function restoreCommand(): Command {
   return new Command('restore')
-    .description('make a new volume out of a backup')
+    .description('restore a backup to a new volume')
     .argument('<backup>', 'VOLUME-ID/BACKUP-ID as `backup` printed it, or VOLUME-ID for its latest')
     .argument('<name>', 'name of the new volume')
-    .option('--from <folder>', "a folder of the cloud's machine")
+    .option('--from <folder>', "a directory on the cloud's machine")
     .option('--container <name>', 'a container of the admin project')
     .addOption(dataOption())
     .addOption(jsonOption())

@@ -51,25 +51,25 @@ function createCommand(): Command {
     .requiredOption('--name <name>', 'name, unique in the cloud')
     .option(
       '--size <size>',
-      'size, such as 256MiB; with --from at least the size of what is in it (default: that size)',
+      "size, such as 256MiB (with --from, the default and minimum is the source's size)",
       sizeArgument,
     )
     .option(
       '--from <source>',
-      'image:NAME, an image file (raw or qcow2), or CONTAINER/OBJECT of the admin project (the bytes of a disk are shared, not copied)',
+      'image:NAME, an image file (raw or qcow2), or CONTAINER/OBJECT of the admin project (raw data is shared, not copied)',
     )
-    .option('--export', 'also print where NBD clients reach it')
-    .option(
-      '--encrypt [key]',
-      'seal its data with a key of the key store, made when it is not there',
-    )
+    .option('--export', 'also print the NBD URI')
+    .option('--encrypt [key]', 'encrypt the volume with this key, which is created if necessary')
     .option(
       '--retention <seconds>',
-      'how long the past can be read',
+      'retention period for point-in-time recovery',
       integerArgument(0, 31_622_400),
     )
     .addOption(
-      new Option('--durability <kind>', 'what a flush waits for').choices(['local', 'replicated']),
+      new Option(
+        '--durability <kind>',
+        'whether a flush waits for the local disk or for the replicas',
+      ).choices(['local', 'replicated']),
     )
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -126,7 +126,7 @@ function listCommand(): Command {
 
 function showCommand(): Command {
   return new Command('show')
-    .description('show one volume and where NBD clients reach it')
+    .description('show a volume and its NBD URI')
     .argument('<volume>', 'id or name')
     .addOption(dataOption())
     .addOption(jsonOption())
@@ -143,7 +143,7 @@ function deleteCommand(): Command {
     .description('delete a volume that no client has open')
     .argument('<volume>', 'id or name')
     .addOption(dataOption())
-    .option('--cascade', 'its snapshots too')
+    .option('--cascade', 'also delete its snapshots')
     .action(async (volume: string, options: DataOptions & { cascade?: boolean }) => {
       const { data, ...rest } = options;
       await call(folderOf({ data }), 'volume-delete', { volume, ...rest });

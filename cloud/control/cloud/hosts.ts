@@ -101,7 +101,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       handle: async (request) => {
         const { name = '' } = request.params;
         // First, or what leaves would make room for new ones.
-        await setHost(parts, request, { reason: 'is being emptied' });
+        await setHost(parts, request, { reason: 'is being drained' });
         const servers = await told(() => parts.emptying.begin(name, request));
         return { status: 202, body: { servers: servers.map(leavingView) } };
       },
@@ -155,7 +155,7 @@ export async function hostCalled(parts: HostParts, request: Request) {
 }
 
 function noSuchHost({ params }: Request): Failure {
-  const detail = `There is no compute host ${params.name}`;
+  const detail = `There is no compute host ${params.name}. GET /v1/cloud/hosts lists the hosts`;
   return new Failure('missing', 'operator-missing', detail, { facts: { detail }, worded: true });
 }
 

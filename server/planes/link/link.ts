@@ -150,7 +150,11 @@ export class Link {
   private lentAs(id: number): Lent {
     const found = this.lent.get(id);
     if (found !== undefined) return found;
-    throw new Failure('bug', 'released-reference', 'A reference was used after its release');
+    throw new Failure(
+      'bug',
+      'released-reference',
+      'A reference between the data plane and the control plane was used after its release. Report this as a bug',
+    );
   }
 
   private pack(value: unknown): Packed<Reference> {
@@ -247,7 +251,11 @@ export class Link {
 
   private gone(): Failure {
     const { peer } = this.options;
-    return new Failure('unreachable', 'process-ended', `The ${peer} ended before it answered`);
+    return new Failure(
+      'unreachable',
+      'process-ended',
+      `The ${peer} ended before it answered. Retry after it has restarted`,
+    );
   }
 }
 

@@ -57,7 +57,12 @@ const isCopied = (part: object): boolean =>
 function checkPlain(part: object, path: Path): void {
   const prototype: unknown = Object.getPrototypeOf(part);
   if (prototype === Object.prototype || prototype === null) return;
-  throw new Failure('bug', 'not-transferable', 'An instance of a class cannot leave its process', {
-    facts: { class: part.constructor?.name, at: path.join('.') },
-  });
+  throw new Failure(
+    'bug',
+    'not-transferable',
+    'A class instance cannot be sent to another process. Report this as a bug',
+    {
+      facts: { class: part.constructor?.name, at: path.join('.') },
+    },
+  );
 }

@@ -58,9 +58,14 @@ export function containerCalls({
 }
 
 function wrongWay(shards: number, command: string): Failure {
-  return new Failure('invalid', 'shards-invalid', `That is what \`container ${command}\` does`, {
-    facts: { shards },
-  });
+  return new Failure(
+    'invalid',
+    'shards-invalid',
+    `This command cannot change the container's number of shards in that direction. Use \`container ${command}\``,
+    {
+      facts: { shards },
+    },
+  );
 }
 
 /** Half of the time at most goes to moving rows; clients come first. */
@@ -75,7 +80,7 @@ export function startContainerWork(
   const registers = [parts.metrics];
   new Gauge({
     name: 'pileus_containers_spreading',
-    help: 'Containers whose rows are on their way to another number of shards; `pileus status` names them.',
+    help: 'Containers that are being resharded; `pileus status` names them.',
     registers,
     collect() {
       this.set(shards.progress().containersMoving);
@@ -83,7 +88,7 @@ export function startContainerWork(
   });
   new Counter({
     name: 'pileus_container_rows_moved_total',
-    help: 'Rows of containers that this process moved from shard to shard.',
+    help: 'Container rows that this process has moved between shards.',
     registers,
     collect() {
       this.reset();

@@ -12,13 +12,21 @@ import type { GatewayCalls, ObjectStore } from '../../planes/storage-calls.ts';
 /** On the command line a name is as good as an id. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
   if ((await parts.gateway.volumes.find(await projectOf(parts), name)) === undefined) return;
-  throw new Failure('conflict', 'volume-exists', `A volume called ${name} exists already`);
+  throw new Failure(
+    'conflict',
+    'volume-exists',
+    `A volume named ${name} already exists. Choose another name`,
+  );
 }
 
 export async function findVolume(parts: VolumeCallParts, idOrName: string): Promise<VolumeInfo> {
   const found = await parts.gateway.volumes.find(await projectOf(parts), idOrName);
   if (found !== undefined) return found;
-  throw new Failure('missing', 'no-such-volume', `There is no volume ${idOrName}`);
+  throw new Failure(
+    'missing',
+    'no-such-volume',
+    `There is no volume ${idOrName}. List the volumes with pileus volume list`,
+  );
 }
 
 export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<VolumeLine> {

@@ -40,11 +40,19 @@ export function imageCalls(
       const image = { name, owner, visibility };
       if (url !== undefined) {
         if (format === undefined)
-          throw new Failure('invalid', 'format-missing', 'A download needs --format');
+          throw new Failure(
+            'invalid',
+            'format-missing',
+            'The format of an image URL cannot be detected. Specify it with --format',
+          );
         return lineOf(await images.download(image, url, format));
       }
       if (file === undefined)
-        throw new Failure('invalid', 'source-missing', 'Name a file or a URL');
+        throw new Failure(
+          'invalid',
+          'source-missing',
+          'The image has no source. Specify a file or a URL',
+        );
       const total = fs.statSync(file).size;
       return lineOf(await images.create(image, counted(file, total, report), total));
     },

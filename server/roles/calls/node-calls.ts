@@ -66,14 +66,22 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
   const nodeCalled = (name: string): ClusterNode => {
     const node = membership.map.nodes.find((one) => one.name === name);
     if (node !== undefined) return node;
-    throw new Failure('missing', 'no-such-node', `There is no node ${name}`);
+    throw new Failure(
+      'missing',
+      'no-such-node',
+      `There is no node ${name}. List the nodes with pileus node list`,
+    );
   };
   return {
     'node-add': async (args) => {
       const { name, zone } = parseArguments(Added, args);
       membership.mustLead();
       if (membership.map.nodes.some((one) => one.name === name))
-        throw new Failure('conflict', 'node-exists', `There is a node ${name} already`);
+        throw new Failure(
+          'conflict',
+          'node-exists',
+          `A node named ${name} already exists. Choose another name`,
+        );
       const authority = fingerprintOf((await authorityOf(folder, random, clusterId)).certificate);
       return { token: tokens.make({ name, zone }, { ...address, authority }) };
     },
@@ -86,7 +94,7 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
         throw new Failure(
           'conflict',
           'node-has-devices',
-          `Take its devices out first: ${held.map(deviceName).join(', ')}`,
+          `Node ${node.name} cannot be removed during a ring change or while it has devices in the ring (${held.map(deviceName).join(', ')}). Use pileus ring apply --remove --wait first`,
         );
       await membership.change(
         (map) => ({ ...map, nodes: map.nodes.filter(({ name }) => name !== node.name) }),
@@ -137,7 +145,7 @@ async function mayStop(
   const others = [...unwell].filter(([id]) => !node.devices.includes(id)).map(([, why]) => why);
   if (short > 0)
     throw busy([`${short} partitions would have no majority without it`, ...others].join('; '));
-  if (lagMs === undefined) throw busy('the copies have not been compared yet');
+  if (lagMs === undefined) throw busy('the replicas have not been compared yet; retry shortly');
 }
 
 /** The machine's end serves `joining` and `welcome`; the token is used up before anything is given for it. */
@@ -146,21 +154,30 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const asking = new Asking(socket, { clock: systemClock });
   const joining = await asking.call('joining', {});
   if (!Value.Check(Joining, joining))
-    throw new Failure('invalid', 'bad-hello', 'A machine does not say what it must');
+    throw new Failure(
+      'invalid',
+      'bad-hello',
+      "A machine sent an invalid join request. Install the controller's version of Pileus on it",
+    );
   const { host, port } = joining;
   const refuse = async (why: string): Promise<never> => {
     await asking.call('refused', { why });
     throw new Failure('denied', 'not-admitted', why);
   };
   if (!worksWith(version, joining.version))
-    return refuse(`Version ${joining.version} does not work with the controller's ${version}`);
-  if (change.isRunning) return refuse('The ring is being changed: try again when that is done');
+    return refuse(
+      `Version ${joining.version} is not compatible with the controller's ${version}. Install the same version`,
+    );
+  if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
   const tokens = new JoinTokens(folder, { clock: systemClock, random });
   const invited = tokens.use(joining.secret);
-  if (invited === undefined) return refuse('This token was used already, or is too old');
+  if (invited === undefined)
+    return refuse(
+      'The join token has expired or was already used. Create another with pileus node add',
+    );
   const { name, zone } = invited;
   if (membership.map.nodes.some((one) => one.name === name))
-    return refuse(`Another machine has joined as ${name} since`);
+    return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
   const authority = await authorityOf(folder, random, clusterId);
   const issued = await issueCertificate({
     authority,

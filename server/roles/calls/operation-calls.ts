@@ -41,7 +41,11 @@ export function operationCalls(
       const { id } = parseArguments(One, args);
       const operation = await operations.find(id);
       if (operation === undefined)
-        throw new Failure('missing', 'no-such-operation', `There is no operation ${id}`);
+        throw new Failure(
+          'missing',
+          'no-such-operation',
+          `There is no operation ${id}. List the operations with pileus operation list`,
+        );
       const steps = await operations.steps(id);
       return {
         ...operationView(operation),
@@ -84,5 +88,9 @@ function timeOfText(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const ms = Date.parse(text);
   if (Number.isFinite(ms)) return ms * 1000;
-  throw new Failure('invalid', 'bad-arguments', `${text} is no time such as 2026-01-31T12:00:00Z`);
+  throw new Failure(
+    'invalid',
+    'bad-arguments',
+    `Invalid time ${text}. Use the form 2026-01-31T12:00:00Z`,
+  );
 }

@@ -23,7 +23,11 @@ export function recoveryCalls(
       ? idOrName
       : await identity.projectId(idOrName);
     if (id !== undefined) return id;
-    throw new Failure('missing', 'no-such-project', `There is no project ${idOrName}`);
+    throw new Failure(
+      'missing',
+      'no-such-project',
+      `There is no project ${idOrName}. List the projects with openstack project list`,
+    );
   };
   return {
     'recovery-list': () => recovery.report(),

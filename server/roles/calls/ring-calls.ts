@@ -68,7 +68,11 @@ export function ringCalls(parts: RingCallsParts): Readonly<Record<string, Contro
 async function planned(parts: RingCallsParts, wish: RingWish) {
   const { membership, change, replicator, partitionsMax } = parts;
   if (change.isRunning)
-    throw new Failure('conflict', 'ring-change-running', 'A change of the ring is under way');
+    throw new Failure(
+      'conflict',
+      'ring-change-running',
+      'A ring change is in progress. Wait until pileus ring status shows that it has finished',
+    );
   const { ring } = membership.map;
   const target = targetOf(ring, wish);
   const policiesUnusable = await checkWidth(parts, target);
@@ -101,9 +105,17 @@ async function addDevice(
   { path, zone, mounted = false }: Static<typeof NewDevice>,
 ): Promise<{ readonly device: string }> {
   if (openDevice === undefined)
-    throw new Failure('conflict', 'no-devices-here', 'The controller keeps no devices: add a node');
+    throw new Failure(
+      'conflict',
+      'no-devices-here',
+      'This controller has no local devices. Add a storage node with pileus node add',
+    );
   if (change.isRunning)
-    throw new Failure('conflict', 'ring-change-running', 'A change of the ring is under way');
+    throw new Failure(
+      'conflict',
+      'ring-change-running',
+      'A ring change is in progress. Wait until pileus ring status shows that it has finished',
+    );
   const { clusterId, ring } = membership.map;
   // A refused place uses up no id.
   if (path !== undefined) checkPlace({ clusterId, path, mounted });

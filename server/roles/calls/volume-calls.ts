@@ -104,7 +104,7 @@ async function withSource<T>(
   use: (source: Source) => Promise<T>,
 ): Promise<T> {
   const working = setInterval(
-    () => report({ what: 'Filling the volume', done: 0, total: 0, unit: 'bytes' }),
+    () => report({ what: 'Writing the volume', done: 0, total: 0, unit: 'bytes' }),
     progressEveryMs,
   );
   try {
@@ -128,7 +128,12 @@ async function withObject<T>(
   use: (source: Source) => Promise<T>,
 ): Promise<T> {
   const slash = path.indexOf('/');
-  if (slash <= 0) throw new Failure('invalid', 'bad-object', `${path} is not CONTAINER/OBJECT`);
+  if (slash <= 0)
+    throw new Failure(
+      'invalid',
+      'bad-object',
+      `The source ${path} is not CONTAINER/OBJECT. Specify an object, an existing file or image:NAME`,
+    );
   const account = accountOf(await projectOf(parts));
   const place = { container: path.slice(0, slash), object: path.slice(slash + 1) };
   const { objects, identity } = parts;

@@ -158,7 +158,11 @@ async function snapshotId(parts: VolumeCallParts, id: string, idOrName: string):
   const all = await parts.gateway.volumes.listSnapshots(id);
   const found = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
   if (found !== undefined) return found.id;
-  throw new Failure('missing', 'snapshot-missing', `There is no snapshot ${idOrName}`);
+  throw new Failure(
+    'missing',
+    'snapshot-missing',
+    `There is no snapshot ${idOrName}. List the snapshots with pileus volume snapshots`,
+  );
 }
 
 async function storeOf(
@@ -167,7 +171,11 @@ async function storeOf(
 ): Promise<BackupStore> {
   if (target.folder !== undefined) return folderBackups(target.folder);
   if (target.container === undefined)
-    throw new Failure('invalid', 'no-target', 'A backup needs a folder or a container to go to');
+    throw new Failure(
+      'invalid',
+      'no-target',
+      'The backup has no target. Specify a folder or a container',
+    );
   const account = accountOf(await projectOf(parts));
   const { container } = await parts.objects.containers.create({ account, name: target.container });
   return containerBackups(parts.objects, container);
@@ -197,7 +205,7 @@ async function backUp(
     prefix,
     ...(parent === undefined ? {} : { parent }),
     onProgress: ({ doneBytes }) =>
-      report({ what: 'Sending what changed', done: doneBytes, total: 0, unit: 'bytes' }),
+      report({ what: 'Backing up changed blocks', done: doneBytes, total: 0, unit: 'bytes' }),
   });
   const text = [encodeBackupRecord(record)];
   await store.put(recordOf(prefix), text);

@@ -28,7 +28,11 @@ export function signalsOf(
       const { serverId, projectId, name, body } = signal;
       // An alarm's: whoever it was for has gone, or was never there.
       if (serverId === '')
-        throw new Failure('missing', 'signal-unknown', `Nobody waits for the signal ${name}`);
+        throw new Failure(
+          'missing',
+          'signal-unknown',
+          `No stack is waiting for the signal ${name}. Check the signal's name`,
+        );
       const data = body.slice(0, dataCharactersMax);
       await state.transaction((tx) =>
         events.emit(tx, {

@@ -50,7 +50,12 @@ export function userObjects(parts: UserObjectsParts): UserObjects {
 }
 
 const notThere = (cause?: unknown) =>
-  new Failure('missing', 'source-missing', 'There is no such object that you may read', { cause });
+  new Failure(
+    'missing',
+    'source-missing',
+    'The source object does not exist, or you cannot read it. Check its name and permissions',
+    { cause },
+  );
 
 async function findObject(
   parts: UserObjectsParts,
@@ -153,9 +158,16 @@ export async function openSource(
   const isSame =
     publicEtag(stored.info) === source.etag && isManifest(stored) === (source.isManifest === true);
   if (isSame) return stored;
-  throw new Failure('conflict', 'source-changed', 'The object was replaced meanwhile', {
-    facts: { reason: `Object ${source.container}/${source.object} was replaced meanwhile.` },
-  });
+  throw new Failure(
+    'conflict',
+    'source-changed',
+    'The source object was replaced while it was being read. Retry the request',
+    {
+      facts: {
+        reason: `Object ${source.container}/${source.object} was replaced while it was being read. Retry the request.`,
+      },
+    },
+  );
 }
 
 /** The objects whose bytes, one after the other, are the source's; undefined when some of them are not whole objects. */

@@ -84,7 +84,11 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
     open: async (id) => {
       const present = await find(id);
       if (present === undefined)
-        throw new Failure('missing', 'no-image-volume', 'The image has no volume');
+        throw new Failure(
+          'missing',
+          'no-image-volume',
+          'The image has no backing volume. Use an active image in a disk format',
+        );
       const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
       return { sizeBytes: present.sizeBytes, read };
     },

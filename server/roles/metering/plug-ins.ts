@@ -49,7 +49,11 @@ async function monitorOf(path: string, projectId: string | null): Promise<Monito
     look: async function* (signal): AsyncIterable<Sample> {
       const readings: unknown = await Reflect.apply(read, given, [{ signal }]);
       if (!Value.Check(Readings, readings))
-        throw new Failure('invalid', 'bad-reading', `The monitor ${name} has read no number`);
+        throw new Failure(
+          'invalid',
+          'bad-reading',
+          `The monitor ${name} did not return a number. Correct its read function`,
+        );
       const byPlace = typeof readings === 'number' ? { [alone]: readings } : readings;
       for (const [id, value] of Object.entries(byPlace))
         yield { type: 'generic', id, projectId, meters: [{ name, unit, value }] };

@@ -35,7 +35,12 @@ export function objectStoreCalls({ api }: Endpoints, door: Door): CallService {
         raw: { url: `${api}${prefix}/v1`, headers: told, text },
       };
     } catch (cause) {
-      throw new Failure('unreachable', 'no-answer', 'The object store did not answer', { cause });
+      throw new Failure(
+        'unreachable',
+        'no-answer',
+        "The object store did not answer the stack's request. Retry later",
+        { cause },
+      );
     } finally {
       near.destroy();
       far.destroy();

@@ -44,7 +44,12 @@ export function templateStore(
     readAll: async (container, reader, bytesMax) => {
       const account = accountOf(reader.projectId);
       const { entries, more } = await listed(objects, account, container);
-      if (more) throw new Failure('invalid', 'too-many-files', `At most ${filesMax} files`);
+      if (more)
+        throw new Failure(
+          'invalid',
+          'too-many-files',
+          `The template container has more than ${filesMax} files. Remove those that the stack does not use`,
+        );
       const files: Record<string, Uint8Array> = {};
       let left = bytesMax;
       for (const { name } of entries) {
@@ -66,16 +71,26 @@ async function listed(objects: ObjectStore, account: string, name: string) {
     return await objects.containers.list(container, { limit: filesMax });
   } catch (error) {
     if (isFailure(error, 'missing'))
-      throw new Failure('missing', 'source-missing', `There is no container ${name}`, {
-        cause: error,
-        worded: true,
-      });
+      throw new Failure(
+        'missing',
+        'source-missing',
+        `There is no container ${name}. Check the name with swift list`,
+        {
+          cause: error,
+          worded: true,
+        },
+      );
     throw error;
   }
 }
 
 const tooLarge = (bytesMax: number) =>
-  new Failure('invalid', 'file-too-large', `It has more than ${bytesMax} bytes`, { worded: true });
+  new Failure(
+    'invalid',
+    'file-too-large',
+    `The template object has more than ${bytesMax} bytes. Split it into smaller files`,
+    { worded: true },
+  );
 
 async function bytesOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
