@@ -47,14 +47,13 @@ export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<
 /** Volumes made on the command line belong to the administrator's project. */
 export async function projectOf(parts: VolumeCallParts): Promise<string> {
   const access = await parts.identity.s3Secret(parts.admin.accessKey);
-  if (access?.scope.kind !== 'project') {
-    throw new Failure(
-      'missing',
-      'no-admin-project',
-      "The administrator's first key is gone, and with it the project to use",
-    );
-  }
-  return access.scope.id;
+  if (access?.scope.kind === 'project') return access.scope.id;
+  // The first key finds a renamed project, but it may have been deleted.
+  const { project } = parts.admin;
+  const id = await parts.identity.projectId(project);
+  if (id !== undefined) return id;
+  const message = `The project ${project}, which owns these volumes, was renamed or deleted. Restore its name`;
+  throw new Failure('missing', 'no-admin-project', message);
 }
 
 export interface VolumeCallParts {
