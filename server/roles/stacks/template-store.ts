@@ -88,7 +88,7 @@ const tooLarge = (bytesMax: number) =>
   new Failure(
     'invalid',
     'file-too-large',
-    `The template object has more than ${bytesMax} bytes. Split it into smaller files`,
+    `The template or its files have more than ${bytesMax} bytes. Make them smaller`,
     { worded: true },
   );
 
