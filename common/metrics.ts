@@ -1,14 +1,39 @@
 /** Metrics in the Prometheus text format; each room declares its own on the registry it is handed. */
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import {
+  Counter,
+  collectDefaultMetrics,
+  Gauge,
+  Histogram,
+  type Metric,
+  Registry,
+} from 'prom-client';
 
 export { Counter, Gauge, Histogram };
 export type Metrics = Registry;
+
+/** Renamed counters and gauges: current name → name in an earlier release. Both are exported. */
+export const formerMetricNames: Readonly<Record<string, string>> = {
+  pileus_network_rows_repaired_total: 'pileus_network_rows_mended_total',
+  pileus_replicator_fragments_missing: 'pileus_replicator_fragments_lacking',
+};
+
+class AliasingRegistry extends Registry {
+  override registerMetric<T extends string>(metric: Metric<T>): void {
+    super.registerMetric(metric);
+    const current: string = Reflect.get(metric, 'name');
+    const name = formerMetricNames[current];
+    if (name === undefined) return;
+    const help = `Alias of ${current}`;
+    const get = async () => ({ ...(await metric.get()), name, help });
+    super.registerMetric(Object.assign(Object.create(metric), { name, get }));
+  }
+}
 
 /** A fresh registry; with `process: true` also the process's own CPU, memory and event-loop figures. */
 export function createMetrics(
   options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
 ): Metrics {
-  const registry = new Registry();
+  const registry = new AliasingRegistry();
   if (options.process)
     collectDefaultMetrics({ register: registry, prefix: options.processPrefix ?? '' });
   return registry;

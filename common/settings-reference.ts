@@ -45,7 +45,8 @@ const table = (rows: readonly Row[]): string =>
     '| Setting | Default | Range | What it does |',
     '|---|---|---|---|',
     ...rows.map(({ label, name, setting }) => {
-      const cells = [defaultOf(name, setting), rangeOf(name, setting), setting.about];
+      const alias = setting.formerly === undefined ? '' : ` Alias: \`${setting.formerly}\`.`;
+      const cells = [defaultOf(name, setting), rangeOf(name, setting), setting.about + alias];
       return `| \`${label}\` | ${cells.map(cell).join(' | ')} |`;
     }),
   ].join('\n');
@@ -59,7 +60,7 @@ replicator:
   copyBytesPerSecond: 50MiB
 \`\`\`
 
-A change takes effect at the next start.`;
+A change takes effect at the next start. An alias is a setting's name in an earlier release: it is still accepted, and \`pileus settings show\` prints both names.`;
 
 /** Markdown: a table of the settings that operators touch first, and one a room for the others. */
 export function renderSettingsReference(

@@ -5,34 +5,35 @@
 import { parseBytes, parseDuration } from './amounts.ts';
 import { Failure } from './failure.ts';
 
-export interface IntegerSetting {
+interface SettingBase {
+  readonly about: string;
+  /** The setting's name, in the same section, in an earlier release. It remains an alias. */
+  readonly formerly?: string;
+}
+export interface IntegerSetting extends SettingBase {
   readonly type: 'integer';
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  readonly about: string;
 }
 export interface NumberSetting extends Omit<IntegerSetting, 'type'> {
   readonly type: 'number';
 }
-export interface TextSetting {
+export interface TextSetting extends SettingBase {
   readonly type: 'text';
   readonly default: string;
   readonly pattern?: RegExp;
   /** For people, in place of the pattern; the default when left out. */
   readonly example?: string;
-  readonly about: string;
 }
-export interface ChoiceSetting {
+export interface ChoiceSetting extends SettingBase {
   readonly type: 'choice';
   readonly default: string;
   readonly choices: readonly string[];
-  readonly about: string;
 }
-export interface SwitchSetting {
+export interface SwitchSetting extends SettingBase {
   readonly type: 'switch';
   readonly default: boolean;
-  readonly about: string;
 }
 export type Setting = IntegerSetting | NumberSetting | TextSetting | ChoiceSetting | SwitchSetting;
 
@@ -102,8 +103,9 @@ function parseRoom<D extends SettingsDeclaration>(
   given: Record<string, unknown>,
   problems: string[],
 ): SettingsOf<D> {
+  const aliases = Object.values(declaration).map(({ formerly }) => formerly);
   for (const name of Object.keys(given)) {
-    if (!Object.hasOwn(declaration, name)) {
+    if (!Object.hasOwn(declaration, name) && !aliases.includes(name)) {
       problems.push(
         `${room}.${name}: there is no such setting${suggest(name, Object.keys(declaration))}`,
       );
@@ -111,13 +113,35 @@ function parseRoom<D extends SettingsDeclaration>(
   }
   const values: Record<string, unknown> = {};
   for (const [name, setting] of Object.entries(declaration)) {
-    const value = Object.hasOwn(given, name) ? meant(name, setting, given[name]) : setting.default;
+    const [key, alias] = [name, setting.formerly].filter(
+      (candidate) => candidate !== undefined && Object.hasOwn(given, candidate),
+    );
+    const value = key === undefined ? setting.default : meant(name, setting, given[key]);
     const problem = problemOf(setting, value);
     if (problem !== undefined)
-      problems.push(`${room}.${name}: ${problem}, got ${JSON.stringify(value)}`);
+      problems.push(`${room}.${key ?? name}: ${problem}, got ${JSON.stringify(value)}`);
+    else if (alias !== undefined && meant(name, setting, given[alias]) !== value)
+      problems.push(
+        `${room}.${alias}: this is the former name of ${room}.${name}, and the two values differ. Remove one of them`,
+      );
     values[name] = value;
   }
   return Object.freeze(values) as SettingsOf<D>;
+}
+
+type Sections<T> = Readonly<Record<string, Readonly<Record<string, T>>>>;
+
+/** Repeats each renamed setting under its former name, for output that programs read. */
+export function withFormerNames(
+  sections: Sections<Setting>,
+  settings: Sections<unknown>,
+): Sections<unknown> {
+  const result = { ...settings };
+  for (const [section, declaration] of Object.entries(sections))
+    for (const [name, { formerly }] of Object.entries(declaration))
+      if (formerly !== undefined)
+        result[section] = { ...result[section], [formerly]: settings[section]?.[name] };
+  return result;
 }
 
 /** What an integer counts, by the unit in its name. */

@@ -242,7 +242,7 @@ function declareMetrics(metrics: Metrics, status: () => ReplicatorStatus): void 
   gauge('copied_bytes', 'Bytes copied from device to device', (now) => now.copiedBytes);
   gauge('fragments_rebuilt', 'Fragments made anew from others', (now) => now.fragments.rebuilt);
   gauge(
-    'fragments_lacking',
+    'fragments_missing',
     'Fragments that are not where they belong',
     (now) => now.fragments.lacking,
   );

@@ -15,8 +15,11 @@ export function settingsCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const { readSettings } = await import('#server/settings');
-      const settings = withoutSecrets(readSettings(folderOf(options)));
+      const { readSettings, settingsRooms } = await import('#server/settings');
+      const { withFormerNames } = await import('#common/settings');
+      const settings = withoutSecrets(
+        withFormerNames(settingsRooms, readSettings(folderOf(options))),
+      );
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
       print(stringify(settings).trimEnd());

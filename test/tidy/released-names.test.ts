@@ -1,0 +1,72 @@
+/** Settings files and monitoring written for an earlier release keep working. */
+import * as fs from 'node:fs';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import {
+  createMetrics,
+  declareSettings,
+  formerMetricNames,
+  Gauge,
+  parseSettings,
+  renderSettingsReference,
+  withFormerNames,
+} from '#common';
+import { settingsOf, settingsRooms } from '#server/settings';
+import { sources } from './sources.ts';
+
+const released: { settings: Record<string, string[]>; metrics: string[] } = parse(
+  fs.readFileSync(new URL('released-names.yaml', import.meta.url), 'utf8'),
+);
+
+test('every released setting is printed and accepted', () => {
+  const shown = withFormerNames(settingsRooms, settingsOf({}));
+  const missing = Object.entries(released.settings).flatMap(([section, names]) =>
+    names
+      .filter((name) => shown[section]?.[name] === undefined)
+      .map((name) => `${section}.${name}`),
+  );
+  expect(missing).toEqual([]);
+  expect(settingsOf(shown)).toEqual(settingsOf({}));
+});
+
+test('a former name sets the value, is validated, and may not contradict the current name', () => {
+  const sections = {
+    a: declareSettings({
+      timeoutMs: {
+        type: 'integer',
+        default: 1,
+        min: 1,
+        max: 5000,
+        about: 'Timeout.',
+        formerly: 'waitMs',
+      },
+    }),
+  };
+  const read = (a: object) => parseSettings(sections, { a }).a;
+  expect(read({ waitMs: '2s' })).toEqual({ timeoutMs: 2000 });
+  expect(read({ waitMs: '2s', timeoutMs: 2000 })).toEqual({ timeoutMs: 2000 });
+  expect(() => read({ waitMs: 0 })).toThrow('a.waitMs: expected');
+  expect(() => read({ waitMs: 2, timeoutMs: 3 })).toThrow('former name of a.timeoutMs');
+  expect(renderSettingsReference(sections)).toContain('Timeout. Alias: `waitMs`.');
+});
+
+test('every released metric is declared, under its name or a newer one', () => {
+  const declared = sources()
+    .filter(({ isTest, text }) => !isTest && /\bMetrics\b|\bregisters:/.test(text))
+    .flatMap(({ text }) => {
+      const prefix = /`(pileus_\w+)\$\{name\}`/.exec(text)?.[1] ?? '';
+      return [...text.matchAll(/'(\w+)'/g)].map(([, name]) => `${prefix}${name}`);
+    });
+  const exported = new Set(declared.flatMap((name) => [name, formerMetricNames[name]]));
+  expect(released.metrics.filter((name) => !exported.has(`pileus_${name}`))).toEqual([]);
+});
+
+test.each(Object.entries(formerMetricNames))('%s is also exported as %s', async (name, former) => {
+  const metrics = createMetrics();
+  new Gauge({ name, help: 'Test', labelNames: ['device'], registers: [metrics] }).set(
+    { device: 'd1' },
+    7,
+  );
+  const samples = (await metrics.metrics()).split('\n').filter((line) => line.startsWith('pileus'));
+  expect(samples).toEqual([`${name}{device="d1"} 7`, `${former}{device="d1"} 7`]);
+});
