@@ -105,7 +105,7 @@ function paths({ endpoints }: CloudInfo): string {
 function trust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [
-    `TLS: certificates come from this cloud's own authority, ${ca}. The configuration below names it to clients;`,
+    `TLS: clients must trust the CA in ${ca}. The configuration below tells them to;`,
     '  for the whole machine (Debian, as root):',
     `  cp ${ca} /usr/local/share/ca-certificates/pileus.crt && update-ca-certificates`,
     '',

@@ -31,9 +31,9 @@ export interface Exchange {
   /** `tx…`, on every answer and in every log line. */
   readonly transactionId: string;
   readonly startedMs: number;
-  /** The other end of the connection. */
+  /** The client: the other end of the connection, or the one that a trusted proxy names. */
   readonly peer?: { readonly remoteAddress?: string | undefined };
-  /** Came over TLS. */
+  /** The client used TLS. */
   readonly secure: boolean;
   /** Counts the request against the share of the caller's account, or of the client's address without one. Fails `busy` past that share. */
   admit?(account: string | undefined): void;

@@ -8,12 +8,15 @@ import fastify, { type FastifyServerFactory } from 'fastify';
 import {
   type Address,
   type Clock,
-  inConnectionOrder,
+  checkRequests,
+  forwardedClients,
   listenFailure,
   messageOf,
+  prepareConnections,
   type Random,
   randomHex,
   type ServerTls,
+  type TrustedProxies,
 } from '#common';
 import type { Exchange, Handler, Reply } from './exchange.ts';
 import { type Asked, PlainConnection, type Way } from './plain/plain-connection.ts';
@@ -34,6 +37,7 @@ export interface HttpServerOptions {
   readonly handler: Handler;
   /** Plain HTTP without it. */
   readonly tls?: ServerTls;
+  readonly proxies?: TrustedProxies | undefined;
   /** How the dialect says no to what is no HTTP; without it, a status and nothing else. */
   readonly refuse?: (status: number, reason: string) => Promise<Reply>;
   /** Others listen at this address too: connections end with their next answer, so that clients come to those. */
@@ -65,7 +69,7 @@ export async function listenHttp(
   const plain = new Set<PlainConnection>();
   let server: http.Server | undefined;
   const serverFactory: FastifyServerFactory = (route) => {
-    const inOrder = inConnectionOrder(route);
+    const inOrder = checkRequests(route, options.proxies);
     const handler: http.RequestListener = (request, response) => {
       answering.set(request.socket, response);
       inOrder(request, response);
@@ -91,6 +95,7 @@ export async function listenHttp(
       handler(request, response);
     });
     if (options.isNodeOnly !== true) takePlain(server, options, { answer, plain });
+    prepareConnections(server, options.proxies);
     return server;
   };
   const app = fastify({
@@ -169,7 +174,7 @@ interface Plain {
 
 /** Connections begin with a reader of ours, which leaves to Node's whatever is not ordinary. */
 function takePlain(server: http.Server, options: HttpServerOptions, { answer, plain }: Plain) {
-  const { clock, settings, tls } = options;
+  const { clock, settings, tls, proxies } = options;
   const event = tls === undefined ? 'connection' : 'secureConnection';
   const byNode = server.listeners(event);
   const handOver = (socket: Socket) => {
@@ -184,7 +189,7 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
     const connection = new PlainConnection(socket, {
       clock,
       settings,
-      answer,
+      answer: proxies === undefined ? answer : behindProxies(answer, proxies),
       refuse,
       handOver: (_, isBehind) => {
         plain.delete(connection);
@@ -195,6 +200,15 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
     plain.add(connection);
     socket.once('close', () => plain.delete(connection));
   });
+}
+
+/** Does for ordinary requests what `checkRequests` does for those of Node's parser. */
+function behindProxies(answer: Answer, proxies: TrustedProxies): Answer {
+  return (asked, way) => {
+    const direct = { remoteAddress: asked.peer?.remoteAddress ?? '', secure: asked.secure };
+    const peer = proxies.resolve(asked, direct);
+    return answer({ ...asked, peer, secure: peer.secure }, way);
+  };
 }
 
 /** For requests that Node's parser read. */
@@ -215,14 +229,15 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
       idleMs: bodyIdleMs,
       expectsContinue,
     });
+    const client = forwardedClients.get(request);
     const asked = {
       method,
       url,
       headers,
       rawHeaders,
       body,
-      peer: socket,
-      secure: 'encrypted' in socket,
+      peer: client ?? socket,
+      secure: client?.secure ?? 'encrypted' in socket,
       ...(prefix === undefined ? {} : { prefix }),
     };
     const { connection } = headers;

@@ -33,7 +33,8 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
   const isLong = (body.length ?? drainBytesMax + 1) > drainBytesMax;
   const unread = !body.isDone && (isLong || body.isAwaited);
   // Nobody could tell a body that comes after all from the next request. Node ends the connection then, but tells only whom it is let tell.
-  const ends = unread || body.isAwaited;
+  // After a half-close Node marks the last response, and would forget the mark without the header.
+  const ends = unread || body.isAwaited || Reflect.get(response, '_last') === true;
   if (ends) response.setHeader('connection', 'close');
   const headers = { ...reply.headers, ...(ends ? {} : keptQuietly(options)) };
   const content = reply.body ?? '';

@@ -8,6 +8,7 @@ import {
   type Random,
   type ServerTls,
   systemNet,
+  type TrustedProxies,
 } from '#common';
 import type { ObjectService } from '#objects';
 import { cacheAuthenticator } from './auth-cache.ts';
@@ -44,6 +45,7 @@ export interface FrontDoorOptions {
   readonly traffic?: TrafficCounts;
   /** Plain HTTP without it. */
   readonly tls?: ServerTls;
+  readonly proxies?: TrustedProxies | undefined;
   /** Threads that listen at the same address while there is much to do. */
   readonly fronts?: Fronts | undefined;
   /** See `HttpServerOptions`. */
@@ -149,7 +151,7 @@ async function openDoor(options: FrontDoorOptions, dialect: Dialect): Promise<Li
     },
     dialect.create(authenticator),
   );
-  const { clock, random, log, settings, isNodeOnly = false } = options;
+  const { clock, random, log, settings, proxies, isNodeOnly = false } = options;
   const tls = options.tls === undefined ? {} : { tls: options.tls };
   const told = telling(options, handler);
   const { traffic } = options;
@@ -157,7 +159,7 @@ async function openDoor(options: FrontDoorOptions, dialect: Dialect): Promise<Li
     handler: traffic === undefined ? told : counted(traffic, told),
     refuse: dialect.refuse,
   };
-  const listener = { clock, random, log, settings, isNodeOnly, ...served, ...tls };
+  const listener = { clock, random, log, settings, proxies, isNodeOnly, ...served, ...tls };
   const server = await listenWith(options, listener);
   if (options.fronts !== undefined && 'host' in options.address) {
     const address = { host: options.address.host, port: server.port };

@@ -166,6 +166,8 @@ export interface CloudStatus {
   readonly mended: readonly string[];
   /** What is otherwise than one may expect, and works. */
   readonly notes: readonly string[];
+  /** The notes and problems that keep clients from connecting; `up` prints them. */
+  readonly warnings?: readonly string[];
   readonly uptimeSeconds: number;
   /** Of the supervisor, which stands for the whole cloud. */
   readonly pid: number;

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { blockGatewaySettings } from '#block-gateway/settings';
 import { alarmSettings } from '#cloud/alarm/settings';
-import { apiSettings } from '#cloud/api/settings';
+import { apiSettings, checkApiSettings } from '#cloud/api/settings';
 import { identitySettings } from '#cloud/identity/settings';
 import { imageSettings } from '#cloud/image/settings';
 import { journalSettings } from '#cloud/journal/settings';
@@ -121,7 +121,14 @@ export const firstSettings: readonly string[] = [
   ...['cacheBytes', 'nbdTls'].map((name) => `gateway.${name}`),
   'state.url',
   'operations.redisUrl',
-  ...['tls', 'corsOrigins', 'requestsPerSecondMax'].map((name) => `api.${name}`),
+  ...[
+    'tls',
+    'publicHost',
+    'publicUrl',
+    'trustedProxies',
+    'corsOrigins',
+    'requestsPerSecondMax',
+  ].map((name) => `api.${name}`),
   'journal.auditKeepDays',
   ...['tokenLifetimeS', 'lockoutFailuresMax', 'passwordRegex'].map((name) => `identity.${name}`),
   ...['imageBytesMax', 'webDownloadHosts'].map((name) => `image.${name}`),
@@ -146,6 +153,7 @@ export function readSettings(folder: DataFolder): Settings {
 export function settingsOf(document: unknown): Settings {
   const settings = parseSettings(settingsRooms, document ?? {});
   checkGrace(settings);
+  checkApiSettings(settings.api);
   return settings;
 }
 

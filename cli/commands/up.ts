@@ -129,6 +129,7 @@ function showing(options: UpOptions, wishes: Wishes) {
   const folder = folderOf(options);
   return async (info: CloudInfo, status: CloudStatus): Promise<void> => {
     const warnings = await unmetWishes(folder, wishes, { info, status });
+    warnings.push(...(status.warnings ?? []));
     if (options.json === true) {
       print(info);
       warnings.unshift(...renderOutages(status));

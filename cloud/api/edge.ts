@@ -10,6 +10,7 @@ import {
   type Histogram,
   isFailure,
   type Logger,
+  originOf,
 } from '#common';
 import { type Admission, tenantOf } from './admission.ts';
 import type { Creations } from './creations/creations.ts';
@@ -27,7 +28,7 @@ import { type AskNeighbour, isFromNeighbour } from './neighbour-calls.ts';
 import { OtherMethods } from './other-methods.ts';
 import type { Policy, PolicyRules, PolicyTarget } from './policy.ts';
 import type { RateLimiter } from './rate-limit.ts';
-import { globalIdOf, headersToAskWith, hostOf, letIdle, pathOf } from './request-parts.ts';
+import { addressOf, globalIdOf, headersToAskWith, letIdle, pathOf } from './request-parts.ts';
 import type { ApiReply, ApiRequest, Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, nestsDeeper } from './schema.ts';
 import { acceptStreams, bytesOf, drain, sendStream } from './streams.ts';
@@ -93,6 +94,8 @@ export interface ApiServerParts {
   /** Service → rules that replace its own. */
   readonly policies: Readonly<Record<string, PolicyRules>>;
   readonly bounds: EdgeBounds;
+  /** What links begin with; without it, the scheme and host of the request. */
+  readonly publicOrigin: string | undefined;
   /** What remembers requests with a key; without it the key means nothing. */
   readonly creations: Creations | undefined;
   readonly ask: AskNeighbour;
@@ -205,7 +208,7 @@ export class Edge<C extends Caller> {
       this.limitRate(request, caller);
       if (caller === undefined && route.policy !== 'public')
         throw failureOf(this.service.dialect.failures, 'unauthorized');
-      const tenant = caller === undefined ? `address ${request.ip}` : tenantOf(caller);
+      const tenant = caller === undefined ? `address ${addressOf(request)}` : tenantOf(caller);
       leave = await this.admit(route, tenant);
       const api = this.requestOf(request, caller, version, this.bodyOf(route, request));
       const answer = await asTenant(tenant, async () => {
@@ -241,7 +244,7 @@ export class Edge<C extends Caller> {
   private limitRate(request: FastifyRequest, caller: C | undefined): void {
     // What a request asks for in turn was counted with it.
     if (isFromNeighbour()) return;
-    const who = caller === undefined ? request.ip : `${caller.userId}/${caller.projectId}`;
+    const who = caller === undefined ? addressOf(request) : `${caller.userId}/${caller.projectId}`;
     const waitS = this.parts.rates.take(who);
     if (waitS > 0) throw commonFailure('rate-limited', { waitS });
   }
@@ -253,7 +256,7 @@ export class Edge<C extends Caller> {
     if (typeof token === 'string' && token !== '')
       return await this.service.authenticate(token, line);
     if (authorization === undefined) return undefined;
-    return await this.service.logIn?.(authorization, { ...line, from: request.ip });
+    return await this.service.logIn?.(authorization, { ...line, from: addressOf(request) });
   }
 
   private bodyOf(route: Route<C>, request: FastifyRequest): unknown {
@@ -340,16 +343,20 @@ export class Edge<C extends Caller> {
       headers: request.headers,
       body,
       caller,
-      baseUrl: `${request.protocol}://${hostOf(request)}${this.prefix}`,
+      baseUrl: `${this.originOf(request)}${this.prefix}`,
       url,
       requestId: request.id,
       globalRequestId: globalIdOf(request),
-      remoteAddress: request.ip,
-      // What neighbours ask within the process comes by no real socket.
-      hasLeft: () => request.raw.socket?.destroyed === true,
+      remoteAddress: addressOf(request),
+      // A close looks like a half-close until something is written. In-process calls have no real socket.
+      hasLeft: () => request.raw.socket?.readable === false,
       may: (rule: string, target: PolicyTarget = {}) =>
         caller !== undefined && policy.allows(rule, caller.credentials, target),
     };
+  }
+
+  private originOf({ raw }: FastifyRequest): string {
+    return this.parts.publicOrigin ?? originOf(raw);
   }
 
   private head(reply: FastifyReply, request: FastifyRequest, version?: string): void {
@@ -385,7 +392,7 @@ export class Edge<C extends Caller> {
       );
     this.head(reply, request);
     if (rendered.status === 401)
-      reply.header('WWW-Authenticate', `Keystone uri="${request.protocol}://${hostOf(request)}"`);
+      reply.header('WWW-Authenticate', `Keystone uri="${this.originOf(request)}"`);
     if (isFailure(error) && error.code === 'rate-limited')
       reply.header('Retry-After', String(error.facts.waitS));
     if (rendered.status === 503 || (isFailure(error) && error.code === 'creation-under-way'))
@@ -412,7 +419,7 @@ export class Edge<C extends Caller> {
       status,
       userId: actor?.userId,
       projectId: actor?.projectId,
-      from: request.ip,
+      from: addressOf(request),
       requestId: request.id,
       globalRequestId: globalIdOf(request),
     };

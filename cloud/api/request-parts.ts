@@ -1,5 +1,6 @@
 /** What the edge reads off a request besides its body. */
 import type { FastifyRequest } from 'fastify';
+import { clientOf } from '#common';
 
 const pathLengthMax = 1024;
 
@@ -25,14 +26,8 @@ export const headersToAskWith = ({ headers }: FastifyRequest): Record<string, st
     ),
   );
 
-const hostPattern = /^[A-Za-z0-9._~[\]:-]{1,255}$/;
-
-/** The Host the client used, or the address of this end of its connection when that header is nonsense. */
-export function hostOf(request: FastifyRequest): string {
-  const { host } = request.headers;
-  if (host !== undefined && hostPattern.test(host)) return host;
-  return `${request.socket.localAddress ?? 'localhost'}:${request.socket.localPort ?? 0}`;
-}
+/** The client's address, also behind a trusted proxy. */
+export const addressOf = ({ raw }: FastifyRequest): string => clientOf(raw).remoteAddress;
 
 export function globalIdOf(request: FastifyRequest): string | undefined {
   const given = request.headers['x-openstack-request-id'];

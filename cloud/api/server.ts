@@ -1,11 +1,6 @@
 /** One listening server with the services that are mounted on it. */
 import { chmodSync, rmSync } from 'node:fs';
-import {
-  createServer,
-  type IncomingMessage,
-  type ServerOptions,
-  type ServerResponse,
-} from 'node:http';
+import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
   type FastifyInstance,
@@ -18,17 +13,18 @@ import {
   acceptForwarded,
   type Clock,
   Counter,
+  createHttpServer,
   defaultsOf,
   durationBuckets,
   Failure,
   forwardedHeaderBytes,
   Histogram,
-  inConnectionOrder,
   type Logger,
   listenFailure,
   type Metrics,
   type Random,
   randomUuid,
+  resolveClient,
   type ServerTls,
   type Timer,
 } from '#common';
@@ -47,7 +43,7 @@ import type { Policy, PolicyRules } from './policy.ts';
 import { RateLimiter } from './rate-limit.ts';
 import type { Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, bodyCheckOf } from './schema.ts';
-import { type ApiSettings, apiSettings } from './settings.ts';
+import { type ApiSettings, apiSettings, trustedProxiesOf } from './settings.ts';
 import { mountUnavailable, type UnavailableServices } from './unavailable.ts';
 
 export interface Operation {
@@ -189,6 +185,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     audit: options.audit ?? ((record) => options.log.info(record, 'audit')),
     policies: options.policies ?? {},
     bounds,
+    publicOrigin: URL.parse(settings.publicUrl)?.origin,
     creations: options.creations,
     ask: neighbourCalls(app),
     ...metersOf(options.metrics),
@@ -304,25 +301,26 @@ function factoryOf(
   taken: Set<Duplex>,
 ): FastifyServerFactory {
   const doors = Object.entries(options.doors ?? {});
-  const tls = options.socketPath === undefined ? options.tls : undefined;
+  // Behind a `Forwarder`, the other process terminates TLS and knows the proxies.
+  const { tls, settings }: Partial<ApiServerOptions> =
+    options.socketPath === undefined ? options : {};
+  const proxies = settings && trustedProxiesOf(settings);
   return (handler) => {
-    const listener = inConnectionOrder((request, response) => {
+    const listener: RequestListener = (request, response) => {
       const url = request.url ?? '';
       const door = doors.find(([prefix]) => isBelow(url, prefix));
       if (door === undefined) handler(request, response);
       else door[1](request, response, door[0]);
-    });
+    };
     // Bodies have deadlines of their own.
     const parameters = {
       ...http,
       requestTimeout: 0,
       shouldUpgradeCallback: ({ url }: IncomingMessage) => upgradeOf(options, url) !== undefined,
     };
-    const server =
-      tls === undefined
-        ? createServer(parameters, listener)
-        : tls.createServer(parameters, listener);
+    const server = createHttpServer({ ...parameters, tls, proxies }, listener);
     server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+      resolveClient(request, proxies);
       taken.add(socket);
       socket.once('close', () => taken.delete(socket));
       // What becomes of it is told by `close`.

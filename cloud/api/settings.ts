@@ -1,5 +1,11 @@
 /** Settings of the HTTP APIs. */
-import { declareSettings, type SettingsOf } from '#common';
+import { declareSettings, Failure, type SettingsOf, TrustedProxies } from '#common';
+
+const publicUrl = {
+  type: 'text',
+  default: '',
+  pattern: /^$|^https?:\/\/([\w.-]+|\[[\da-f:]+\])(:\d+)?\/?$/i,
+} as const;
 
 export const apiSettings = declareSettings({
   requestsPerSecondMax: {
@@ -24,6 +30,57 @@ export const apiSettings = declareSettings({
     example: 'https://example.org',
     about:
       'Origins whose pages may call the APIs from a browser, separated by commas; `*` for all, empty for none.',
+  },
+  publicHost: {
+    type: 'text',
+    default: '',
+    pattern: /^$|^[\w.-]+$|^[\da-f]*(:[\da-f]*){2,7}$/i,
+    example: 'cloud.example.org',
+    about:
+      'The DNS name or IP address at which clients reach the ports of this machine, for the service catalog, `openrc` and the certificate. Empty: the value of `--host`.',
+  },
+  publicUrl: {
+    ...publicUrl,
+    example: 'https://cloud.example.org',
+    about:
+      'The URL of the API port behind a reverse proxy or load balancer, without a path. The service catalog, links, console URLs and `openrc` use it.',
+  },
+  publicS3Url: {
+    ...publicUrl,
+    example: 'https://s3.example.org',
+    about: 'The URL of the S3 port behind a reverse proxy. Empty: `/s3` below `publicUrl`.',
+  },
+  publicSwiftUrl: {
+    ...publicUrl,
+    example: 'https://swift.example.org',
+    about:
+      'The URL of the Swift port behind a reverse proxy. Empty: `/object-store` below `publicUrl`.',
+  },
+  publicDashboardUrl: {
+    ...publicUrl,
+    example: 'https://dashboard.example.org',
+    about:
+      'The URL of the dashboard behind a reverse proxy. It needs a host name or port of its own.',
+  },
+  publicCaFile: {
+    type: 'text',
+    default: '',
+    about:
+      'The CA certificate (PEM) that `openrc` and `clouds.yaml` tell clients to trust, if a private CA issued the certificate that they see.',
+  },
+  trustedProxies: {
+    type: 'text',
+    default: '',
+    example: '127.0.0.1, 10.0.0.0/24',
+    about:
+      'IP addresses and CIDR ranges of the reverse proxies that may state the address, scheme and host of a request. Empty: none.',
+  },
+  proxyHeader: {
+    type: 'choice',
+    default: 'x-forwarded',
+    choices: ['x-forwarded', 'forwarded', 'proxy-protocol'],
+    about:
+      'How trusted proxies name the client: `X-Forwarded-For`, `-Proto` and `-Host`; `Forwarded` (RFC 7239); or the PROXY protocol, version 1 or 2. The other two are ignored.',
   },
   tls: {
     type: 'switch',
@@ -82,3 +139,43 @@ export const apiSettings = declareSettings({
 });
 
 export type ApiSettings = SettingsOf<typeof apiSettings>;
+
+const urlSettings = ['publicUrl', 'publicS3Url', 'publicSwiftUrl', 'publicDashboardUrl'] as const;
+
+export const publicUrlsOf = (api: ApiSettings): URL[] =>
+  urlSettings.flatMap((name) => URL.parse(api[name]) ?? []);
+
+/** The names and addresses that clients are told. */
+export function publicNamesOf(api: ApiSettings): string[] {
+  const names = publicUrlsOf(api).map(({ hostname }) => hostname.replace(/^\[|\]$/g, ''));
+  return [...new Set([api.publicHost.toLowerCase(), ...names])].filter((name) => name !== '');
+}
+
+export function trustedProxiesOf(api: ApiSettings): TrustedProxies | undefined {
+  const ranges = api.trustedProxies.match(/[^\s,]+/g);
+  if (ranges === null) return undefined;
+  const tlsPorts = publicUrlsOf(api)
+    .filter(({ protocol }) => protocol === 'https:')
+    .map(({ port }) => Number(port || 443));
+  return new TrustedProxies({ ranges, header: api.proxyHeader, tlsPorts });
+}
+
+/** Refuses what the declarations alone let pass. */
+export function checkApiSettings(api: ApiSettings): void {
+  const refuse = (message: string) => new Failure('invalid', 'bad-settings', message);
+  if (trustedProxiesOf(api) === undefined && api.proxyHeader !== 'x-forwarded')
+    throw refuse(
+      "api.proxyHeader applies only to trusted proxies. Add the proxy's address to api.trustedProxies",
+    );
+  for (const name of urlSettings.filter((one) => api[one] !== '')) {
+    const origin = URL.parse(api[name])?.origin;
+    if (origin === undefined)
+      throw refuse(`api.${name}: ${api[name]} is not a valid URL. Check its host and port`);
+    // Above all, a page that a user has stored must not run in the dashboard's origin.
+    const first = urlSettings.find((other) => URL.parse(api[other])?.origin === origin);
+    if (first !== name)
+      throw refuse(
+        `api.${name} is the same as api.${first}. Give each a host name or port of its own`,
+      );
+  }
+}

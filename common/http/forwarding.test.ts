@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { clientOf } from './client.ts';
 import { acceptForwarded, Forwarder } from './forwarding.ts';
+import { createHttpServer } from './listener.ts';
 
 /** Sends `sent` to a forwarder in front of `listener`; returns the client's socket. */
 async function through(listener: RequestListener, sent: string | Buffer) {
@@ -15,7 +17,7 @@ async function through(listener: RequestListener, sent: string | Buffer) {
   acceptForwarded(inner);
   await once(inner.listen(join(folder, 'sock')), 'listening');
   const forwarder = new Forwarder(join(folder, 'sock'));
-  const outer = createServer((request, response) =>
+  const outer = createHttpServer({}, (request, response) =>
     forwarder.request(request, response, () => response.writeHead(502).end()),
   );
   await once(outer.listen(0, '127.0.0.1'), 'listening');
@@ -33,15 +35,15 @@ const head = (line: string, ...headers: string[]) =>
   `${[`${line} HTTP/1.1`, 'Host: h', 'Connection: close', ...headers].join('\r\n')}\r\n\r\n`;
 
 test('the receiver sees the client’s address and headers, and no forged origin', async () => {
-  const forged = 'Pileus-Origin: {"remoteAddress":"192.0.2.1","encrypted":true}';
+  const forged = 'Pileus-Origin: {"client":{"remoteAddress":"192.0.2.1","secure":true}}';
   const socket = await through(
-    ({ socket, rawHeaders }, response) =>
-      response.end(JSON.stringify([socket.remoteAddress, 'encrypted' in socket, rawHeaders])),
+    (request, response) => response.end(JSON.stringify([clientOf(request), request.rawHeaders])),
     head('POST /', forged, 'X-A: 1', 'x-a: 2'),
   );
   const headers = ['Host', 'h', 'X-A', '1', 'x-a', '2', 'content-length', '0'];
   expect(JSON.parse((await text(socket)).split('\r\n\r\n')[1] ?? '')).toEqual([
-    ...['127.0.0.1', false, [...headers, 'Connection', 'keep-alive']],
+    { remoteAddress: '127.0.0.1', secure: false },
+    [...headers, 'Connection', 'keep-alive'],
   ]);
 });
 
@@ -62,7 +64,7 @@ test('the head of a feed arrives before its body, and the receiver notices the c
     response.once('close', left.resolve).flushHeaders();
   }, head('GET /feed'));
   expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 200/);
-  socket.destroy();
+  socket.resetAndDestroy();
   await left.promise;
 });
 
@@ -78,4 +80,12 @@ test('a refusal reaches a client that is still sending', async () => {
 test('a receiver that goes away before its answer is reported', async () => {
   const socket = await through((request) => request.socket.destroy(), head('GET /'));
   expect(await text(socket)).toMatch(/^HTTP\/1.1 502/);
+});
+
+test('the receiver sees a half-close, and its responses still arrive', async () => {
+  const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
+  const socket = await through(({ socket, url }, response) => {
+    socket.once('end', () => setImmediate(() => response.end(url)));
+  }, get('/first') + get('/second'));
+  expect(await text(socket.end())).toMatch(/\/first.*\/second$/s);
 });

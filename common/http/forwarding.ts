@@ -11,6 +11,8 @@ import {
 } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { clientOf, forwardedClients, withoutHeaders } from './client.ts';
+import { prepareConnections } from './listener.ts';
 
 /** Carries the client's addresses, and whether it uses TLS. It is always the first header. */
 const originHeader = 'pileus-origin';
@@ -42,12 +44,19 @@ export class Forwarder {
     });
     outgoing.once('response', (answer) => relay(answer, response));
     outgoing.once('close', () => {
+      socket.off('end', halfClose);
       // The receiver no longer waits for the body.
       if (response.writableFinished && !request.complete) socket.destroy();
       else request.resume();
     });
     response.once('close', () => {
       if (!response.writableFinished) outgoing.destroy();
+    });
+    // The receiver sees a half-close as well: it may mean that the client has left.
+    const halfClose = () => outgoing.socket?.end();
+    outgoing.once('finish', () => {
+      if (socket.readableEnded) halfClose();
+      else socket.once('end', halfClose);
     });
     request.pipe(outgoing);
   }
@@ -84,21 +93,25 @@ export function joinStreams(one: Duplex, other: Duplex): void {
   if (one.destroyed) other.destroy();
 }
 
-/** For the server on the unix socket: its requests' sockets tell of the client. Requests that are emitted on it by hand are left alone. */
+/** For the server on the unix socket: `clientOf` gives the sender's client. Requests that are emitted on it by hand are left alone. */
 export function acceptForwarded(server: Server): void {
   const accepted = new WeakSet<object>();
   // The sender closes a connection when the client's closes.
   server.keepAliveTimeout = 0;
+  prepareConnections(server);
   server.on('connection', (socket: Socket) => {
     accepted.add(socket);
+    // On a unix socket an empty write tells a close from a half-close: it fails after a close.
+    socket.once('end', () => socket.writable && socket.write(''));
     // Closing at once would fail the sender's write of a refused body before it has read the refusal.
     socket.destroySoon = () => void socket.end();
   });
   const restoreOrigin = (request: IncomingMessage) => {
     const { socket, headers, rawHeaders } = request;
     if (!accepted.has(socket) || rawHeaders[0] !== originHeader) return;
-    const origin: object = JSON.parse(rawHeaders[1] ?? '{}');
-    for (const [name, value] of Object.entries(origin))
+    const { client, ...local } = JSON.parse(rawHeaders[1] ?? '{}');
+    forwardedClients.set(request, client);
+    for (const [name, value] of Object.entries(local))
       Object.defineProperty(socket, name, { value, configurable: true });
     delete headers[originHeader];
     request.rawHeaders = rawHeaders.slice(2);
@@ -107,12 +120,12 @@ export function acceptForwarded(server: Server): void {
   if (server.listenerCount('upgrade') > 0) server.prependListener('upgrade', restoreOrigin);
 }
 
-function headersOf({ socket, headers, rawHeaders }: IncomingMessage): string[] {
-  const { remoteAddress, localAddress, localPort } = socket;
-  const secure = 'encrypted' in socket ? { encrypted: true } : {};
-  const origin = JSON.stringify({ remoteAddress, localAddress, localPort, ...secure });
+function headersOf(request: IncomingMessage): string[] {
+  const { socket, headers, rawHeaders } = request;
+  const { localAddress, localPort } = socket;
+  const origin = JSON.stringify({ client: clientOf(request), localAddress, localPort });
   const host = headers.host === undefined ? ['host', `${localAddress}:${localPort}`] : [];
-  return [originHeader, origin, ...host, ...without(rawHeaders, notForwarded)];
+  return [originHeader, origin, ...host, ...withoutHeaders(rawHeaders, notForwarded)];
 }
 
 /** Node's client would send a request without a body as a chunked one. */
@@ -123,7 +136,7 @@ function framingOf({ method, headers }: IncomingMessage): string[] {
 }
 
 function relay(answer: IncomingMessage, response: ServerResponse): void {
-  const headers = without(answer.rawHeaders, notReturned);
+  const headers = withoutHeaders(answer.rawHeaders, notReturned);
   if (answer.headers.connection === 'close') headers.push('connection', 'close');
   response.writeHead(answer.statusCode ?? 502, answer.statusMessage, headers);
   // A feed's first bytes may come much later. Not `flushHeaders`, which would encode the head's bytes as UTF-8 again.
@@ -131,6 +144,3 @@ function relay(answer: IncomingMessage, response: ServerResponse): void {
   answer.on('error', () => response.destroy());
   answer.pipe(response);
 }
-
-const without = (rawHeaders: readonly string[], names: ReadonlySet<string>): string[] =>
-  rawHeaders.filter((_, at) => !names.has(rawHeaders[at - (at % 2)]?.toLowerCase() ?? ''));

@@ -1,13 +1,13 @@
 /** A front: listens where the main thread does, and hands it what is asked. It ends once it is told to leave and nobody is connected. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { ServerTls, systemClock, systemRandom } from '#common';
+import { ServerTls, systemClock, systemRandom, TrustedProxies } from '#common';
 import { listenHttp } from '../http-server.ts';
 import { Forwarder } from './forwarder.ts';
 import type { FrontStart, Order } from './front.ts';
 
 const lookMs = 1_000;
 
-const { port, doors, settings, pair }: FrontStart = workerData;
+const { port, doors, settings, pair, proxies }: FrontStart = workerData;
 const forwarder = new Forwarder(port);
 const tls = pair === undefined ? undefined : new ServerTls(pair);
 let isLeaving = false;
@@ -19,6 +19,7 @@ const servers = await Promise.all(
         clock: systemClock,
         random: systemRandom,
         settings,
+        proxies: proxies && new TrustedProxies(proxies),
         log: { info: (facts, text) => forwarder.note(facts, text) },
         handler: forwarder.handler(name),
         refuse: forwarder.refuser(name),

@@ -7,7 +7,9 @@ import {
   type KeyAndCertificate,
   type Logger,
   messageOf,
+  type ProxyConfig,
   type ServerTls,
+  type TrustedProxies,
 } from '#common';
 import type { ProxySettings } from '../settings.ts';
 import { Answerer, type Dialect } from './answerer.ts';
@@ -23,6 +25,7 @@ export interface FrontStart {
   readonly doors: readonly Door[];
   readonly settings: ProxySettings;
   readonly pair: KeyAndCertificate | undefined;
+  readonly proxies: ProxyConfig | undefined;
 }
 
 export type Order =
@@ -38,6 +41,7 @@ export interface FrontParts {
   readonly dialects: ReadonlyMap<string, Dialect>;
   readonly settings: ProxySettings;
   readonly tls: ServerTls | undefined;
+  readonly proxies?: TrustedProxies | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -64,7 +68,13 @@ export class Front {
     const { doors, settings, log, tls } = parts;
     const { port1, port2 } = new MessageChannel();
     const answerer = new Answerer({ ...parts, port: port1 });
-    const start: FrontStart = { port: port2, doors, settings, pair: tls?.pair };
+    const start: FrontStart = {
+      port: port2,
+      doors,
+      settings,
+      pair: tls?.pair,
+      proxies: parts.proxies?.config,
+    };
     const worker = new Worker(new URL('./front-thread.ts', import.meta.url), {
       workerData: start,
       transferList: [port2],

@@ -9,7 +9,14 @@
  * A front holds nothing but connections. What it is asked is answered in the main thread, by the same dialects, caches, locks and limits as ever.
  */
 import { performance } from 'node:perf_hooks';
-import { type Clock, type Logger, messageOf, type ServerTls, type Timer } from '#common';
+import {
+  type Clock,
+  type Logger,
+  messageOf,
+  type ServerTls,
+  type Timer,
+  type TrustedProxies,
+} from '#common';
 import type { ProxySettings } from '../settings.ts';
 import type { Dialect } from './answerer.ts';
 import { type Door, Front } from './front.ts';
@@ -20,6 +27,7 @@ const lookMs = 1_000;
 export interface FrontsParts {
   readonly settings: ProxySettings;
   readonly tls?: ServerTls | undefined;
+  readonly proxies?: TrustedProxies | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }

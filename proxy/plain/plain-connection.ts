@@ -44,7 +44,6 @@ export interface PlainParts {
   readonly refuse: (error: NodeJS.ErrnoException, socket: Socket) => void;
 }
 
-const nothing = Buffer.alloc(0);
 /** Node waits so much longer than it tells clients, so that none sends a request into a closing connection. */
 const keepAliveSpareMs = 1_000;
 
@@ -57,8 +56,7 @@ export class PlainConnection implements Way {
   private isAnswering = false;
   private isKept = false;
   private isLast = false;
-  /** What came behind the request that is being answered, or was. */
-  private rest: Buffer = nothing;
+  /** The next request arrived before the last one was answered. */
   private isBehind = false;
 
   constructor(socket: Socket, parts: PlainParts) {
@@ -107,17 +105,15 @@ export class PlainConnection implements Way {
     const own = this.body?.arrived(bytes) ?? 0;
     if (own === bytes.length) return;
     const more = own === 0 ? bytes : bytes.subarray(own);
-    this.rest = this.rest.length === 0 ? more : Buffer.concat([this.rest, more]);
-    this.isBehind = this.isAnswering;
-    if (this.isAnswering) this.socket.pause();
-    else this.next();
+    if (this.isAnswering) {
+      // Back into the socket, which then reports a half-close only after these bytes.
+      this.isBehind = true;
+      this.socket.pause().unshift(more);
+    } else this.next(more);
   };
 
-  /** The next request, if it is there. */
-  private next(): void {
-    const { socket, rest, parts } = this;
-    if (rest.length === 0) return;
-    this.rest = nothing;
+  private next(rest: Buffer): void {
+    const { socket, parts } = this;
     const head = readPlainHead(rest, parts.settings.headerBytesMax);
     if (head === undefined) {
       this.leave(rest);
@@ -129,6 +125,7 @@ export class PlainConnection implements Way {
     this.head = head;
     this.body = body;
     this.isAnswering = true;
+    this.isBehind = false;
     if (rest.length > head.bytes) this.arrived(behindHead(rest, head));
     const { secure } = this;
     const asked = { method, url, headers, rawHeaders, body, peer: socket, secure };
@@ -139,7 +136,7 @@ export class PlainConnection implements Way {
     const { socket, body } = this;
     this.isAnswering = false;
     if (socket.destroyed) return;
-    if (this.isLast) socket.destroySoon();
+    if (this.isLast || socket.readableEnded) socket.destroySoon();
     else if (socket.writableNeedDrain) {
       socket.pause();
       socket.once('drain', this.goOn);
@@ -153,7 +150,6 @@ export class PlainConnection implements Way {
     if (!this.isKept) this.socket.setTimeout(this.parts.settings.keepAliveMs + keepAliveSpareMs);
     this.isKept = true;
     if (this.socket.isPaused()) this.socket.resume();
-    this.next();
   };
 
   private leave(bytes: Buffer): void {
@@ -197,10 +193,11 @@ export class PlainConnection implements Way {
     }
   }
 
+  /** A complete request is still answered after a half-close (RFC 9112 §9.6). */
   private readonly ended = (): void => {
     const isShort = this.isAnswering && this.body?.isDone === false;
     if (isShort) this.parts.refuse(faultOf('HPE_INVALID_EOF_STATE'), this.socket);
-    else this.socket.end();
+    else if (!this.isAnswering) this.socket.end();
   };
 
   private readonly waited = (): void => {

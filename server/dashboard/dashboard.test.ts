@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { authenticatorFor, Sealer } from '#cloud/identity';
 import { Events, journalMigrations } from '#cloud/journal';
-import { seededRandom, silentLogger, systemClock, systemRandom } from '#common';
+import { originOf, seededRandom, silentLogger, systemClock, systemRandom } from '#common';
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';
 import { Bundler } from './bundle.ts';
@@ -42,6 +42,7 @@ beforeAll(async () => {
   live = new Live({ events, authenticate, clock: systemClock, log: silentLogger });
   door = await openDoor({
     only: 'all',
+    originOf,
     address: { host: '127.0.0.1', port: 0 },
     api: {
       ...cloud.server,
@@ -73,7 +74,6 @@ const signOnBy = (signOns: SignOns) =>
     clock: systemClock,
     random: systemRandom,
     port: 11,
-    isSecure: false,
   });
 
 const sealer = new Sealer(seededRandom(1).bytes(32), systemRandom);
@@ -82,7 +82,7 @@ const cookiesAt = (nowUs: () => number) =>
     sealer,
     clock: { ...systemClock, nowUs },
     port: 11,
-    isSecure: false,
+    isSecure: () => false,
     idleMs: 600_000,
   });
 

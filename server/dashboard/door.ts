@@ -9,22 +9,27 @@
  * Cookies go wherever a page of another origin sends them, so whatever acts on one wants a header as well that such a page cannot send
  * unasked, and the websocket wants our origin.
  */
-import * as http from 'node:http';
+import type * as http from 'node:http';
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { ApiServer, Caller } from '#cloud/api';
+import { apiBounds } from '#cloud/api/bounds';
 import type { Identity } from '#cloud/identity';
 import {
   type Address,
+  clientOf,
+  createHttpServer,
   decodeText,
   Failure,
-  inConnectionOrder,
   isFailure,
   type Logger,
   listenFailure,
   messageOf,
+  resolveClient,
   type ServerTls,
+  type TrustedProxies,
+  withoutHeaders,
 } from '#common';
 import type { Only } from '../cloud-types.ts';
 import type { Bundler } from './bundle.ts';
@@ -37,6 +42,9 @@ import type { SingleSignOn } from './single-sign-on.ts';
 export interface DoorParts {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
+  readonly proxies?: TrustedProxies | undefined;
+  /** The dashboard's origin, as the browser knows it. */
+  readonly originOf: (request: Request) => string;
   readonly only: Only;
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
   readonly authenticate: (token: string) => Promise<Caller | undefined>;
@@ -54,7 +62,7 @@ const ownHeader = 'x-pileus-dashboard';
 /** Sent with a question that "no" is an answer to: browsers write each refusal into their console, as if something had gone wrong. The answer names the status. */
 const refusalHeader = 'x-pileus-refusal';
 /** What is between the browser and this door. */
-const ownNames = ['cookie', 'origin', 'referer', 'x-auth-token', ownHeader, refusalHeader];
+const ownNames = new Set(['cookie', 'origin', 'referer', 'x-auth-token', ownHeader, refusalHeader]);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
 const connectionsMax = 2_048;
@@ -89,12 +97,18 @@ export interface DashboardDoor {
 
 export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
   const door = new Door(parts);
-  const listener = inConnectionOrder((request, response) => void door.answer(request, response));
-  const options = { maxHeaderSize: 32_768, headersTimeout: 30_000, requestTimeout: 0 };
-  const server =
-    parts.tls === undefined
-      ? http.createServer(options, listener)
-      : parts.tls.createServer(options, listener);
+  const { tls, proxies } = parts;
+  const server = createHttpServer(
+    {
+      tls,
+      proxies,
+      maxHeaderSize: 32_768,
+      headersTimeout: 30_000,
+      requestTimeout: 0,
+      keepAliveTimeout: apiBounds.keepAliveMs,
+    },
+    (request, response) => void door.answer(request, response),
+  );
   server.maxConnections = connectionsMax;
   server.on('drop', () => server.closeIdleConnections());
   server.on('upgrade', (request: Request, socket: Duplex, head: Buffer) =>
@@ -141,11 +155,12 @@ class Door {
 
   upgrade(request: Request, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy());
-    const { api, live, cookies, log } = this.parts;
+    const { api, live, cookies, log, proxies, originOf } = this.parts;
+    resolveClient(request, proxies);
     const session = cookies.read(request);
     const [path = '', query = ''] = (request.url ?? '').split('?', 2);
     const isKnown = path === '/live' || path === '/console';
-    if (!isKnown || !isOwnOrigin(request) || session === undefined)
+    if (!isKnown || !isFromOrigin(request, originOf(request)) || session === undefined)
       return void socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n');
     if (path === '/console') {
       // What lies beyond knows whose console it is by the token in the address, and nobody by a cookie.
@@ -202,8 +217,7 @@ class Door {
     for (const name of ownNames) delete request.headers[name];
     request.headers['x-auth-token'] = token;
     // Some services go by the headers as they were sent.
-    const sent = request.rawHeaders;
-    request.rawHeaders = sent.filter((_, at) => !ownNames.includes(nameAt(sent, at)));
+    request.rawHeaders = withoutHeaders(request.rawHeaders, ownNames);
     request.rawHeaders.push('X-Auth-Token', token);
     // Nothing that comes from here is a page, whatever a tenant stored.
     response.setHeader('Content-Security-Policy', "default-src 'none'; sandbox");
@@ -234,7 +248,7 @@ class Door {
   private async signOn(request: Request, response: Response, path: string): Promise<void> {
     const { singleSignOn, log } = this.parts;
     if (path === '/sign-on') return send(response, 200, singleSignOn.list());
-    const origin = `${'encrypted' in request.socket ? 'https' : 'http'}://${request.headers.host}`;
+    const origin = this.parts.originOf(request);
     try {
       if (path !== '/sign-on/back') {
         const { location, cookie } = await singleSignOn.begin(path.split('/')[2] ?? '', origin);
@@ -242,9 +256,9 @@ class Door {
       }
       const query = new URL(request.url ?? '', origin).searchParams;
       const arrived = await singleSignOn.end(query, request.headers.cookie ?? '', origin);
-      const token = await this.accounts.signOn(arrived, request.socket.remoteAddress ?? '');
+      const token = await this.accounts.signOn(arrived, clientOf(request).remoteAddress);
       this.parts.cookies.write(response, token);
-      response.appendHeader('Set-Cookie', singleSignOn.gone);
+      response.appendHeader('Set-Cookie', singleSignOn.expiredCookie(origin));
       response.writeHead(302, { Location: '/' }).end();
     } catch (error) {
       log.warn({ err: error }, `dashboard: ${messageOf(error)}`);
@@ -254,7 +268,7 @@ class Door {
 
   private async session(request: Request, response: Response): Promise<void> {
     const { cookies } = this.parts;
-    const from = request.socket.remoteAddress ?? '';
+    const from = clientOf(request).remoteAddress;
     if (request.method === 'POST') {
       wantOwnHeader(request);
       const asked = await readJson(request);
@@ -301,10 +315,6 @@ class Door {
   }
 }
 
-/** Names and values stand in turn. */
-const nameAt = (headers: readonly string[], at: number): string =>
-  (headers[at - (at % 2)] ?? '').toLowerCase();
-
 /** Says that it was refused in a header, and answers otherwise as if it were not. */
 function tellRefusal(response: Response): void {
   const writeHead = response.writeHead.bind(response) as (...all: unknown[]) => Response;
@@ -323,10 +333,9 @@ function wantOwnHeader(request: Request): void {
 }
 
 /** Browsers name the origin of whoever opens a websocket; others may leave it out, and have no cookie that was not given to them. */
-function isOwnOrigin({ headers }: Request): boolean {
-  const { origin, host } = headers;
-  if (origin === undefined || host === undefined || !URL.canParse(origin)) return false;
-  return new URL(origin).host === host;
+function isFromOrigin({ headers }: Request, own: string): boolean {
+  const origin = URL.parse(headers.origin ?? '');
+  return origin !== null && (origin.origin === own || origin.host === headers.host);
 }
 
 async function readJson(request: Request): Promise<unknown> {

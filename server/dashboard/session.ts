@@ -16,7 +16,7 @@ export interface CookieOptions {
   readonly sealer: Sealer;
   readonly clock: Clock;
   readonly port: number;
-  readonly isSecure: boolean;
+  readonly isSecure: (request: IncomingMessage) => boolean;
   /** Who has done nothing for so long must log in again. */
   readonly idleMs: number;
 }
@@ -27,17 +27,14 @@ const renewAfterMs = 60_000;
 
 export class SessionCookies {
   private readonly options: CookieOptions;
-  private readonly name: string;
 
   constructor(options: CookieOptions) {
     this.options = options;
-    // Browsers send a cookie to every port of a host, so each cloud has a name of its own.
-    this.name = `${options.isSecure ? '__Host-' : ''}pileus-${options.port}`;
   }
 
   /** The session that a request belongs to, if there is one and it has not lain idle for too long. */
   read(request: IncomingMessage): Session | undefined {
-    const sealed = cookieIn(request.headers.cookie ?? '', this.name);
+    const sealed = cookieIn(request.headers.cookie ?? '', this.nameFor(request));
     if (sealed === undefined) return undefined;
     const session = this.open(sealed);
     if (session === undefined) return undefined;
@@ -58,11 +55,16 @@ export class SessionCookies {
     this.set(response, '', '; Max-Age=0');
   }
 
+  /** Browsers send a cookie to every port of a host, so the name includes the port. */
+  private nameFor(request: IncomingMessage): string {
+    return `${this.options.isSecure(request) ? '__Host-' : ''}pileus-${this.options.port}`;
+  }
+
   private set(response: ServerResponse, value: string, more = ''): void {
-    const secure = this.options.isSecure ? '; Secure' : '';
+    const secure = this.options.isSecure(response.req) ? '; Secure' : '';
     response.setHeader(
       'Set-Cookie',
-      `${this.name}=${value}; Path=/; HttpOnly; SameSite=Strict${secure}${more}`,
+      `${this.nameFor(response.req)}=${value}; Path=/; HttpOnly; SameSite=Strict${secure}${more}`,
     );
   }
 

@@ -21,7 +21,6 @@ export interface SingleSignOnOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly port: number;
-  readonly isSecure: boolean;
 }
 
 const Begun = Type.Object({
@@ -77,13 +76,13 @@ export class SingleSignOn {
       location.searchParams.set(key, value);
     return {
       location: location.href,
-      cookie: this.write(sealer.seal(purpose, JSON.stringify(begun))),
+      cookie: this.write(origin, sealer.seal(purpose, JSON.stringify(begun))),
     };
   }
 
   /** Takes the cookie back: a code is good once. */
-  get gone(): string {
-    return this.write('', '; Max-Age=0');
+  expiredCookie(origin: string): string {
+    return this.write(origin, '', '; Max-Age=0');
   }
 
   async end(query: URLSearchParams, cookies: string, origin: string): Promise<Arrived> {
@@ -122,8 +121,8 @@ export class SingleSignOn {
   }
 
   /** Sent along when the provider's page leads back here, which `Strict` would not be. */
-  private write(value: string, more = ''): string {
-    const secure = this.options.isSecure ? '; Secure' : '';
+  private write(origin: string, value: string, more = ''): string {
+    const secure = origin.startsWith('https:') ? '; Secure' : '';
     return `${this.cookie}=${value}; Path=/sign-on; HttpOnly; SameSite=Lax${secure}${more}`;
   }
 

@@ -2,16 +2,18 @@
  * The API port, in the data plane: the catalog names it for S3 and Swift too, so it must not go down with the control plane.
  * All other requests are forwarded. While the control plane restarts they wait for it.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { apiBounds, isBelow } from '#cloud/api/bounds';
 import {
   type Address,
+  createHttpServer,
   Forwarder,
-  inConnectionOrder,
+  resolveClient,
   type ServerTls,
   systemClock,
   systemNet,
+  type TrustedProxies,
 } from '#common';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import type { ControlProcess } from './control-process.ts';
@@ -19,6 +21,7 @@ import type { ControlProcess } from './control-process.ts';
 export interface ApiListenerParts {
   readonly address: Address;
   readonly tls: ServerTls | undefined;
+  readonly proxies: TrustedProxies | undefined;
   readonly data: Pick<DataPlane, 'swift' | 's3'>;
   readonly control: Pick<ControlProcess, 'find' | 'get'>;
   /** Where the control plane listens. */
@@ -33,19 +36,20 @@ const unavailable =
   'The control plane is not available. Retry later; `pileus status` shows the cause';
 
 export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): Promise<void> }> {
-  const { tls, control } = parts;
+  const { tls, proxies, control } = parts;
   const forwarder = new Forwarder(parts.socketPath);
-  const listener = inConnectionOrder((request, response) => {
+  const listener: RequestListener = (request, response) => {
     if (serveObjects(parts.data, request, response)) return;
     const lost = 'The control plane ended before it answered; the request may have taken effect';
     const forward = () => forwarder.request(request, response, () => refuse(response, 502, lost));
     if (control.find('listening') !== undefined) return forward();
-    const hasLeft = () => request.socket.destroyed;
-    control.get('listening', controlWaitMs, hasLeft).then(
-      () => hasLeft() || forward(),
-      () => refuse(response, 503, unavailable),
-    );
-  });
+    // A close looks like a half-close, and a client that has given up may have repeated the request.
+    const hasLeft = () => !request.socket.readable;
+    const giveUp = () => refuse(response, 503, unavailable);
+    control
+      .get('listening', controlWaitMs, hasLeft)
+      .then(() => (hasLeft() ? giveUp() : forward()), giveUp);
+  };
   const options = {
     maxHeaderSize: apiBounds.headerBytesMax,
     connectionsCheckingInterval: 2_000,
@@ -55,11 +59,11 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
     requestTimeout: 0,
     shouldUpgradeCallback: ({ url = '' }: IncomingMessage) => isBelow(url, '/compute-console'),
   };
-  const server =
-    tls === undefined ? createServer(options, listener) : tls.createServer(options, listener);
-  server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) =>
-    forwarder.upgrade(request, socket, head),
-  );
+  const server = createHttpServer({ ...options, tls, proxies }, listener);
+  server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+    resolveClient(request, proxies);
+    forwarder.upgrade(request, socket, head);
+  });
   server.maxConnections = apiBounds.connectionsMax;
   server.on('drop', () => server.closeIdleConnections());
   await systemNet.listen(server, parts.address);

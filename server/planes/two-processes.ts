@@ -10,6 +10,7 @@
  * The child ends with this process, so it never has to reconnect. When it ends alone, steps 1 and 3 are repeated.
  */
 import { createServer, type Server } from 'node:http';
+import { trustedProxiesOf } from '#cloud/api/settings';
 import { acceptForwarded, Gauge, listenPrivately, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { addressOf } from '../ports.ts';
@@ -55,6 +56,7 @@ export function startTwoProcesses(
       const api = await listenForApi({
         address: addressOf(place, 'identity'),
         tls: data.tls?.tls,
+        proxies: trustedProxiesOf(settings.api),
         data,
         control: child,
         socketPath: sockets.api,

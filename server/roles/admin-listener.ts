@@ -2,7 +2,14 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
-import { type Address, listenFailure, type Metrics } from '#common';
+import {
+  type Address,
+  clientOf,
+  listenFailure,
+  type Metrics,
+  prepareConnections,
+  type TrustedProxies,
+} from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
 import { workProblem } from '../failing-work.ts';
 import { downServices, outageText, publicOutageText } from '../services/outages.ts';
@@ -16,6 +23,8 @@ export interface AdminParts {
   readonly status: () => Promise<CloudStatus>;
   /** What whoever asks from elsewhere has to show for metrics. */
   readonly metricsToken: string;
+  /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
+  readonly proxies?: TrustedProxies | undefined;
 }
 
 export async function listenAdmin(
@@ -31,10 +40,19 @@ export async function listenAdmin(
   return { close: () => app.close() };
 }
 
-export function adminRoutes({ metrics, status, metricsToken }: AdminParts): FastifyInstance {
+export function adminRoutes({
+  metrics,
+  status,
+  metricsToken,
+  proxies,
+}: AdminParts): FastifyInstance {
   const app = fastify({ logger: false, bodyLimit: 1024, forceCloseConnections: true });
-  const isTrusted = ({ headers, socket }: FastifyRequest) =>
-    isHere(socket) || isSame(headers.authorization ?? '', `Bearer ${metricsToken}`);
+  prepareConnections(app.server);
+  const isTrusted = ({ headers, socket, raw }: FastifyRequest) =>
+    isHere({
+      localAddress: socket.localAddress,
+      remoteAddress: (proxies?.resolve(raw, clientOf(raw)) ?? socket).remoteAddress,
+    }) || isSame(headers.authorization ?? '', `Bearer ${metricsToken}`);
   app.get('/metrics', async (request, reply) => {
     if (!isTrusted(request))
       return reply.code(401).header('www-authenticate', 'Bearer').send('Unauthorized\n');

@@ -22,7 +22,7 @@ import { catalogAt, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
 import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
-import { writeAuthority } from './public-tls.ts';
+import { clientCa } from './public-tls.ts';
 import { serviceProject } from './service-project.ts';
 
 export interface ControlPlaneParts {
@@ -85,7 +85,7 @@ export async function openControlPlane(
       only,
       data: folder.root,
       pid: parts.pid,
-      ...(tls?.authority === undefined ? {} : { ca: writeAuthority(folder, tls.authority) }),
+      ...clientCa(folder, settings.api, tls?.authority),
     },
   });
   const services = new Services({ ...parts, controller, data, traffic, context }, opened);

@@ -1,7 +1,9 @@
 /** The dashboard of this cloud: a port of its own before the API of the same process. */
 import { createHash } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { trustedProxiesOf } from '#cloud/api/settings';
 import { Sealer } from '#cloud/identity';
-import { type Address, type ServerTls, systemClock } from '#common';
+import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { Only } from '../cloud-types.ts';
 import { Bundler } from '../dashboard/bundle.ts';
 import { type DashboardDoor, openDoor } from '../dashboard/door.ts';
@@ -36,14 +38,25 @@ export function dashboardOf(
   const live = new Live({ events, authenticate, clock: systemClock, log });
   controller.onAnswered((record) => live.answered(record));
   followStores((account) => live.stored(account));
+  const publicUrl = URL.parse(settings.api.publicDashboardUrl);
+  // A browser that connects directly, as through an SSH tunnel, keeps its own origin.
+  const dashboardOrigin = (request: IncomingMessage): string => {
+    const own = originOf(request);
+    if (publicUrl === null) return own;
+    const isPublic =
+      [publicUrl.host, publicUrl.hostname].includes(request.headers.host ?? '') ||
+      clientOf(request).remoteAddress !== request.socket.remoteAddress;
+    return isPublic ? publicUrl.origin : own;
+  };
   const sealing = {
     sealer: new Sealer(key, random),
     clock: systemClock,
-    port: address.port,
-    isSecure: tls !== undefined,
+    // API nodes behind one load balancer must agree on the names of cookies.
+    port: publicUrl === null ? address.port : Number(publicUrl.port),
   };
   const cookies = new SessionCookies({
     ...sealing,
+    isSecure: (request) => dashboardOrigin(request).startsWith('https:'),
     idleMs: settings.cloud.dashboardIdleMs,
   });
   const secure = tls === undefined ? {} : { tls };
@@ -51,6 +64,8 @@ export function dashboardOf(
   return openDoor({
     address,
     ...secure,
+    proxies: trustedProxiesOf(settings.api),
+    originOf: dashboardOrigin,
     api,
     authenticate,
     identity,

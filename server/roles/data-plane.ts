@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
+import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster } from '#cluster';
 import { isFailure, systemClock, type Undo } from '#common';
 import { nbdCertificates } from '#membership/certificates';
@@ -30,6 +31,7 @@ import type { Only } from '../cloud-types.ts';
 import { callOne } from '../control/handed-on.ts';
 import { serveControl } from '../control/server.ts';
 import { HostsListener } from '../hosts/listener.ts';
+import { addressWarnings } from '../listeners/address-warnings.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts';
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
@@ -112,7 +114,8 @@ export async function openDataPlane(
   const tls = settings.api.tls
     ? await openPublicTls({ folder, place, prepared: parts.tls }, context, opened)
     : undefined;
-  const endpoints = endpointsAt(place, tls !== undefined);
+  const endpoints = endpointsAt(place, settings.api);
+  const warnings = await addressWarnings(place.host, settings.api);
   const links = new Links(membership, log);
   const objects = openObjects({ ...parts, cluster, links }, context, opened);
   const keySources = keySourcesOf({ tables: cluster.tables, secret: salt, random }, control);
@@ -126,7 +129,7 @@ export async function openDataPlane(
     ...(await control().failingWork()),
   ];
   meterWork(failingWork, metrics, systemClock);
-  const status = watchStatus({
+  const watched = watchStatus({
     policies,
     failingWork,
     membership,
@@ -138,9 +141,10 @@ export async function openDataPlane(
     ring: () => change.progress(),
     restored: () => restoredFiles(folder),
     shards: objects.shards,
-    notes: () => tls?.notes() ?? [],
+    notes: () => [...warnings, ...(tls?.notes() ?? [])],
     control: () => control().status(),
   });
+  const status: DataPlane['status'] = async () => ({ ...(await watched()), warnings });
   opened.add(() => links.close());
   membership.tells([links]);
   const nodeParts = {
@@ -226,7 +230,14 @@ export async function openDataPlane(
         metrics: async () =>
           (await Promise.all([metrics.metrics(), control().metrics()])).join('\n'),
       };
-      keep(await listenAdmin(addressOf(place, 'admin'), { metrics: both, status, metricsToken }));
+      keep(
+        await listenAdmin(addressOf(place, 'admin'), {
+          metrics: both,
+          status,
+          metricsToken,
+          proxies: trustedProxiesOf(settings.api),
+        }),
+      );
       const call: ControlPlane['call'] = (name, ...rest) =>
         Object.hasOwn(calls, name) ? callOne(calls, name, ...rest) : control().call(name, ...rest);
       if (parts.supervisor !== undefined) tellSupervisorReady(parts.supervisor);
@@ -293,7 +304,14 @@ async function listenForObjects(
   { settings, random, log, metrics }: RoleContext,
   opened: Undo,
 ): Promise<Pick<DataPlane, 'swift' | 's3'>> {
-  const common = { clock: systemClock, random, log, metrics, ...(tls && { tls: tls.tls }) };
+  const common = {
+    clock: systemClock,
+    random,
+    log,
+    metrics,
+    proxies: trustedProxiesOf(settings.api),
+    ...(tls && { tls: tls.tls }),
+  };
   const frontThreads = frontsMax(settings.proxy.frontThreads, availableParallelism());
   const proxy = { ...settings.proxy, frontThreads };
   const hasFronts = frontThreads + proxy.frontThreadsKept > 0;

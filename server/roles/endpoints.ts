@@ -1,36 +1,45 @@
 /** Where everything is: ports of their own for the object store, and one address under which the whole cloud answers. */
+
+import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
 import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '../cloud-types.ts';
 import { portOf, type Service } from '../ports.ts';
 import type { Place } from '../start-check.ts';
 
-export function endpointsAt(place: Place, secure: boolean): Endpoints {
+const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
+
+/** The addresses that clients are told: the public ones where they are set, otherwise the listening ones. */
+export function endpointsAt(place: Place, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
-  const host = place.host === '0.0.0.0' || place.host === '::' ? '127.0.0.1' : place.host;
-  const name = host.includes(':') ? `[${host}]` : host;
-  const at = (scheme: string, service: Service, path = '') =>
-    `${scheme}://${name}:${portOf(place.portBase, service)}${path}`;
-  const scheme = secure ? 'https' : 'http';
+  const local = place.host === '0.0.0.0' || place.host === '::' ? '127.0.0.1' : place.host;
+  const at = (service: Service, host: string = settings.publicHost || local): string =>
+    `${host.includes(':') ? `[${host}]` : host}:${portOf(place.portBase, service)}`;
+  const direct = (service: Service): string =>
+    `${settings.tls ? 'https' : 'http'}://${at(service)}`;
+  const proxied = publicOrigin(settings.publicUrl);
+  const below = (path: string): string | undefined => proxied?.concat(path);
+  const api = proxied ?? direct('identity');
+  const swift = publicOrigin(settings.publicSwiftUrl) ?? below('/object-store') ?? direct('swift');
   return {
-    dashboard: at(scheme, 'dashboard', '/'),
-    s3: at(scheme, 's3'),
-    swift_auth_v1: at(scheme, 'swift', '/auth/v1.0'),
-    swift: at(scheme, 'swift', '/v1'),
-    identity: at(scheme, 'identity', '/v3'),
-    image: at(scheme, 'identity', '/image'),
-    volume: at(scheme, 'identity', '/volume/v3'),
-    network: at(scheme, 'identity', '/network'),
-    compute: at(scheme, 'identity', '/compute/v2.1'),
-    key_manager: at(scheme, 'identity', '/key-manager'),
-    placement: at(scheme, 'identity', '/placement'),
-    orchestration: at(scheme, 'identity', '/orchestration'),
-    metric: at(scheme, 'identity', '/metric'),
-    rating: at(scheme, 'identity', '/rating'),
-    alarming: at(scheme, 'identity', '/alarming'),
-    api: at(scheme, 'identity'),
-    nbd: at('nbd', 'nbd'),
-    metrics: at('http', 'admin', '/metrics'),
-    health: at('http', 'admin', '/health'),
+    dashboard: `${publicOrigin(settings.publicDashboardUrl) ?? direct('dashboard')}/`,
+    s3: publicOrigin(settings.publicS3Url) ?? below('/s3') ?? direct('s3'),
+    swift_auth_v1: `${swift}/auth/v1.0`,
+    swift: `${swift}/v1`,
+    identity: `${api}/v3`,
+    image: `${api}/image`,
+    volume: `${api}/volume/v3`,
+    network: `${api}/network`,
+    compute: `${api}/compute/v2.1`,
+    key_manager: `${api}/key-manager`,
+    placement: `${api}/placement`,
+    orchestration: `${api}/orchestration`,
+    metric: `${api}/metric`,
+    rating: `${api}/rating`,
+    alarming: `${api}/alarming`,
+    api,
+    nbd: `nbd://${at('nbd')}`,
+    metrics: `http://${at('admin', local)}/metrics`,
+    health: `http://${at('admin', local)}/health`,
   };
 }
 

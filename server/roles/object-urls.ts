@@ -20,9 +20,11 @@ export function objectUrlReader(endpoints: Endpoints): (text: string) => UrlObje
       return undefined;
     const path = pathOf(text);
     if (url.protocol === 'swift:' || url.protocol === 's3:') return byScheme(text);
-    if (sameServer(url, swift)) return swiftPath(path);
-    if (sameServer(url, s3)) return bucketPath(path);
-    if (!sameServer(url, api)) return undefined;
+    // Behind a proxy, all three may share the API's address.
+    if (!sameServer(url, api)) {
+      if (sameServer(url, swift)) return swiftPath(path);
+      return sameServer(url, s3) ? bucketPath(path) : undefined;
+    }
     if (path.startsWith('/object-store/')) return swiftPath(path.slice('/object-store'.length));
     if (path.startsWith('/s3/')) return bucketPath(path.slice('/s3'.length));
     return undefined;

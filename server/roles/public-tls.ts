@@ -4,7 +4,10 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
+import { isIP } from 'node:net';
 import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
   type Clock,
   Failure,
@@ -138,9 +141,10 @@ async function publicTls(
   const authority = await ensurePair(folder, 'authority', () =>
     createAuthority({ cluster: context.clusterId, ...parts }),
   );
-  const hosts = [...new Set([place.host, '127.0.0.1', '::1', 'localhost', hostname()])];
+  const names = [place.host, ...publicNamesOf(context.settings.api)];
+  const hosts = [...new Set([...names, '127.0.0.1', '::1', 'localhost', hostname()])];
   const known = findPair(folder, 'public');
-  if (known !== undefined && serves(known, authority, place))
+  if (known !== undefined && serves(known, authority, names))
     return { ...known, authority: authority.certificate };
   const issued = await issueCertificate({ authority, name: 'pileus', hosts, ...parts });
   writePair(folder, 'public', issued);
@@ -168,23 +172,37 @@ export function ownCertificate(certificateFile: string, keyFile: string): Public
   return pair;
 }
 
-/** Puts what clients must trust where people find it; returns its path. */
-export function writeAuthority(folder: DataFolder, authority: string): string {
+/** The CA file for `openrc` and `clouds.yaml`, if clients need one. Writes the cluster's CA to `ca.pem` when the listeners use it. */
+export function clientCa(
+  folder: DataFolder,
+  api: ApiSettings,
+  authority: string | undefined,
+): { ca?: string } {
   const path = folder.path('ca.pem');
-  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== authority)
+  if (
+    authority !== undefined &&
+    (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== authority)
+  )
     writePrivate(path, authority);
-  return path;
+  if (api.publicCaFile !== '') return { ca: resolve(folder.root, api.publicCaFile) };
+  // A proxy that sets HTTP headers terminates TLS, with a certificate of its own.
+  const isTerminated =
+    api.publicUrl !== '' && api.trustedProxies !== '' && api.proxyHeader !== 'proxy-protocol';
+  return authority === undefined || isTerminated ? {} : { ca: path };
 }
 
-function serves(pair: CertificateAndKey, authority: CertificateAndKey, place: Place): boolean {
+function serves(
+  pair: CertificateAndKey,
+  authority: CertificateAndKey,
+  names: readonly string[],
+): boolean {
   const certificate = new X509Certificate(pair.certificate);
   const leftMs = certificate.validToDate.getTime() - systemClock.nowUs() / 1000;
-  const names = /^[0-9.]+$|:/.test(place.host)
-    ? certificate.checkIP(place.host)
-    : certificate.checkHost(place.host);
+  const covers = (name: string): boolean =>
+    (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined;
   return (
     leftMs > renewDays * dayMs &&
-    names !== undefined &&
+    names.every(covers) &&
     certificate.checkIssued(new X509Certificate(authority.certificate))
   );
 }

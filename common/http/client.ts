@@ -1,0 +1,48 @@
+/** The client of a request: the peer of its connection, unless a trusted proxy or our other process has named another. */
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+
+export interface HttpClient {
+  readonly remoteAddress: string;
+  /** The client used TLS. */
+  readonly secure: boolean;
+}
+
+export interface RequestHeaders {
+  readonly headers: IncomingHttpHeaders;
+  rawHeaders: readonly string[];
+}
+
+/** By request, because a proxy sends the requests of many clients over one connection. */
+export const forwardedClients = new WeakMap<IncomingMessage, HttpClient>();
+
+export function clientOf(request: IncomingMessage): HttpClient {
+  const { socket } = request;
+  return (
+    forwardedClients.get(request) ?? {
+      remoteAddress: socket.remoteAddress ?? '',
+      secure: 'encrypted' in socket,
+    }
+  );
+}
+
+export const isValidHost = (text: string): boolean => /^[\w.~[\]:-]{1,255}$/.test(text);
+
+/** The scheme and host that the client used; the listener's address when the Host header is invalid. */
+export function originOf(request: IncomingMessage): string {
+  const { headers, socket } = request;
+  const scheme = clientOf(request).secure ? 'https' : 'http';
+  if (isValidHost(headers.host ?? '')) return `${scheme}://${headers.host}`;
+  return `${scheme}://${socket.localAddress ?? 'localhost'}:${socket.localPort ?? 0}`;
+}
+
+/** In the raw headers too, which S3 signatures are checked against. */
+export function replaceHost(request: RequestHeaders, host: string): void {
+  request.headers.host = host;
+  request.rawHeaders = ['Host', host, ...withoutHeaders(request.rawHeaders, new Set(['host']))];
+}
+
+export const withoutHeaders = (
+  rawHeaders: readonly string[],
+  names: ReadonlySet<string>,
+): string[] =>
+  rawHeaders.filter((_, at) => !names.has(rawHeaders[at - (at % 2)]?.toLowerCase() ?? ''));

@@ -1,0 +1,135 @@
+/** What every public HTTP listener adds to Node's server: the rules of RFC 9112 that Node leaves out, and trusted proxies. */
+import * as http from 'node:http';
+import { Socket } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
+import { systemClock } from '../clock.ts';
+import type { ServerTls } from '../server-tls.ts';
+import { clientOf, forwardedClients, isValidHost, replaceHost } from './client.ts';
+import { inConnectionOrder } from './pipelining.ts';
+import { type ProxiedClient, parseProxyHeader } from './proxy-protocol.ts';
+import type { TrustedProxies } from './trusted-proxies.ts';
+
+export interface ListenerOptions extends http.ServerOptions {
+  readonly tls?: ServerTls | undefined;
+  readonly proxies?: TrustedProxies | undefined;
+}
+
+const proxyHeaderMsMax = 10_000;
+
+export function createHttpServer(
+  { tls, proxies, ...options }: ListenerOptions,
+  listener: http.RequestListener,
+): http.Server {
+  const checked = checkRequests(listener, proxies);
+  const server = tls?.createServer(options, checked) ?? http.createServer(options, checked);
+  prepareConnections(server, proxies);
+  return server;
+}
+
+/** Passes on requests one at a time for each connection, with a path as the target, one Host, and a known client. */
+export function checkRequests(
+  listener: http.RequestListener,
+  proxies: TrustedProxies | undefined,
+): http.RequestListener {
+  return inConnectionOrder((request, response) => {
+    if (hostCount(request.rawHeaders) > 1 || !toOriginForm(request)) {
+      response.writeHead(400, { 'Content-Type': 'text/plain', Connection: 'close' });
+      response.end('The host of the request is ambiguous or invalid. Send one Host header.\n');
+      return;
+    }
+    resolveClient(request, proxies);
+    listener(request, response);
+  });
+}
+
+/** Makes `clientOf` follow a trusted proxy's headers. Upgrade handlers call it themselves. */
+export function resolveClient(
+  request: http.IncomingMessage,
+  proxies: TrustedProxies | undefined,
+): void {
+  if (proxies !== undefined && !forwardedClients.has(request))
+    forwardedClients.set(request, proxies.resolve(request, clientOf(request)));
+}
+
+/** Call it after the server's own connection listeners are in place. */
+export function prepareConnections(server: http.Server, proxies?: TrustedProxies): void {
+  // A client that has closed its sending side still gets its responses (§9.6).
+  Object.assign(server, { httpAllowHalfOpen: true });
+  // Only after the handshake: a TCP health check that closes before it must not linger.
+  server.prependListener('secureConnection', (socket: Socket) => {
+    socket.allowHalfOpen = true;
+  });
+  if (proxies?.config.header === 'proxy-protocol') acceptProxyProtocol(server, proxies);
+}
+
+function hostCount(rawHeaders: readonly string[]): number {
+  let count = 0;
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at];
+    if (name?.length === 4 && name.toLowerCase() === 'host') count++;
+  }
+  return count;
+}
+
+/** The host of a target in absolute form replaces Host (§3.2.2); false if it is invalid. `URL` would normalise object names. */
+function toOriginForm(request: http.IncomingMessage): boolean {
+  const { url = '/' } = request;
+  if (url.startsWith('/')) return true;
+  const [, host, rest] = /^https?:\/\/([^/?#]*)\/?(.*)$/i.exec(url) ?? [];
+  if (host === undefined) return true;
+  request.url = `/${rest}`;
+  replaceHost(request, host);
+  return isValidHost(host);
+}
+
+/** A trusted proxy's connection must begin with a PROXY header; its socket then reports the client's address. */
+function acceptProxyProtocol(server: http.Server, proxies: TrustedProxies): void {
+  const isTls = server instanceof TlsServer;
+  const listeners = server.listeners('connection');
+  server.removeAllListeners('connection');
+  server.on('connection', (socket: Socket) => {
+    const serve = (): void => {
+      for (const listener of listeners) listener.call(server, socket);
+    };
+    // A stream that is emitted by hand continues a connection whose header was read.
+    if (!(socket instanceof Socket) || !proxies.includes(socket.remoteAddress ?? ''))
+      return serve();
+    readProxyHeader(socket, (client) => {
+      if (client !== undefined) {
+        Object.defineProperty(socket, 'remoteAddress', { value: client.address });
+        if (client.usedTls || proxies.config.tlsPorts.includes(client.destinationPort))
+          Object.assign(socket, { encrypted: true });
+      }
+      serve();
+      // TLS takes the buffered bytes by itself.
+      if (!isTls) socket.resume();
+    });
+  });
+  server.prependListener('secureConnection', (socket: Socket) => {
+    const tcp: unknown = Reflect.get(socket, '_parent');
+    if (tcp instanceof Socket)
+      Object.defineProperty(socket, 'remoteAddress', { value: tcp.remoteAddress });
+  });
+}
+
+const noProxyHeader =
+  'HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n' +
+  'A valid PROXY protocol header is required from this address. Enable it in the proxy, or change api.proxyHeader.\n';
+
+/** Leaves the socket paused, with the bytes after the header unread. */
+function readProxyHeader(socket: Socket, done: (client: ProxiedClient | undefined) => void): void {
+  let bytes: Buffer = Buffer.alloc(0);
+  const drop = (): void => void socket.destroy();
+  const deadline = systemClock.after(proxyHeaderMsMax, drop);
+  const read = (chunk: Buffer): void => {
+    bytes = Buffer.concat([bytes, chunk]);
+    const header = parseProxyHeader(bytes);
+    if (header === 'incomplete') return;
+    socket.off('data', read).off('end', drop);
+    if (header === 'invalid') return void socket.end(noProxyHeader);
+    deadline.cancel();
+    socket.pause().unshift(bytes.subarray(header.lengthBytes));
+    done(header.client);
+  };
+  socket.on('data', read).on('end', drop).on('error', drop);
+}
