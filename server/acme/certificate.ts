@@ -1,27 +1,32 @@
-/** The certificate of a public name, kept from an ACME authority: ordered when there is none, and again when a third of its time is left. */
-import {
-  createPrivateKey,
-  generateKeyPairSync,
-  type KeyObject,
-  X509Certificate,
-} from 'node:crypto';
+/**
+ * Keeps a certificate from an ACME CA: decides when to order, and when to try again. Its files in `secrets/`:
+ *
+ *   acme.pem, acme.key   the certificate and its key
+ *   acme-directory       the CA that issued it
+ *   acme-attempt.json    an attempt that has not succeeded, so that a restart neither orders early nor loses an issued certificate
+ */
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createServer } from 'node:http';
-import type { ApiSettings } from '#cloud/api';
+import { isIP } from 'node:net';
+import { type Static, Type } from 'typebox';
+import { type ApiSettings, publicNamesOf } from '#cloud/api/settings';
 import {
   type Clock,
   Failure,
+  ifThere,
+  isFailure,
   type Logger,
-  listenFailure,
   messageOf,
   reportFailure,
   reportSuccess,
+  systemNet,
 } from '#common';
-import { type DataFolder, ensureSecret } from '#membership/data-folder';
+import { type DataFolder, ensureSecret, writePrivate } from '#membership/data-folder';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import { findPair, writePair } from '../certificate-files.ts';
 import type { Place } from '../start-check.ts';
-import { AcmeClient, type Showing } from './client.ts';
+import { AcmeClient, parseAs, type ServeChallenge } from './client.ts';
 
 export interface AcmeCertificateParts {
   readonly folder: DataFolder;
@@ -29,88 +34,254 @@ export interface AcmeCertificateParts {
   readonly settings: ApiSettings;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly responseMsMax?: number;
 }
 
-/** Authorities refuse whoever asks again and again. */
-const tryAgainMs = 3_600_000;
-const kept = 'acme';
+const Attempt = Type.Object({
+  /** An attempt with other settings does not count: the operator may have fixed the cause. */
+  settings: Type.String(),
+  count: Type.Integer(),
+  retryAtMs: Type.Number(),
+  error: Type.String(),
+  /** An order whose certificate request may have reached the CA. */
+  order: Type.Optional(Type.Object({ url: Type.String(), key: Type.String() })),
+});
+type Attempt = Static<typeof Attempt>;
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+const retryAfterMsMax = 7 * 24 * hourMs;
+/** 2, 4, 8 … minutes: five attempts in the first hour, which is Let's Encrypt's limit of failed validations. */
+const backoffMs = (count: number): number => Math.min(2 ** count * minuteMs, hourMs);
+
+const renewal = {
+  name: 'certificate renewal',
+  remedy: 'check that this machine and the CA can reach each other (docs/operator/tls.md)',
+};
 
 export class AcmeCertificate {
+  /** Why the last order failed, and when the next is due. */
+  problem: string | undefined;
   private readonly parts: AcmeCertificateParts;
   private readonly names: readonly string[];
-  private notBeforeMs = 0;
+  private readonly attemptPath: string;
+  private readonly closing = new AbortController();
+  private finding: Promise<CertificateAndKey> | undefined;
+  /** From the CA's renewal information. */
+  private renewAtMs: number | undefined;
+  private askAtMs = 0;
+  /** A wrong clock, here or at the CA, must not cause an order every minute. */
+  private keepUntilMs = 0;
 
   constructor(parts: AcmeCertificateParts) {
     this.parts = parts;
-    const { acmeNames } = parts.settings;
-    this.names = acmeNames === '' ? [parts.place.host] : acmeNames.split(/, ?/);
-    const nameless = this.names.find((name) => !/[a-z]/.test(name) || name.includes(':'));
-    if (nameless !== undefined)
+    const { settings, place, folder } = parts;
+    const names =
+      settings.acmeNames === '' ? publicNamesOf(settings) : settings.acmeNames.split(/, ?/);
+    this.names = names.length > 0 ? names : [place.host];
+    this.attemptPath = folder.path('secrets', 'acme-attempt.json');
+    const address = this.names.find((name) => isIP(name) !== 0);
+    if (address !== undefined)
       throw new Failure(
         'invalid',
         'acme-no-name',
-        `api.acmeDirectory: ${nameless} is no name that a certificate could be for; start with --host NAME, or set api.acmeNames`,
+        `ACME needs a DNS name, and ${address} is an IP address. Set api.publicHost or api.acmeNames`,
       );
   }
 
-  /** As long as there is one that clients take, a refusal is no reason to stop. */
-  async find(): Promise<CertificateAndKey> {
-    const { folder, clock, log } = this.parts;
-    const found = findPair(folder, kept);
-    const isGood = found !== undefined && this.serves(found);
-    if (isGood && (this.isFresh(found) || clock.monotonicMs() < this.notBeforeMs)) return found;
+  /** The stored certificate, even if it has expired; not one whose key a crash has replaced. */
+  stored(): CertificateAndKey | undefined {
+    const pair = findPair(this.parts.folder, 'acme');
+    const fits =
+      pair && new X509Certificate(pair.certificate).checkPrivateKey(createPrivateKey(pair.key));
+    return fits ? pair : undefined;
+  }
+
+  /** Orders a certificate if one is due. Fails only when there is no valid one; `problem` then says why. */
+  find(): Promise<CertificateAndKey> {
+    this.finding ??= this.ensure().finally(() => {
+      this.finding = undefined;
+    });
+    return this.finding;
+  }
+
+  async close(): Promise<void> {
+    this.closing.abort();
+    await Promise.allSettled([this.finding]);
+  }
+
+  private async ensure(): Promise<CertificateAndKey> {
+    const { folder, log } = this.parts;
+    let valid: CertificateAndKey | undefined;
     try {
-      const made = await this.order();
-      writePair(folder, kept, made);
+      const stored = findPair(folder, 'acme');
+      if (stored !== undefined && this.nowMs < this.keepUntilMs) return stored;
+      valid = stored && this.isValid(stored) ? stored : undefined;
+      const renewed = valid && this.isFromThisCa() ? valid : undefined;
+      const attempt = this.lastAttempt();
+      const isCurrent =
+        renewed !== undefined && attempt.count === 0 && !(await this.isDue(renewed));
+      const pair = isCurrent ? renewed : await this.tryOrder(attempt, renewed);
+      this.problem = undefined;
       reportSuccess(log, renewal);
-      return made;
+      return pair;
     } catch (error) {
-      if (!isGood) throw error;
+      if (this.problem !== messageOf(error))
+        log.warn({ err: error }, `cannot obtain a TLS certificate: ${messageOf(error)}`);
+      this.problem = messageOf(error);
       reportFailure(log, renewal, error);
-      this.notBeforeMs = clock.monotonicMs() + tryAgainMs;
-      log.warn({ err: error }, `the certificate is not renewed yet: ${messageOf(error)}`);
-      return found;
+      if (valid === undefined) throw error;
+      return valid;
     }
   }
 
-  private async order(): Promise<CertificateAndKey> {
-    const { settings, clock, log, place } = this.parts;
-    const { acmeDirectory, acmeContact, acmeTrustFile, acmePort } = settings;
+  private async tryOrder(
+    last: Attempt,
+    renewed: CertificateAndKey | undefined,
+  ): Promise<CertificateAndKey> {
+    const { folder, settings, log } = this.parts;
+    const waitMs = last.retryAtMs - this.nowMs;
+    // A time further ahead was written by a wrong clock.
+    if (waitMs > 0 && waitMs <= retryAfterMsMax)
+      throw new Failure('busy', 'acme-busy', describe(last));
+    const count = last.count + 1;
+    const attempt = {
+      ...last,
+      count,
+      retryAtMs: this.nowMs + backoffMs(count),
+      error: 'A restart interrupted the order',
+    };
+    this.save(attempt);
+    try {
+      const pair = await this.withClient((client) => this.order(client, attempt, renewed));
+      const { validTo } = new X509Certificate(pair.certificate);
+      writePair(folder, 'acme', pair);
+      writePrivate(folder.path('secrets', 'acme-directory'), `${settings.acmeDirectory}\n`);
+      fs.rmSync(this.attemptPath, { force: true });
+      this.renewAtMs = undefined;
+      this.askAtMs = 0;
+      this.keepUntilMs = this.nowMs + hourMs;
+      log.info({ names: this.names, validTo }, 'obtained a TLS certificate by ACME');
+      return pair;
+    } catch (cause) {
+      const delayMs = Math.max(backoffMs(count), retryAfterOf(cause) ?? 0);
+      const failed = {
+        ...attempt,
+        retryAtMs: this.nowMs + Math.min(delayMs, retryAfterMsMax),
+        error: messageOf(cause),
+      };
+      this.save(failed);
+      throw isFailure(cause)
+        ? new Failure(cause.kind, cause.code, describe(failed), { cause })
+        : cause;
+    }
+  }
+
+  private async order(
+    client: AcmeClient,
+    attempt: Attempt,
+    renewed: CertificateAndKey | undefined,
+  ): Promise<CertificateAndKey> {
+    const { place, settings, log } = this.parts;
+    if (attempt.order !== undefined) {
+      try {
+        return { certificate: await client.download(attempt.order.url), key: attempt.order.key };
+      } catch (error) {
+        if (!isFailure(error, 'denied')) throw error;
+        log.info({ err: error }, 'the unfinished ACME order has no certificate; ordering again');
+      }
+    }
+    const replaces = renewed && (await certificateId(renewed.certificate));
+    const order = await client.authorize(
+      this.names,
+      serveAt(place.host, settings.acmePort),
+      replaces,
+    );
+    const { csr, key } = await requestCertificate(this.names);
+    attempt.order = { url: order.url, key };
+    this.save(attempt);
+    await client.finalize(order, csr);
+    return { certificate: await client.download(order.url), key };
+  }
+
+  /** Within the CA's suggested window, which moves into the past on revocation; without one, when a third of the lifetime is left. */
+  private async isDue({ certificate }: CertificateAndKey): Promise<boolean> {
+    const { validFromDate, validToDate, raw } = new X509Certificate(certificate);
+    // The end of the signature is random, and picks the same moment at every start.
+    if (this.nowMs >= this.askAtMs)
+      await this.askWindow(certificate, raw.readUInt16BE(raw.length - 2) / 2 ** 16);
+    const endMs = validToDate.getTime();
+    return this.nowMs >= (this.renewAtMs ?? endMs - (endMs - validFromDate.getTime()) / 3);
+  }
+
+  private async askWindow(certificate: string, fraction: number): Promise<void> {
+    let delayMs: number | undefined;
+    try {
+      const id = await certificateId(certificate);
+      const window =
+        id === undefined ? undefined : await this.withClient((client) => client.renewalWindow(id));
+      this.renewAtMs = window && window.startMs + fraction * (window.endMs - window.startMs);
+      delayMs = window?.retryAfterMs;
+    } catch (error) {
+      this.parts.log.warn(
+        { err: error },
+        'cannot read ACME renewal information; the renewal date is unchanged',
+      );
+      delayMs = Math.max(retryAfterOf(error) ?? 0, hourMs);
+    }
+    this.askAtMs = this.nowMs + Math.min(delayMs ?? 6 * hourMs, 24 * hourMs);
+  }
+
+  private async withClient<T>(work: (client: AcmeClient) => Promise<T>): Promise<T> {
+    const { folder, settings, clock, responseMsMax = 30_000 } = this.parts;
+    const { acmeDirectory, acmeContact, acmeTrustFile } = settings;
     const client = new AcmeClient({
       directory: acmeDirectory,
       contact: acmeContact,
+      trusted: acmeTrustFile === '' ? undefined : fs.readFileSync(acmeTrustFile, 'utf8'),
+      accountKey: createPrivateKey(ensureSecret(folder, 'acme-account.key', newAccountKey)),
+      responseMsMax,
       clock,
-      ...(acmeTrustFile === '' ? {} : { trusted: fs.readFileSync(acmeTrustFile, 'utf8') }),
-      accountKey: this.accountKey(),
+      signal: this.closing.signal,
     });
     try {
-      const { csr, key } = await requestCertificate(this.names);
-      const certificate = await client.order(this.names, csr, showAt(place.host, acmePort));
-      log.info({ names: this.names }, 'a certificate was given');
-      return { certificate, key };
+      return await work(client);
     } finally {
       await client.close();
     }
   }
 
-  private accountKey(): KeyObject {
-    const make = () => {
-      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-      return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString().trim();
-    };
-    return createPrivateKey(ensureSecret(this.parts.folder, 'acme-account.key', make));
+  private lastAttempt(): Attempt {
+    const { acmeDirectory, acmeContact, acmePort, acmeTrustFile } = this.parts.settings;
+    const settings = [
+      acmeDirectory,
+      acmeContact,
+      acmePort,
+      acmeTrustFile,
+      this.parts.place.host,
+      ...this.names,
+    ].join(' ');
+    const stored = parseAs(Attempt, ifThere(() => fs.readFileSync(this.attemptPath, 'utf8')) ?? '');
+    return stored?.settings === settings ? stored : { settings, count: 0, retryAtMs: 0, error: '' };
   }
 
-  private serves({ certificate }: CertificateAndKey): boolean {
-    const found = new X509Certificate(certificate);
-    const isOver = found.validToDate.getTime() < this.nowMs;
-    return !isOver && this.names.every((name) => found.checkHost(name) !== undefined);
+  private save(attempt: Attempt): void {
+    fs.mkdirSync(this.parts.folder.path('secrets'), { recursive: true, mode: 0o700 });
+    writePrivate(this.attemptPath, JSON.stringify(attempt));
   }
 
-  private isFresh({ certificate }: CertificateAndKey): boolean {
-    const { validFromDate, validToDate } = new X509Certificate(certificate);
-    const [fromMs, toMs] = [validFromDate.getTime(), validToDate.getTime()];
-    return toMs - this.nowMs > (toMs - fromMs) / 3;
+  /** Earlier releases did not record the CA; their certificate counts as from the configured one. */
+  private isFromThisCa(): boolean {
+    const { acmeDirectory } = this.parts.settings;
+    return ensureSecret(this.parts.folder, 'acme-directory', () => acmeDirectory) === acmeDirectory;
+  }
+
+  private isValid({ certificate }: CertificateAndKey): boolean {
+    const parsed = new X509Certificate(certificate);
+    return (
+      parsed.validToDate.getTime() >= this.nowMs &&
+      this.names.every((name) => parsed.checkHost(name) !== undefined)
+    );
   }
 
   private get nowMs(): number {
@@ -118,19 +289,42 @@ export class AcmeCertificate {
   }
 }
 
-/** Listens for as long as the authority looks, and shows nothing else. */
-const showAt =
-  (host: string, port: number): Showing =>
+const describe = ({ error, retryAtMs }: Attempt): string =>
+  `${error}. Next attempt at ${new Date(retryAtMs).toISOString()}`;
+
+const retryAfterOf = (error: unknown): number | undefined =>
+  isFailure(error) && typeof error.facts.retryAfterMs === 'number'
+    ? error.facts.retryAfterMs
+    : undefined;
+
+function newAccountKey(): string {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString().trim();
+}
+
+/** RFC 9773 §4.1: the issuer's key identifier and the serial number as a DER integer. */
+async function certificateId(pem: string): Promise<string | undefined> {
+  await import('reflect-metadata');
+  const x509 = await import('@peculiar/x509');
+  const { raw, serialNumber } = new X509Certificate(pem);
+  const keyId = new x509.X509Certificate(raw.toString('base64')).getExtension(
+    x509.AuthorityKeyIdentifierExtension,
+  )?.keyId;
+  if (keyId === undefined) return undefined;
+  const serial = /^[89a-f]/i.test(serialNumber) ? `00${serialNumber}` : serialNumber;
+  return [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.');
+}
+
+/** Listens only while the CA validates. */
+const serveAt =
+  (host: string, port: number): ServeChallenge =>
   async (token, content, work) => {
     const server = createServer((request, response) => {
-      const isAsked = request.url === `/.well-known/acme-challenge/${token}`;
-      response.writeHead(isAsked ? 200 : 404, { 'content-type': 'text/plain' });
-      response.end(isAsked ? content : 'Not found\n');
+      const isChallenge = request.url === `/.well-known/acme-challenge/${token}`;
+      response.writeHead(isChallenge ? 200 : 404, { 'content-type': 'text/plain' });
+      response.end(isChallenge ? content : 'Not found\n');
     });
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', (error) => reject(listenFailure(error, { host, port })));
-      server.listen({ host, port }, resolve);
-    });
+    await systemNet.listen(server, { host, port });
     try {
       await work();
     } finally {
@@ -138,8 +332,3 @@ const showAt =
       server.closeAllConnections();
     }
   };
-
-const renewal = {
-  name: 'certificate renewal',
-  remedy: 'check that the CA can reach this machine under its DNS names',
-};

@@ -1,221 +1,300 @@
 /**
- * A client of ACME (RFC 8555), by which an authority gives certificates for public names to whoever holds them:
+ * An ACME client (RFC 8555) with HTTP-01 challenges and renewal information (RFC 9773).
  *
- *  1. An account, which is known by its key.
- *  2. An order for the names, and for each a challenge: a file that the authority reads at port 80 of that name.
- *  3. The request for the certificate, signed by a key that never leaves this machine; then the certificate.
+ *  1. `authorize` creates an order and proves control of each name.
+ *  2. `finalize` submits the certificate request.
+ *  3. `download` waits for the certificate. It needs only the order's URL, so a later process can do it.
  *
- * Every request is signed, and names a number that the authority gave with its last answer.
+ * A short `Retry-After` is waited for here. A longer one ends the call, and is passed on as the fact `retryAfterMs`.
  */
-import { createHash, createPublicKey, type KeyObject, sign } from 'node:crypto';
+import { createPublicKey, type KeyObject } from 'node:crypto';
+import { calculateJwkThumbprint, exportJWK, FlattenedSign } from 'jose';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Agent, type Dispatcher, request } from 'undici';
-import { type Clock, Failure, messageOf } from '#common';
+import { Agent, request } from 'undici';
+import { type Clock, Failure, isFailure, messageOf, parseRetryAfterMs, systemTrust } from '#common';
 
 export interface AcmeParts {
-  /** The address at which the authority says where everything else is. */
   readonly directory: string;
-  /** Whom it writes to when something is wrong; nobody when empty. */
+  /** An email address, or empty. */
   readonly contact: string;
   readonly accountKey: KeyObject;
-  /** PEM: whom to trust in place of the authorities that Node.js knows. */
-  readonly trusted?: string;
+  /** PEM: the only CA that is trusted for the connection. */
+  readonly trusted: string | undefined;
+  readonly responseMsMax: number;
   readonly clock: Clock;
+  readonly signal: AbortSignal;
 }
 
-/** Shows a file at `/.well-known/acme-challenge/TOKEN` while the work is done. */
-export type Showing = (token: string, content: string, work: () => Promise<void>) => Promise<void>;
+/** Serves `content` at `/.well-known/acme-challenge/TOKEN` while `work` runs. */
+export type ServeChallenge = (
+  token: string,
+  content: string,
+  work: () => Promise<unknown>,
+) => Promise<void>;
+
+export interface ReadyOrder {
+  readonly url: string;
+  readonly finalize: string;
+}
+
+export interface RenewalWindow {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly retryAfterMs: number | undefined;
+}
 
 const Text = Type.String({ maxLength: 4_096 });
-const Directory = Type.Object({ newNonce: Text, newAccount: Text, newOrder: Text });
-const Problem = Type.Object({ type: Text, detail: Type.Optional(Text) });
-const Order = Type.Object({
-  status: Text,
-  authorizations: Type.Array(Text, { maxItems: 100 }),
-  finalize: Text,
-  certificate: Type.Optional(Text),
-  error: Type.Optional(Problem),
+const Directory = Type.Object({
+  newNonce: Text,
+  newAccount: Text,
+  newOrder: Text,
+  renewalInfo: Type.Optional(Text),
 });
-const Challenge = Type.Object({
-  type: Text,
-  url: Text,
-  token: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9_-]{1,200}$' })),
-  error: Type.Optional(Problem),
-});
+const Status = Type.Object({ status: Text });
+const Order = Type.Object({ authorizations: Type.Array(Text, { maxItems: 100 }), finalize: Text });
+const IssuedOrder = Type.Object({ certificate: Text });
+const Challenge = Type.Object({ type: Text, url: Text, token: Type.Optional(Text) });
 const Authorization = Type.Object({
   status: Text,
   identifier: Type.Object({ value: Text }),
   challenges: Type.Array(Challenge, { maxItems: 20 }),
 });
+const RenewalInfo = Type.Object({ suggestedWindow: Type.Object({ start: Text, end: Text }) });
 
-const answerMs = 30_000;
-const answerBytesMax = 1024 * 1024;
-const triesMax = 10;
-/** How long it may take to look at a name, or to issue. */
-const readyMsMax = 180_000;
-const lookAgainMs = 1_000;
+const responseBytesMax = 1024 * 1024;
+const nonceTriesMax = 15;
+const busyTriesMax = 4;
+const waitMsMax = 60_000;
+const pollMs = 1_000;
+/** For one validation, or for issuance. */
+const pollingMsMax = 180_000;
 
-interface Answer {
-  readonly headers: Dispatcher.ResponseData['headers'];
+interface Response {
+  readonly url: string;
+  readonly status: number;
+  readonly location: string;
+  readonly retryAfterMs: number | undefined;
   readonly text: string;
 }
-
-const encoded = (value: string | Buffer): string => Buffer.from(value).toString('base64url');
-const digestOf = (text: string): string => encoded(createHash('sha256').update(text).digest());
 
 export class AcmeClient {
   private readonly parts: AcmeParts;
   private readonly agent: Agent;
-  /** The public half of the account's key, its members in the order in which its digest has them. */
-  private readonly publicKey: object;
   private nonce: string | undefined;
   private account: string | undefined;
-  private places: Static<typeof Directory> | undefined;
+  private urls: Static<typeof Directory> | undefined;
 
   constructor(parts: AcmeParts) {
     this.parts = parts;
-    const { trusted } = parts;
-    const connect = trusted === undefined ? {} : { connect: { ca: trusted } };
-    this.agent = new Agent({ ...connect, maxResponseSize: answerBytesMax });
-    const { crv, kty, x, y } = createPublicKey(parts.accountKey).export({ format: 'jwk' });
-    this.publicKey = { crv, kty, x, y };
+    const connect = parts.trusted === undefined ? systemTrust() : { ca: parts.trusted };
+    this.agent = new Agent({ connect, maxResponseSize: responseBytesMax });
   }
 
-  /** A certificate for the names of the request (DER), with those between it and the authority, as PEM. */
-  async order(names: readonly string[], csr: Buffer, show: Showing): Promise<string> {
-    const { newOrder } = await this.open();
+  /** `replaces` identifies the certificate that is being renewed, which exempts the order from rate limits. */
+  async authorize(
+    names: readonly string[],
+    serve: ServeChallenge,
+    replaces: string | undefined,
+  ): Promise<ReadyOrder> {
+    const { newOrder, renewalInfo } = await this.directory();
     const identifiers = names.map((value) => ({ type: 'dns', value }));
-    const { headers, text } = await this.post(newOrder, { identifiers });
-    const url = String(headers.location);
-    const order = parsed(Order, text);
-    for (const authorization of order.authorizations) await this.prove(authorization, show);
-    await this.post(order.finalize, { csr: encoded(csr) });
-    const { certificate } = await this.until(url, Order, ({ status }) => status === 'valid');
-    if (certificate === undefined) throw refused('it issued no certificate');
+    const renewal = renewalInfo === undefined ? undefined : replaces;
+    const created = await this.post(newOrder, { identifiers, replaces: renewal }).catch(
+      (error: unknown) => {
+        // It may have been replaced already, or belong to another account.
+        if (renewal === undefined || !isFailure(error, 'denied')) throw error;
+        return this.post(newOrder, { identifiers });
+      },
+    );
+    const { authorizations, finalize } = parsed(Order, created);
+    for (const authorization of authorizations) await this.prove(authorization, serve);
+    if (authorizations.length > 0) await this.poll(created.location, 'pending', 'ready');
+    return { url: created.location, finalize };
+  }
+
+  async finalize(order: ReadyOrder, csr: Buffer): Promise<void> {
+    await this.post(order.finalize, { csr: csr.toString('base64url') });
+  }
+
+  /** The certificate chain as PEM. Fails `denied` when this order will never have one. */
+  async download(orderUrl: string): Promise<string> {
+    const { certificate } = parsed(IssuedOrder, await this.poll(orderUrl, 'processing', 'valid'));
     return (await this.post(certificate)).text;
   }
 
+  /** Undefined if the CA publishes no renewal information. */
+  async renewalWindow(certificateId: string): Promise<RenewalWindow | undefined> {
+    const { renewalInfo } = await this.directory();
+    if (renewalInfo === undefined) return undefined;
+    const url = `${renewalInfo.replace(/\/$/, '')}/${certificateId}`;
+    const response = await this.retrying(() => this.send('GET', url));
+    const { start, end } = parsed(RenewalInfo, response).suggestedWindow;
+    const [startMs, endMs] = [Date.parse(start), Date.parse(end)];
+    if (!(startMs < endMs)) throw notAcme(url);
+    return { startMs, endMs, retryAfterMs: response.retryAfterMs };
+  }
+
   async close(): Promise<void> {
-    await this.agent.close();
+    await this.agent.destroy();
   }
 
-  private async open(): Promise<Static<typeof Directory>> {
-    if (this.places !== undefined && this.account !== undefined) return this.places;
-    this.places = parsed(Directory, (await this.send('GET', this.parts.directory)).text);
-    const { contact } = this.parts;
-    const { headers } = await this.post(this.places.newAccount, {
-      termsOfServiceAgreed: true,
-      ...(contact === '' ? {} : { contact: [`mailto:${contact}`] }),
-    });
-    this.account = String(headers.location);
-    return this.places;
+  private async directory(): Promise<Static<typeof Directory>> {
+    this.urls ??= parsed(
+      Directory,
+      await this.retrying(() => this.send('GET', this.parts.directory)),
+    );
+    return this.urls;
   }
 
-  /** That the name is this machine's, unless the authority knows so already. */
-  private async prove(url: string, show: Showing): Promise<void> {
-    const { status, challenges, identifier } = parsed(Authorization, (await this.post(url)).text);
+  private async prove(url: string, serve: ServeChallenge): Promise<void> {
+    const { status, challenges, identifier } = parsed(Authorization, await this.post(url));
     if (status === 'valid') return;
     const challenge = challenges.find(({ type }) => type === 'http-01');
     if (challenge?.token === undefined)
-      throw refused(`it does not look at ${identifier.value} by HTTP`);
-    const { token } = challenge;
-    const content = `${token}.${digestOf(JSON.stringify(this.publicKey))}`;
-    await show(token, content, async () => {
+      throw refused(`it offers no HTTP-01 challenge for ${identifier.value}`);
+    const thumbprint = await calculateJwkThumbprint(createPublicKey(this.parts.accountKey));
+    await serve(challenge.token, `${challenge.token}.${thumbprint}`, async () => {
       await this.post(challenge.url, {});
-      await this.until(url, Authorization, (found) => found.status === 'valid');
+      await this.poll(url, 'pending', 'valid');
     });
   }
 
-  /** Asks until it is so, or the authority has given up. */
-  private async until<T extends TSchema>(
-    url: string,
-    schema: T,
-    isIt: (found: Static<T> & { status: string }) => boolean,
-  ): Promise<Static<T>> {
-    const { clock } = this.parts;
-    for (const endMs = clock.monotonicMs() + readyMsMax; clock.monotonicMs() < endMs; ) {
-      const { text } = await this.post(url);
-      const found = parsed(schema, text) as Static<T> & { status: string };
-      if (isIt(found)) return found;
-      if (['invalid', 'expired', 'revoked', 'deactivated'].includes(found.status))
-        throw refused(problemIn(text) ?? `it says ${found.status}`);
-      await clock.sleep(lookAgainMs);
+  private async poll(url: string, waiting: string, wanted: string): Promise<Response> {
+    const { clock, signal } = this.parts;
+    const endMs = clock.monotonicMs() + pollingMsMax;
+    for (;;) {
+      const response = await this.post(url);
+      const { status } = parsed(Status, response);
+      if (status === wanted) return response;
+      if (status !== waiting && status !== 'processing')
+        throw refused(detailIn(response) ?? `${url} has the status ${status}`);
+      const delayMs = Math.max(response.retryAfterMs ?? 0, pollMs);
+      if (clock.monotonicMs() + delayMs > endMs) throw busy(`${url} is still ${status}`, delayMs);
+      await clock.sleep(delayMs, signal);
     }
-    throw refused('it has not answered in time');
   }
 
-  /** Without a payload it only asks. */
-  private async post(url: string, payload?: object): Promise<Answer> {
+  /** A signed request of the account; without a payload it only reads. */
+  private async post(url: string, payload?: object): Promise<Response> {
+    if (this.account === undefined) {
+      const { contact } = this.parts;
+      const account = {
+        termsOfServiceAgreed: true,
+        contact: contact === '' ? undefined : [`mailto:${contact}`],
+      };
+      const { newAccount } = await this.directory();
+      this.account = (await this.retrying(() => this.signed(newAccount, account))).location;
+    }
+    return this.retrying(() => this.signed(url, payload));
+  }
+
+  private async signed(url: string, payload: object | undefined): Promise<Response> {
+    const { accountKey } = this.parts;
+    const { newNonce } = await this.directory();
+    const signer =
+      this.account === undefined
+        ? { jwk: await exportJWK(createPublicKey(accountKey)) }
+        : { kid: this.account };
     for (let tries = 1; ; tries++) {
-      this.nonce ??= await this.newNonce();
-      const { nonce, account, publicKey } = this;
-      this.nonce = undefined;
-      const who = account === undefined ? { jwk: publicKey } : { kid: account };
-      const head = encoded(JSON.stringify({ alg: 'ES256', nonce, url, ...who }));
-      const body = payload === undefined ? '' : encoded(JSON.stringify(payload));
-      const key = { key: this.parts.accountKey, dsaEncoding: 'ieee-p1363' } as const;
-      const signature = encoded(sign('sha256', Buffer.from(`${head}.${body}`), key));
-      try {
-        return await this.send('POST', url, { protected: head, payload: body, signature });
-      } catch (error) {
-        // Numbers are forgotten after a while: with the refusal comes a new one.
-        const isStale = error instanceof Failure && error.code === 'acme-bad-nonce';
-        if (!isStale || tries >= triesMax) throw error;
-      }
+      if (this.nonce === undefined) await this.retrying(() => this.send('HEAD', newNonce));
+      const jws = await new FlattenedSign(Buffer.from(JSON.stringify(payload) ?? ''))
+        .setProtectedHeader({ alg: 'ES256', nonce: this.nonce, url, ...signer })
+        .sign(accountKey);
+      const response = await this.send('POST', url, jws);
+      if (!response.text.includes(':badNonce"')) return response;
+      if (tries >= nonceTriesMax) throw busy('it rejects every nonce', pollMs);
     }
   }
 
-  private async newNonce(): Promise<string> {
-    await this.send('HEAD', this.places?.newNonce ?? '');
-    if (this.nonce === undefined) throw refused('it gave no number for the next request');
-    return this.nonce;
+  private async retrying(send: () => Promise<Response>): Promise<Response> {
+    for (let tries = 1; ; tries++) {
+      const response = await send();
+      const { url, status, retryAfterMs } = response;
+      if (status < 400) return response;
+      const reason = detailIn(response) ?? `${url} answered ${status}`;
+      if (status < 500 && status !== 429) throw refused(reason);
+      const delayMs = retryAfterMs ?? (status === 429 ? 3_600_000 : tries * pollMs);
+      if (delayMs > waitMsMax || tries >= busyTriesMax) throw busy(reason, delayMs);
+      await this.parts.clock.sleep(delayMs, this.parts.signal);
+    }
   }
 
-  private async send(method: 'GET' | 'HEAD' | 'POST', url: string, body?: object): Promise<Answer> {
+  private async send(
+    method: 'GET' | 'HEAD' | 'POST',
+    url: string,
+    jws?: object,
+  ): Promise<Response> {
+    const { clock, signal, responseMsMax } = this.parts;
+    const deadline = AbortSignal.timeout(responseMsMax);
     try {
-      const {
-        statusCode,
-        headers,
-        body: answer,
-      } = await request(url, {
+      const { statusCode, headers, body } = await request(url, {
         method,
         dispatcher: this.agent,
-        signal: AbortSignal.timeout(answerMs),
+        signal: AbortSignal.any([signal, deadline]),
         headers: { 'content-type': 'application/jose+json', 'user-agent': 'pileus' },
-        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+        body: jws === undefined ? null : JSON.stringify(jws),
       });
-      const text = await answer.text();
-      const nonce = headers['replay-nonce'];
-      if (typeof nonce === 'string') this.nonce = nonce;
-      if (statusCode < 400) return { headers, text };
-      const why = problemIn(text) ?? `it answered ${statusCode}`;
-      throw refused(why, /:badNonce"/.test(text) ? 'acme-bad-nonce' : undefined);
-    } catch (error) {
-      if (error instanceof Failure) throw error;
-      throw new Failure('unreachable', 'acme-unreachable', `${url}: ${messageOf(error)}`, {
-        cause: error,
-      });
+      this.nonce = headers['replay-nonce']?.toString();
+      return {
+        url,
+        status: statusCode,
+        location: String(headers.location),
+        retryAfterMs: parseRetryAfterMs(headers['retry-after'], clock.nowUs() / 1000),
+        text: await body.text(),
+      };
+    } catch (cause) {
+      const reason = deadline.aborted
+        ? `no response within ${responseMsMax / 1000} s`
+        : messageOf(cause);
+      throw new Failure(
+        'unreachable',
+        'acme-unreachable',
+        `Cannot reach the ACME CA at ${url}: ${reason}. Check api.acmeDirectory, api.acmeTrustFile and the network`,
+        { cause },
+      );
     }
   }
 }
 
-const refused = (why: string, code = 'acme-refused'): Failure =>
-  new Failure('denied', code, `The authority at api.acmeDirectory gives no certificate: ${why}`);
+const refused = (reason: string): Failure =>
+  new Failure(
+    'denied',
+    'acme-refused',
+    `The ACME CA refused the request: ${reason}. Check the api.acme settings, and that port 80 of each name reaches this machine`,
+  );
 
-function parsed<T extends TSchema>(schema: T, text: string): Static<T> {
-  let found: unknown;
+const busy = (reason: string, retryAfterMs: number): Failure =>
+  new Failure('busy', 'acme-busy', `The ACME CA asks to try again later: ${reason}`, {
+    facts: { retryAfterMs },
+  });
+
+const notAcme = (url: string): Failure =>
+  new Failure(
+    'unreachable',
+    'acme-refused',
+    `The response of ${url} is not ACME version 2 (RFC 8555). Set api.acmeDirectory to the directory URL that the CA documents`,
+  );
+
+/** Undefined unless the text is JSON of this schema. */
+export function parseAs<T extends TSchema>(schema: T, text: string): Static<T> | undefined {
   try {
-    found = JSON.parse(text);
-  } catch {
-    // Some page of a server that knows nothing of this: refused below, like every other wrong answer.
+    const value: unknown = JSON.parse(text);
+    return Value.Check(schema, value) ? (value as Static<T>) : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
   }
-  if (Value.Check(schema, found)) return found as Static<T>;
-  throw refused('it does not speak ACME');
 }
 
-/** The first sentence in an answer that says what was wrong. */
-function problemIn(text: string): string | undefined {
-  const [, detail] = /"detail":\s*("(?:[^"\\]|\\.)*")/.exec(text) ?? [];
-  return detail === undefined ? undefined : String(JSON.parse(detail)).slice(0, 500);
+function parsed<T extends TSchema>(schema: T, { url, text }: Response): Static<T> {
+  const value = parseAs(schema, text);
+  if (value === undefined) throw notAcme(url);
+  return value;
+}
+
+/** The first problem in a response, at any depth. */
+function detailIn({ text }: Response): string | undefined {
+  const [, detail = ''] = /"detail":\s*("(?:[^"\\]|\\.)*")/.exec(text) ?? [];
+  return parseAs(Type.String(), detail)?.slice(0, 500);
 }

@@ -48,7 +48,7 @@ import { ringCalls } from './calls/ring-calls.ts';
 import type { RoleContext } from './context.ts';
 import { endpointsAt, publishedEndpoints } from './endpoints.ts';
 import { openGateway } from './gateway.ts';
-import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
+import { type ControlPlane, type DataPlane, joinStatus } from './plane-interfaces.ts';
 import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
@@ -141,10 +141,13 @@ export async function openDataPlane(
     ring: () => change.progress(),
     restored: () => restoredFiles(folder),
     shards: objects.shards,
-    notes: () => [...warnings, ...(tls?.notes() ?? [])],
-    control: () => control().status(),
+    notes: () => warnings,
+    control: async () => joinStatus([await control().status(), tls?.report() ?? {}]),
   });
-  const status: DataPlane['status'] = async () => ({ ...(await watched()), warnings });
+  const status: DataPlane['status'] = async () => ({
+    ...(await watched()),
+    warnings: [...warnings, ...(tls?.report().outages ?? [])],
+  });
   opened.add(() => links.close());
   membership.tells([links]);
   const nodeParts = {

@@ -21,7 +21,7 @@ export type ControlCalls = Readonly<Record<string, ControlHandler>>;
 /** What the control plane uses of the data plane. */
 export interface DataPlane {
   readonly endpoints: Endpoints;
-  readonly tls: Omit<ListenersTls, 'notes'> | undefined;
+  readonly tls: Omit<ListenersTls, 'report'> | undefined;
   readonly tables: Rows;
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;

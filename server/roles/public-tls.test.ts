@@ -7,7 +7,7 @@ import { connect } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { ServerTls, silentLogger, systemClock, systemRandom, Undo, VirtualClock } from '#common';
 import { createAuthority, issueCertificate } from '#wire';
-import { endNotes, followCertificate, ownCertificate } from './public-tls.ts';
+import { expiryReport, followCertificate, ownCertificate } from './public-tls.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-tls-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -56,13 +56,14 @@ test('a renewed certificate is in use within a minute, half of one never', async
   server.close();
 
   const dayMs = 86_400_000;
-  expect(endNotes(renewed.certificate, Date.now(), 'renew')).toEqual([]);
-  expect(endNotes(renewed.certificate, Date.now() + 20 * dayMs, 'renew it')).toEqual([
-    expect.stringMatching(/ ends on \d{4}-\d\d-\d\d: renew/),
-  ]);
-  expect(endNotes(renewed.certificate, Date.now() + 31 * dayMs, 'renew it')[0]).toContain(
-    ' ended on ',
-  );
+  const after = (days: number) =>
+    expiryReport(renewed.certificate, Date.now() + days * dayMs, 'Renew');
+  expect(after(0)).toEqual({ outages: [], notes: [] });
+  expect(after(20)).toEqual({
+    outages: [],
+    notes: [expect.stringMatching(/expires on [\d-]{10}. Renew/)],
+  });
+  expect(after(31)).toEqual({ outages: [expect.stringContaining(' expired on ')], notes: [] });
 });
 
 const printOf = (pem: string) => new X509Certificate(pem).fingerprint256;

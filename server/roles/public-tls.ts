@@ -1,7 +1,4 @@
-/**
- * The certificate of the public listeners: somebody else's, or from the cluster's own authority, made when it is first wanted and renewed in time. It is
- * looked after while they listen, so nobody has to start a cloud anew because of it.
- */
+/** The certificate of the public listeners: from a file, an ACME CA or the cluster's own CA. It is replaced without a restart. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
@@ -34,6 +31,7 @@ export interface PublicTls extends CertificateAndKey {
 /** One of the cluster's own with less than this ahead of it is made anew. */
 const renewDays = 60;
 const lookMs = 60_000;
+const firstOrderMsMax = 30_000;
 const dayMs = 86_400_000;
 /** Whoever renews somebody else's does so earlier. */
 const warnDays = 14;
@@ -48,8 +46,14 @@ export interface PublicTlsParts {
 export interface ListenersTls {
   readonly tls: ServerTls;
   readonly authority?: string | undefined;
-  /** What its operator should know. */
-  notes(): string[];
+  report(): CertificateReport;
+}
+
+/** For `status`. */
+export interface CertificateReport {
+  /** Clients reject the certificate. */
+  readonly outages: readonly string[];
+  readonly notes: readonly string[];
 }
 
 export async function openPublicTls(
@@ -58,22 +62,52 @@ export async function openPublicTls(
   opened: Undo,
 ): Promise<ListenersTls> {
   const { api } = context.settings;
-  const acme =
-    api.acmeDirectory === '' || api.certificateFile !== ''
-      ? undefined
-      : new (await import('../acme/certificate.ts')).AcmeCertificate({
-          ...parts,
-          settings: api,
-          clock: systemClock,
-          log: context.log,
-        });
-  const look = (): Promise<PublicTls> => acme?.find() ?? publicTls(parts, context);
+  if (api.acmeDirectory !== '' && api.certificateFile === '')
+    return openAcme(parts, context, opened);
+  const look = (): Promise<PublicTls> => publicTls(parts, context);
   const { key, certificate, authority } = await look();
   const tls = new ServerTls({ key, cert: certificate });
   followCertificate({ tls, look, clock: systemClock, log: context.log }, opened);
-  const advice = acme === undefined ? 'renew the file api.certificateFile' : 'the log says why';
-  const notes = () => endNotes(tls.certificate, systemClock.nowUs() / 1000, advice);
-  return { tls, authority, notes };
+  const remedy = 'Put a renewed certificate in api.certificateFile';
+  return { tls, authority, report: () => expiryReport(tls.certificate, Date.now(), remedy) };
+}
+
+/** The start does not depend on the CA: the listeners use the stored certificate, or one of the cluster's CA, until there is a better one. */
+async function openAcme(
+  parts: PublicTlsParts,
+  context: RoleContext,
+  opened: Undo,
+): Promise<ListenersTls> {
+  const { AcmeCertificate } = await import('../acme/certificate.ts');
+  const common = { clock: systemClock, log: context.log };
+  const acme = new AcmeCertificate({ ...parts, ...common, settings: context.settings.api });
+  opened.add(() => acme.close());
+  // It logs and reports its own failures.
+  const renew = (): Promise<unknown> => Promise.allSettled([acme.find()]);
+  if (acme.stored() === undefined)
+    await Promise.race([
+      renew(),
+      new Promise<void>((done) => systemClock.after(firstOrderMsMax, done)),
+    ]);
+  const first: PublicTls = acme.stored() ?? (await publicTls(parts, context));
+  const tls = new ServerTls({ key: first.key, cert: first.certificate });
+  const look = async (): Promise<PublicTls> => {
+    await renew();
+    return acme.stored() ?? { key: tls.pair.key, certificate: tls.certificate };
+  };
+  followCertificate({ tls, look, ...common }, opened);
+  const report = (): CertificateReport => {
+    const reason = acme.problem ?? 'An ACME order is pending';
+    if (first.authority !== undefined && tls.certificate === first.certificate)
+      return {
+        outages: [`the public APIs have no trusted TLS certificate yet. ${reason}`],
+        notes: [],
+      };
+    const { outages, notes } = expiryReport(tls.certificate, Date.now(), reason);
+    // A short-lived certificate is always close to its expiry.
+    return { outages, notes: acme.problem === undefined ? [] : notes };
+  };
+  return { tls, report };
 }
 
 export interface Following {
@@ -109,24 +143,26 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
       if (why !== said) log.warn({ err: error }, `the last certificate stays in use: ${why}`);
       said = why;
     }
-    if (!isClosed) plan();
+    if (!isClosed) timer = clock.after(lookMs, () => void step());
   };
-  const plan = () => {
-    timer = clock.after(lookMs, () => void step());
-  };
-  plan();
+  timer = clock.after(0, () => void step());
   opened.add(async () => {
     isClosed = true;
     timer.cancel();
   });
 }
 
-export function endNotes(certificate: string, nowMs: number, advice: string): string[] {
+export function expiryReport(
+  certificate: string,
+  nowMs: number,
+  remedy: string,
+): CertificateReport {
   const { validToDate } = new X509Certificate(certificate);
-  if (validToDate.getTime() - nowMs > warnDays * dayMs) return [];
-  const ends = validToDate.getTime() < nowMs ? 'ended' : 'ends';
+  const leftMs = validToDate.getTime() - nowMs;
   const day = validToDate.toISOString().slice(0, 10);
-  return [`the certificate of the public APIs ${ends} on ${day}: ${advice}`];
+  const text = `the TLS certificate of the public APIs ${leftMs < 0 ? 'expired' : 'expires'} on ${day}. ${remedy}`;
+  if (leftMs < 0) return { outages: [text], notes: [] };
+  return { outages: [], notes: leftMs > warnDays * dayMs ? [] : [text] };
 }
 
 async function publicTls(

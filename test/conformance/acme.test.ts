@@ -1,100 +1,128 @@
-/** Certificates from an authority that others wrote for tests of ACME's clients, which forgets some of its numbers and looks at names as a public one does. */
-import { type ChildProcess, spawn } from 'node:child_process';
+/** Certificates from Debian's Pebble, also when it is silent or busy. */
 import { X509Certificate } from 'node:crypto';
-import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { apiSettings } from '#cloud/api';
-import { defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
-import { dataFolder } from '#membership/data-folder';
-import { createAuthority, issueCertificate } from '#wire';
-import { AcmeCertificate } from '../../server/acme/certificate.ts';
-import { freePortBase } from '../support/cloud.ts';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { type Pebble, startPebble } from '../support/pebble.ts';
 
-const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-acme-'));
-const file = (name: string, text: string): string => {
-  fs.writeFileSync(join(scratch, name), text);
-  return join(scratch, name);
-};
-let port: number;
-let trusted: string;
-let authority: ChildProcess;
-let said = '';
-
+const minuteMs = 60_000;
+let ca: Pebble;
 beforeAll(async () => {
-  port = await freePortBase();
-  const parts = { clock: systemClock, random: systemRandom };
-  const own = await createAuthority({ cluster: 'pebble', ...parts });
-  const issued = await issueCertificate({
-    authority: own,
-    name: 'x',
-    hosts: ['localhost'],
-    ...parts,
-  });
-  trusted = file('trusted.pem', own.certificate);
-  const pebble = {
-    listenAddress: `127.0.0.1:${port}`,
-    managementListenAddress: `127.0.0.1:${port + 1}`,
-    certificate: file('pebble.pem', issued.certificate),
-    privateKey: file('pebble.key', issued.key),
-    httpPort: port + 2,
-    tlsPort: port + 3,
-    ocspResponderURL: '',
-  };
-  const env = { PATH: process.env.PATH, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '15' };
-  const config = file('pebble.json', JSON.stringify({ pebble }));
-  authority = spawn('pebble', ['-config', config], { env });
-  await new Promise<void>((resolve, reject) => {
-    const hear = (chunk: Buffer) => {
-      said += chunk;
-      if (said.includes('Listening on')) resolve();
-    };
-    authority.stdout?.on('data', hear);
-    authority.stderr?.on('data', hear);
-    authority.once('error', reject);
-    authority.once('exit', () => reject(new Error(said)));
-  });
+  ca = await startPebble();
 });
-afterAll(() => {
-  authority.kill();
-  fs.rmSync(scratch, { recursive: true });
-});
+beforeEach(() => void Object.assign(ca, { faults: {}, paths: [], orders: [], aheadMs: 0 }));
+afterAll(() => ca.close());
 
-const certificateFor = (folder: string, acmeNames: string, clock = systemClock) =>
-  new AcmeCertificate({
-    folder: dataFolder(join(scratch, folder)),
-    clock,
-    log: silentLogger,
-    place: { host: '127.0.0.1', portBase: port },
-    settings: {
-      ...defaultsOf(apiSettings),
-      acmeDirectory: `https://localhost:${port}/dir`,
-      acmeTrustFile: trusted,
-      acmeNames,
-      acmePort: port + 2,
-      acmeContact: 'operator@example.org',
-    },
-  });
+const leftMs = (pem: string) => new X509Certificate(pem).validToDate.getTime() - Date.now();
 
-test('a certificate is given, kept, and renewed when a third of its time is left', async () => {
-  const first = await certificateFor('one', 'localhost').find();
-  const { validToDate, subjectAltName } = new X509Certificate(first.certificate);
-  expect(subjectAltName).toBe('DNS:localhost');
-  // With those between it and the authority.
+test('a certificate is ordered, kept, and renewed before it expires', async () => {
+  const first = await ca.client('renewed').find();
+  expect(new X509Certificate(first.certificate).subjectAltName).toBe('DNS:localhost');
   expect(first.certificate.match(/BEGIN CERTIFICATE/g)?.length).toBeGreaterThan(1);
-  expect(await certificateFor('one', 'localhost').find()).toEqual(first);
-
-  const lateUs = (validToDate.getTime() - 86_400_000) * 1000;
-  const late = { ...systemClock, nowUs: () => lateUs };
-  const renewed = await certificateFor('one', 'localhost', late).find();
-  expect(renewed.certificate).not.toBe(first.certificate);
+  expect(await ca.client('renewed').find()).toEqual(first);
+  ca.aheadMs = leftMs(first.certificate) * 0.9;
+  const running = ca.client('renewed');
+  expect(await running.find()).not.toEqual(first);
+  // By this clock the new one is due as well.
+  await running.find();
+  expect(ca.orders).toHaveLength(2);
 });
 
-test('a name that leads elsewhere gets none, and the authority says why', async () => {
-  await expect(certificateFor('two', 'nowhere.invalid').find()).rejects.toMatchObject({
-    code: 'acme-refused',
-    message: expect.stringContaining('nowhere.invalid'),
-  });
-  expect(() => certificateFor('two', '')).toThrow('127.0.0.1 is no name');
+test('another directory, as after staging, gets a new order', async () => {
+  await ca.client('moved', { acmeDirectory: `${ca.settings.acmeDirectory}?staging` }).find();
+  await ca.client('moved').find();
+  await ca.client('moved').find();
+  expect(ca.orders).toHaveLength(2);
+});
+
+test('a failed validation is explained, and tried five times in the first hour', async () => {
+  const start = () => ca.client('unreachable', { acmePort: ca.port + 5 }).find();
+  await expect(start()).rejects.toMatchObject({ code: 'acme-refused' });
+  for (; ca.aheadMs < 55 * minuteMs; ca.aheadMs += minuteMs)
+    await expect(start()).rejects.toThrow(/localhost.*connect.*Next attempt at/);
+  expect(ca.orders).toHaveLength(5);
+  await ca.client('unreachable').find();
+  expect(() => ca.client('x', { acmeNames: '' })).toThrow('127.0.0.1 is an IP address');
+});
+
+test.each(['seconds', 'date'])(
+  'Retry-After as %s holds across restarts and expiry',
+  async (form) => {
+    const first = await ca.client(form).find();
+    ca.aheadMs = leftMs(first.certificate) - 60 * minuteMs;
+    const later =
+      form === 'date' ? new Date(Date.now() + ca.aheadMs + 180 * minuteMs).toUTCString() : 10_800;
+    ca.faults['/order-plz'] = (response) => response.writeHead(429, { 'retry-after': later }).end();
+    expect(await ca.client(form).find()).toEqual(first);
+    Object.assign(ca, { faults: {}, paths: [] });
+    ca.aheadMs += 170 * minuteMs;
+    await expect(ca.client(form).find()).rejects.toThrow('try again later');
+    expect(ca.paths).toEqual([]);
+    ca.aheadMs += 11 * minuteMs;
+    expect(await ca.client(form).find()).not.toEqual(first);
+  },
+);
+
+test('one 503 at each step costs no order', async () => {
+  for (const step of [
+    '/dir',
+    '/nonce',
+    '/sign-me-up',
+    '/order-plz',
+    '/authZ',
+    '/chalZ',
+    '/my-order',
+    '/finalize',
+    '/certZ',
+  ])
+    ca.faults[step] = (response) => {
+      delete ca.faults[step];
+      response.writeHead(503, { 'retry-after': 1 }).end();
+    };
+  await ca.client('busy').find();
+  expect([ca.orders.length, ca.faults]).toEqual([1, {}]);
+});
+
+test.each([
+  ['/certZ', 1],
+  ['/finalize', 2],
+])(
+  'after a stop while the CA is silent at %s, the certificate takes %i orders',
+  async (step, orders) => {
+    const stopped = ca.client(step);
+    ca.faults[step] = () => stopped.close();
+    await expect(stopped.find()).rejects.toMatchObject({ code: 'acme-unreachable' });
+    Object.assign(ca, { faults: {}, aheadMs: 3 * minuteMs });
+    expect(await ca.client(step).find()).toEqual(ca.client(step).stored());
+    expect(ca.orders).toHaveLength(orders);
+  },
+);
+
+test('a silent CA and one of ACME version 1 are named as such', async () => {
+  ca.faults['/dir'] = () => undefined;
+  await expect(ca.client('silent', {}, 200).find()).rejects.toThrow('no response within 0.2 s');
+  ca.faults['/dir'] = (response) => response.end('{"new-reg":"/reg","new-cert":"/cert"}');
+  await expect(ca.client('old').find()).rejects.toThrow('is not ACME version 2');
+});
+
+test('renewal information is polled as the CA asks, and a window in the past renews at once', async () => {
+  const first = await ca.client('revoked').find();
+  const at = (path: string) => new URL(path, ca.settings.acmeDirectory);
+  const directory = {
+    newNonce: at('/nonce-plz'),
+    newAccount: at('/sign-me-up'),
+    newOrder: at('/order-plz'),
+    renewalInfo: at('/ari'),
+  };
+  let startMs = Date.now() + 1_000 * minuteMs;
+  ca.faults['/dir'] = (response) => response.end(JSON.stringify(directory));
+  ca.faults['/ari/'] = (response) => {
+    const suggestedWindow = { start: new Date(startMs), end: new Date(startMs + minuteMs) };
+    response.writeHead(200, { 'retry-after': 3600 }).end(JSON.stringify({ suggestedWindow }));
+  };
+  const running = ca.client('revoked');
+  expect(await running.find()).toEqual(first);
+  startMs = 0;
+  expect(await running.find()).toEqual(first);
+  ca.aheadMs = 61 * minuteMs;
+  expect(await running.find()).not.toEqual(first);
+  expect(ca.paths).toContain(`/ari/${ca.orders[1]?.replaces}`);
 });
