@@ -20,7 +20,7 @@ import { type CoreOptions, IdentityCore } from './core.ts';
 import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
-import { OpenIdProviders } from './federation/openid.ts';
+import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { isProjectOpen } from './rules/context.ts';
@@ -87,6 +87,8 @@ export interface Identity {
   removeUser(userName: string): Promise<void>;
   /** Whether what `standingOf` a token's owner said is still so. */
   stands(standing: string): Promise<boolean>;
+  /** Verifies a provider's ID token. Returns a ticket that the federated login route accepts once as a bearer token. */
+  signOn(tokens: SignOnTokens): Promise<string>;
   /** Revokes every token of the log-in that `token` came from, even if `token` itself is no longer valid. */
   endLogIn(token: string): Promise<void>;
   /** Signs with a new key from now on; nobody is logged out. */
@@ -103,7 +105,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
   const directories = new Directories(core);
   const authenticator = new Authenticator(core, tokens, directories);
   const accounts = new Accounts(core, authenticator);
-  const providers = new OpenIdProviders(options.clock);
+  const providers = new OpenIdProviders(options.clock, options.random);
   const federated = new FederatedLogIns(core, providers, authenticator);
   await core.open();
   return {
@@ -148,6 +150,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
     stands: (standing) => stands(core, contexts, standing),
+    signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];
       if (auditChainId !== undefined)

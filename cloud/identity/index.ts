@@ -14,7 +14,7 @@ export {
   regionId,
   writeAdminCredentials,
 } from './bootstrap.ts';
-export { askProvider, discover } from './federation/openid.ts';
+export { askProvider, discover } from './federation/provider-requests.ts';
 export { authenticatorFor } from './for-services.ts';
 export { createIdentity, type Identity, type IdentityOptions } from './identity.ts';
 export { identityMigrations } from './migrations/index.ts';

@@ -70,6 +70,7 @@ afterAll(async () => {
 const signOnBy = (signOns: SignOns) =>
   new SingleSignOn({
     signOns: () => signOns,
+    identity: cloud.identity,
     sealer,
     clock: systemClock,
     random: systemRandom,

@@ -67,12 +67,12 @@ export class Accounts {
     return this.settle(await this.post({ identity }, from), asked.project_id, from);
   }
 
-  /** The same for the bearer of a provider's access token. */
-  async signOn({ signOn, accessToken }: Arrived, from: string): Promise<string> {
+  /** The same after a single sign-on. */
+  async signOn({ signOn, bearer }: Arrived, from: string): Promise<string> {
     const provider = `identity_providers/${encodeURIComponent(signOn.identityProvider)}`;
     const protocol = `protocols/${encodeURIComponent(signOn.protocol ?? 'openid')}`;
     const path = `/identity/v3/OS-FEDERATION/${provider}/${protocol}/auth`;
-    const headers = { authorization: `Bearer ${accessToken}` };
+    const headers = { authorization: `Bearer ${bearer}` };
     return this.settle(await this.ask({ method: 'POST', path, headers, from }), undefined, from);
   }
 

@@ -3,12 +3,12 @@
  *
  *  1. `/sign-on/NAME` sends the browser to the provider. A sealed cookie remembers what was begun.
  *  2. The provider sends it back to `/sign-on/back` with a code, which is good for who holds that cookie.
- *  3. The provider gives an access token for the code. Whose it is, and who that is here, is identity's to say.
+ *  3. The provider exchanges the code for an ID token and an access token. Identity verifies them and maps the user.
  */
 import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { askProvider, discover, type Sealer } from '#cloud/identity';
+import { askProvider, discover, type Identity, type Sealer } from '#cloud/identity';
 import { type Clock, Failure, isFailure, type Random } from '#common';
 import { cookieIn } from './session.ts';
 import type { SignOn, SignOns } from './sign-ons.ts';
@@ -17,6 +17,7 @@ export type { SignOns };
 
 export interface SingleSignOnOptions {
   readonly signOns: () => SignOns;
+  readonly identity: Pick<Identity, 'signOn'>;
   readonly sealer: Sealer;
   readonly clock: Clock;
   readonly random: Random;
@@ -27,6 +28,7 @@ const Begun = Type.Object({
   name: Type.String(),
   state: Type.String(),
   verifier: Type.String(),
+  nonce: Type.String(),
   untilMs: Type.Number(),
 });
 type Begun = Static<typeof Begun>;
@@ -37,7 +39,8 @@ const lastsMs = 600_000;
 
 export interface Arrived {
   readonly signOn: SignOn;
-  readonly accessToken: string;
+  /** For identity's federated login route. */
+  readonly bearer: string;
 }
 
 export class SingleSignOn {
@@ -55,22 +58,33 @@ export class SingleSignOn {
 
   /** Where the browser goes, and the cookie that it takes along. `origin` is the dashboard's, as the browser knows it. */
   async begin(name: string, origin: string): Promise<{ location: string; cookie: string }> {
-    const { random, sealer } = this.options;
+    const { random, sealer, clock } = this.options;
     const signOn = this.find(name);
     if (signOn === undefined)
-      throw new Failure('missing', 'no-such-sign-on', 'There is no such way to log in');
-    const { authorization_endpoint: endpoint } = await discover(signOn.issuer);
-    if (typeof endpoint !== 'string') throw unusable('it has no page to log in at');
-    const [state, verifier] = [random, random].map((one) => one.bytes(32).toString('base64url'));
-    const begun = { name, state, verifier, untilMs: this.nowMs() + lastsMs };
+      throw new Failure(
+        'missing',
+        'no-such-sign-on',
+        'This sign-on provider is not in single-sign-on.yaml. Reload the login page',
+      );
+    const { authorization_endpoint: endpoint } = await discover(clock, signOn.issuer);
+    if (typeof endpoint !== 'string') throw unusable('it publishes no authorization_endpoint');
+    const secret = (): string => random.bytes(32).toString('base64url');
+    const begun: Begun = {
+      name,
+      state: secret(),
+      verifier: secret(),
+      nonce: secret(),
+      untilMs: this.nowMs() + lastsMs,
+    };
     const location = new URL(endpoint);
     for (const [key, value] of Object.entries({
       response_type: 'code',
       client_id: signOn.clientId,
       redirect_uri: backTo(origin),
-      scope: signOn.scope ?? 'openid profile email',
-      state: String(state),
-      code_challenge: hash('sha256', String(verifier), 'base64url'),
+      scope: scopeOf(signOn),
+      state: begun.state,
+      nonce: begun.nonce,
+      code_challenge: hash('sha256', begun.verifier, 'base64url'),
       code_challenge_method: 'S256',
     }))
       location.searchParams.set(key, value);
@@ -90,29 +104,49 @@ export class SingleSignOn {
     const signOn = begun && this.find(begun.name);
     const code = query.get('code');
     if (signOn === undefined || query.get('state') !== begun?.state)
-      throw new Failure('denied', 'foreign-sign-on', 'This login was not begun here');
-    if (code === null) throw unusable(`it said ${query.get('error')?.slice(0, 100)}`);
-    const { token_endpoint: endpoint } = await discover(signOn.issuer);
-    if (typeof endpoint !== 'string') throw unusable('it gives no tokens');
-    const { clientId, clientSecret } = signOn;
-    const proof = `${encodeURIComponent(clientId)}:${encodeURIComponent(clientSecret ?? '')}`;
-    const { status, body } = await askProvider(endpoint, {
-      headers:
-        clientSecret === undefined
-          ? {}
-          : { authorization: `Basic ${Buffer.from(proof).toString('base64')}` },
-      form: {
-        grant_type: 'authorization_code',
-        code,
-        redirect_uri: backTo(origin),
-        client_id: clientId,
-        code_verifier: begun.verifier,
-      },
-    });
-    const accessToken = body?.access_token;
-    if (status !== 200 || typeof accessToken !== 'string')
-      throw unusable(`it answered ${status} when asked for a token`);
-    return { signOn, accessToken };
+      throw new Failure(
+        'denied',
+        'foreign-sign-on',
+        'This sign-on was not started in this browser, or has expired. Log in again',
+      );
+    // RFC 9207: one provider's code must not be sent to another.
+    if ((query.get('iss') ?? signOn.issuer) !== signOn.issuer)
+      throw unusable('the response names another issuer');
+    if (code === null)
+      throw unusable(`it refused the login with ${errorIn(Object.fromEntries(query))}`);
+    const form = { code, redirect_uri: backTo(origin), code_verifier: begun.verifier };
+    const { access_token: accessToken, id_token: idToken } = await this.exchange(signOn, form);
+    if (typeof accessToken !== 'string') throw unusable('it returned no access token');
+    // Without this scope the flow is plain OAuth 2.0, which has no ID token.
+    if (!scopeOf(signOn).split(' ').includes('openid')) return { signOn, bearer: accessToken };
+    if (typeof idToken !== 'string') throw unusable('it returned no ID token');
+    const tokens = { ...signOn, nonce: begun.nonce, idToken, accessToken };
+    return { signOn, bearer: await this.options.identity.signOn(tokens) };
+  }
+
+  private async exchange(
+    { issuer, clientId, clientSecret }: SignOn,
+    grant: Record<string, string>,
+  ): Promise<Record<string, unknown>> {
+    const { clock } = this.options;
+    const { token_endpoint: endpoint, token_endpoint_auth_methods_supported: methods } =
+      await discover(clock, issuer);
+    if (typeof endpoint !== 'string') throw unusable('it publishes no token_endpoint');
+    const form: Record<string, string> = {
+      ...grant,
+      grant_type: 'authorization_code',
+      client_id: clientId,
+    };
+    const headers: Record<string, string> = {};
+    if (clientSecret !== undefined) {
+      if (Array.isArray(methods) && !methods.includes('client_secret_basic'))
+        form.client_secret = clientSecret;
+      else
+        headers.authorization = `Basic ${btoa([clientId, clientSecret].map(encodeURIComponent).join(':'))}`;
+    }
+    const { status, body = {} } = await askProvider(clock, endpoint, { headers, form });
+    if (status !== 200) throw unusable(`its token endpoint answered ${status} ${errorIn(body)}`);
+    return body;
   }
 
   private find(name: string): SignOn | undefined {
@@ -143,7 +177,16 @@ export class SingleSignOn {
   }
 }
 
+const scopeOf = ({ scope = 'openid profile email' }: SignOn): string => scope;
+
+const errorIn = ({ error, error_description }: Record<string, unknown>): string =>
+  [error, error_description].filter(Boolean).join(': ').slice(0, 300);
+
 const backTo = (origin: string): string => `${origin}/sign-on/back`;
 
 const unusable = (why: string): Failure =>
-  new Failure('unreachable', 'sign-on-unusable', `The provider of logins cannot be used: ${why}`);
+  new Failure(
+    'unreachable',
+    'sign-on-unusable',
+    `Single sign-on failed at the provider: ${why}. Compare single-sign-on.yaml with the client's registration there`,
+  );

@@ -76,6 +76,7 @@ export function dashboardOf(
     singleSignOn: new SingleSignOn({
       ...sealing,
       random,
+      identity,
       signOns: followSignOns(signOnsPath, log),
     }),
     only,

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Client } from 'ldapts';
-import { Failure, isFailure, messageOf } from '#common';
+import { Failure, isFailure, messageOf, systemTrust } from '#common';
 import type { Options } from './options.ts';
 
 const timeoutMs = 10_000;
@@ -75,7 +75,7 @@ export class Connection {
     const rejectUnauthorized = !/^(never|allow)$/i.test(this.options.text('tls_req_cert'));
     const file = this.options.text('tls_cacertfile');
     const folder = this.options.text('tls_cacertdir');
-    if (file === '' && folder === '') return { rejectUnauthorized };
+    if (file === '' && folder === '') return { rejectUnauthorized, ...systemTrust() };
     try {
       const there = file === '' ? await readdir(folder, { withFileTypes: true }) : [];
       const names = there.filter((entry) => !entry.isDirectory()).slice(0, certificatesMax);

@@ -5,15 +5,17 @@
  * 2. The token is one of the provider's issuers, in force, and says who its bearer is.
  * 3. The protocol's mapping makes of its claims a user and groups; a user of the provider's is made at the first time.
  *
- * Whatever is wrong, the answer is the same 401.
+ * Whatever is wrong, the answer is the same 401; the log has the reason.
  */
+
+import { isFailure } from '#common';
 import { type Authenticator, type Issued, missingFactors } from '../authenticate/authenticator.ts';
 import { findDomainBy, findUserBy } from '../authenticate/references.ts';
 import type { Db, IdentityCore } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import type { MappingRow, ProtocolRow, ProviderRow } from '../tables.ts';
 import { assertionOf, type Mapped, mapAssertion } from './mapping.ts';
-import type { Claims, OpenIdProviders } from './openid.ts';
+import { type Claims, loginRefused, type OpenIdProviders } from './openid.ts';
 import { ensureShadowUser, provisionProjects, renewMemberships } from './shadow-users.ts';
 
 interface Trusted {
@@ -24,8 +26,6 @@ interface Trusted {
 
 // They travel in the token.
 const groupsMax = 100;
-
-const refused = () => identityFailure('unauthorized');
 
 export class FederatedLogIns {
   private readonly core: IdentityCore;
@@ -39,16 +39,37 @@ export class FederatedLogIns {
   }
 
   async logIn(providerId: string, protocolId: string, bearer: string): Promise<Issued> {
-    const trusted = await this.trusted(providerId, protocolId);
-    if (trusted === undefined) throw refused();
+    try {
+      return await this.admit(await this.trusted(providerId, protocolId), bearer);
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'federation-refused') throw error;
+      this.core.log.warn(
+        { provider: providerId.slice(0, 64) },
+        `federated login refused: ${error.message}`,
+      );
+      throw identityFailure('unauthorized');
+    }
+  }
+
+  private async admit(trusted: Trusted | undefined, bearer: string): Promise<Issued> {
+    if (trusted === undefined)
+      throw loginRefused(
+        'The identity provider is disabled, or it, the protocol or the mapping does not exist. See docs/operator/single-sign-on.md',
+      );
     const issuers: unknown = JSON.parse(trusted.provider.remote_ids);
-    const claims = await this.providers.claimsOf(
+    let claims = await this.providers.claimsOf(
       bearer,
       Array.isArray(issuers) ? issuers.map(String) : [],
       this.core.settings.federationAudience,
     );
-    const mapped = claims && mapAssertion(JSON.parse(trusted.mapping.rules), assertionOf(claims));
-    if (claims === undefined || mapped === undefined) throw refused();
+    const map = () => mapAssertion(JSON.parse(trusted.mapping.rules), assertionOf(claims));
+    // A signed access token need not carry the user's claims.
+    if (map() === undefined) claims = await this.providers.withUserinfo(claims, bearer);
+    const mapped = map();
+    if (mapped === undefined)
+      throw loginRefused(
+        `No rule of mapping ${trusted.mapping.id} matches the claims ${Object.keys(claims).join(', ')}. Change the mapping or the scope`,
+      );
     return mapped.user.type === 'local'
       ? this.asLocalUser(trusted, mapped)
       : this.asShadowUser(trusted, mapped, claims);
@@ -82,7 +103,10 @@ export class FederatedLogIns {
     const domain = user.domain ?? { id: provider.domain_id };
     const row = await findUserBy(this.core.db, { ...user, domain });
     // Who has more factors here is not let in by one that is somebody else's.
-    if (row === undefined || missingFactors(row, [protocol.id]).length > 0) throw refused();
+    if (row === undefined || missingFactors(row, [protocol.id]).length > 0)
+      throw loginRefused(
+        `The mapped local user ${user.name ?? user.id} does not exist or requires a second factor. Check the user and the mapping`,
+      );
     return this.authenticator.issueFor(
       { userId: row.id, methods: [protocol.id] },
       { kind: 'unscoped' },
@@ -95,9 +119,15 @@ export class FederatedLogIns {
     claims: Claims,
   ): Promise<Issued> {
     const uniqueId = mapped.user.id ?? mapped.user.name;
-    if (uniqueId === undefined || uniqueId === '') throw refused();
+    if (uniqueId === undefined || uniqueId === '')
+      throw loginRefused(
+        `Mapping ${protocol.mapping_id} yields no user name or ID. Add a rule that does`,
+      );
     const groupIds = await groupIdsOf(this.core.db, mapped);
-    if (groupIds === undefined || groupIds.length > groupsMax) throw refused();
+    if (groupIds === undefined || groupIds.length > groupsMax)
+      throw loginRefused(
+        `Mapping ${protocol.mapping_id} yields an unknown group ID or more than ${groupsMax} groups. Correct its rules`,
+      );
     const user = await this.core.change(async (transaction) => {
       const row = await ensureShadowUser(this.core, transaction, {
         provider,

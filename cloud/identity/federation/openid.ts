@@ -1,14 +1,27 @@
 /**
- * OpenID Connect providers: what they say of the bearer of an access token. A token that is signed (RFC 9068) is verified
- * with the provider's keys; an opaque one is shown to the provider, who answers with the claims of its owner.
+ * Gets a user's claims from an OpenID Connect provider.
  *
- * The libraries are loaded at the first such log-in: a cloud without providers is smaller for it.
+ * An API client presents an access token. A JWT of the provider is verified with its keys; any other token is sent to its userinfo endpoint.
+ *
+ * The dashboard has an ID token as well. `signOn` verifies that and returns a ticket, which the dashboard presents in place of an access
+ * token. Both kinds of login thus pass the same route, with its rate limit and audit record.
  */
-import type { JSONWebKeySet } from 'jose';
+import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import { LRUCache } from 'lru-cache';
-import { type Clock, Failure, messageOf } from '#common';
+import { type Clock, Failure, isFailure, type Random, randomHex } from '#common';
+import { askProvider, discover, getJson, type Json, providerFailure } from './provider-requests.ts';
 
-export type Claims = Readonly<Record<string, unknown>>;
+export type Claims = Json;
+
+/** The result of an authorization code flow, and what it must match. */
+export interface SignOnTokens {
+  readonly issuer: string;
+  readonly clientId: string;
+  readonly clientSecret?: string;
+  readonly nonce: string;
+  readonly idToken: string;
+  readonly accessToken: string;
+}
 
 interface Provider {
   readonly keys: JSONWebKeySet;
@@ -16,87 +29,160 @@ interface Provider {
   readonly fetchedAtMs: number;
 }
 
-const answerBytesMax = 262_144;
-const answerMsMax = 5_000;
 const keepMs = 3_600_000;
-// A token by an unknown key makes us look for new keys, so often and no oftener.
-const lookAgainMs = 10_000;
+/** Anyone can present a token with an unknown key, so such tokens refresh the keys at most this often. */
+const refreshMsMin = 10_000;
+const clockToleranceS = 60;
 const tokenCharactersMax = 16_384;
-const algorithms = [
-  'RS256',
-  'RS384',
-  'RS512',
-  'PS256',
-  'PS384',
-  'PS512',
-  'ES256',
-  'ES384',
-  'ES512',
-  'EdDSA',
-];
+const ticketPrefix = 'sign-on.';
+
+/** The reason goes to the log; the client gets Keystone's plain 401. */
+export const loginRefused = (reason: string): Failure =>
+  new Failure('denied', 'federation-refused', reason);
 
 export class OpenIdProviders {
   private readonly clock: Clock;
+  private readonly random: Random;
   private readonly known = new LRUCache<string, Provider>({ max: 100 });
+  /** Each is used once, and never leaves this process. */
+  private readonly tickets = new LRUCache<string, Claims>({ max: 256 });
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, random: Random) {
     this.clock = clock;
+    this.random = random;
   }
 
-  /**
-   * The claims behind an access token of one of these issuers; nothing when it is not theirs. An `audience` is one that
-   * the token must be for.
-   */
-  async claimsOf(
-    token: string,
-    issuers: readonly string[],
-    audience: string,
-  ): Promise<Claims | undefined> {
-    if (token.length > tokenCharactersMax) return undefined;
-    const named = await issuerOf(token);
-    if (named !== undefined)
-      return issuers.includes(named) ? this.verify(token, named, audience) : undefined;
-    // What says nothing of its audience is not for any in particular.
-    if (audience !== '') return undefined;
-    for (const issuer of issuers) {
-      const claims = await this.ask(token, issuer);
-      if (claims !== undefined) return { ...claims, iss: issuer };
+  /** Validates the ID token (OpenID Connect Core §3.1.3.7), gathers the user's claims, and returns their ticket. */
+  async signOn(tokens: SignOnTokens): Promise<string> {
+    const { issuer, clientId, accessToken } = tokens;
+    const id = await this.verify(
+      tokens.idToken,
+      { issuer, audience: clientId, requiredClaims: ['sub', 'exp', 'iat'] },
+      { refreshMs: 0, secret: tokens.clientSecret },
+    );
+    if (id.nonce !== tokens.nonce)
+      throw loginRefused('The nonce of the ID token belongs to another login. Log in again');
+    if ((id.azp ?? clientId) !== clientId)
+      throw loginRefused(
+        'The ID token was issued to another client (azp). Check clientId in single-sign-on.yaml',
+      );
+    // Keycloak puts roles into the access token only. Other providers' access tokens cannot be verified, and add nothing.
+    const access = await this.verify(accessToken, { issuer, subject: String(id.sub) }).catch(
+      (error: unknown) => {
+        if (!isFailure(error, 'denied')) throw error;
+        return {};
+      },
+    );
+    const ticket = `${ticketPrefix}${randomHex(this.random, 32)}`;
+    this.tickets.set(ticket, { ...access, ...(await this.withUserinfo(id, accessToken)) });
+    return ticket;
+  }
+
+  /** The claims behind a ticket or an access token of one of these issuers. `audience`, unless empty, restricts access tokens. */
+  async claimsOf(token: string, issuers: readonly string[], audience: string): Promise<Claims> {
+    if (token.length > tokenCharactersMax)
+      throw loginRefused(
+        `The access token exceeds ${tokenCharactersMax} characters. Have the provider include fewer claims`,
+      );
+    if (token.startsWith(ticketPrefix)) return this.redeem(token, issuers);
+    const issuer = (await unverified(token))?.iss;
+    if (typeof issuer === 'string' && issuers.includes(issuer))
+      return this.verify(token, audience === '' ? { issuer } : { issuer, audience });
+    if (audience !== '')
+      throw loginRefused(
+        "The access token's audience cannot be verified. Use a JWT of the provider's issuer, or clear identity.federationAudience",
+      );
+    for (const iss of issuers) {
+      const claims = await this.userinfo(token, iss);
+      if (claims !== undefined) return { ...claims, iss };
     }
-    return undefined;
+    throw loginRefused(
+      "No userinfo endpoint accepts the access token. Get a new one with the scope openid, and check the identity provider's remote IDs",
+    );
+  }
+
+  /** Adds what the userinfo endpoint says, if it accepts the token. A ticket's claims are complete already. */
+  async withUserinfo(claims: Claims, token: string): Promise<Claims> {
+    if (token.startsWith(ticketPrefix)) return claims;
+    const info = await this.userinfo(token, String(claims.iss));
+    if (info !== undefined && info.sub !== claims.sub)
+      throw loginRefused(
+        "Userinfo names another subject than the token. Check the provider's configuration of this client",
+      );
+    return { ...info, ...claims };
+  }
+
+  private redeem(ticket: string, issuers: readonly string[]): Claims {
+    const claims = this.tickets.get(ticket);
+    this.tickets.delete(ticket);
+    if (claims === undefined)
+      throw loginRefused('The sign-on ticket is unknown or used. Log in again');
+    if (!issuers.includes(String(claims.iss)))
+      throw loginRefused(
+        `The issuer ${claims.iss} is not a remote ID of this identity provider. Add it with: openstack identity provider set --remote-id`,
+      );
+    return claims;
   }
 
   private async verify(
     token: string,
-    issuer: string,
-    audience: string,
-  ): Promise<Claims | undefined> {
-    const first = await this.provider(issuer, keepMs);
-    const claims = await verified(token, first, { issuer, audience }, this.clock);
-    if (claims !== undefined) return claims;
-    const fresh = await this.provider(issuer, lookAgainMs);
-    return fresh === first ? undefined : verified(token, fresh, { issuer, audience }, this.clock);
+    expected: JWTVerifyOptions & { readonly issuer: string },
+    { refreshMs, secret }: { refreshMs: number; secret?: string | undefined } = {
+      refreshMs: refreshMsMin,
+    },
+  ): Promise<Claims> {
+    const { createLocalJWKSet, jwtVerify, errors } = await import('jose');
+    const withKeys = async (ageMsMax: number): Promise<Claims> => {
+      // A key set yields public keys only, so no published key can serve as an HMAC secret.
+      const keyOf: JWTVerifyGetKey = async (header) =>
+        secret !== undefined && header.alg.startsWith('HS')
+          ? Buffer.from(secret)
+          : createLocalJWKSet((await this.provider(expected.issuer, ageMsMax)).keys)(header);
+      const currentDate = new Date(this.clock.nowUs() / 1000);
+      const options = {
+        requiredClaims: ['sub', 'exp'],
+        clockTolerance: clockToleranceS,
+        currentDate,
+        ...expected,
+      };
+      return (await jwtVerify(token, keyOf, options)).payload;
+    };
+    try {
+      return await withKeys(keepMs).catch((error: unknown) => {
+        const mayBeNewKey =
+          error instanceof errors.JWKSNoMatchingKey ||
+          error instanceof errors.JWSSignatureVerificationFailed;
+        if (!mayBeNewKey) throw error;
+        return withKeys(refreshMs);
+      });
+    } catch (error) {
+      if (!(error instanceof errors.JOSEError)) throw error;
+      throw loginRefused(
+        `A token of ${expected.issuer} is invalid: ${error.message}. Check the client's configuration and the clocks of both machines`,
+      );
+    }
   }
 
-  private async ask(token: string, issuer: string): Promise<Claims | undefined> {
+  private async userinfo(token: string, issuer: string): Promise<Claims | undefined> {
     const { userinfoUrl } = await this.provider(issuer, keepMs);
     if (userinfoUrl === undefined) return undefined;
-    const { status, body } = await askProvider(userinfoUrl, {
-      headers: { authorization: `Bearer ${token}` },
-    });
-    return status === 200 ? body : undefined;
+    const headers = { authorization: `Bearer ${token}` };
+    const { status, body, text } = await askProvider(this.clock, userinfoUrl, { headers });
+    // A signed response came over the same authenticated connection as a plain one would.
+    return status === 200 ? (body ?? unverified(text)) : undefined;
   }
 
   private async provider(issuer: string, ageMsMax: number): Promise<Provider> {
     const nowMs = this.clock.monotonicMs();
     const known = this.known.get(issuer);
     if (known !== undefined && nowMs - known.fetchedAtMs < ageMsMax) return known;
-    const discovery = await discover(issuer);
-    const { jwks_uri: keysUrl, userinfo_endpoint: userinfo } = discovery;
-    if (typeof keysUrl !== 'string') throw unusable(issuer, 'it names no keys');
-    const keys = await fetchOk(keysUrl);
-    if (!Array.isArray(keys.keys)) throw unusable(issuer, 'its keys are not a set');
+    const { jwks_uri: keysUrl, userinfo_endpoint: userinfo } = await discover(this.clock, issuer);
+    // A provider that signs with the client secret may publish no keys.
+    const { keys = [] } = typeof keysUrl === 'string' ? await getJson(this.clock, keysUrl) : {};
+    if (!Array.isArray(keys))
+      throw providerFailure(issuer, 'its jwks_uri is not a JSON Web Key Set. Check the issuer URL');
     const provider: Provider = {
-      keys: { keys: keys.keys },
+      keys: { keys },
       userinfoUrl: typeof userinfo === 'string' ? userinfo : undefined,
       fetchedAtMs: nowMs,
     };
@@ -105,110 +191,13 @@ export class OpenIdProviders {
   }
 }
 
-/** What a token that looks signed says of its issuer, believed only to know whom to ask. */
-async function issuerOf(token: string): Promise<string | undefined> {
-  if (token.split('.').length !== 3) return undefined;
-  const { decodeJwt } = await import('jose');
+/** The payload of a JWT, without any check; undefined for other text. */
+async function unverified(token: string): Promise<Claims | undefined> {
+  const { decodeJwt, errors } = await import('jose');
   try {
-    return decodeJwt(token).iss;
-  } catch {
-    // Three parts, yet no JWT: an opaque token then.
-    return undefined;
-  }
-}
-
-async function verified(
-  token: string,
-  provider: Provider,
-  wanted: { readonly issuer: string; readonly audience: string },
-  clock: Clock,
-): Promise<Claims | undefined> {
-  const { issuer, audience } = wanted;
-  const { createLocalJWKSet, jwtVerify } = await import('jose');
-  try {
-    const { payload } = await jwtVerify(token, createLocalJWKSet(provider.keys), {
-      issuer,
-      algorithms,
-      requiredClaims: ['sub', 'exp'],
-      currentDate: new Date(clock.nowUs() / 1000),
-      ...(audience === '' ? {} : { audience }),
-    });
-    return payload;
+    return decodeJwt(token);
   } catch (error) {
-    // Every complaint of the library's is about the token: it proves nothing.
-    if (error instanceof Error && 'code' in error && String(error.code).startsWith('ERR_J'))
-      return undefined;
+    if (error instanceof errors.JWTInvalid) return undefined;
     throw error;
   }
-}
-
-const unusable = (url: string, why: string, cause?: unknown) =>
-  new Failure('unreachable', 'provider-unusable', `An identity provider cannot be used: ${why}`, {
-    facts: { url },
-    cause,
-  });
-
-/** What a provider says of itself. */
-export async function discover(issuer: string): Promise<Record<string, unknown>> {
-  const said = await fetchOk(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
-  if (said.issuer !== issuer) throw unusable(issuer, 'it calls itself by another name');
-  return said;
-}
-
-async function fetchOk(url: string): Promise<Record<string, unknown>> {
-  const { status, body } = await askProvider(url);
-  if (status !== 200 || body === undefined) throw unusable(url, `it answered ${status}`);
-  return body;
-}
-
-interface ProviderQuestion {
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Sent as a form. */
-  readonly form?: Readonly<Record<string, string>>;
-}
-
-/** The JSON object that a provider answers, in time and of a bounded size; none with another status than 200. */
-export async function askProvider(url: string, { headers, form }: ProviderQuestion = {}) {
-  refuseOpenText(url);
-  const { request } = await import('undici');
-  try {
-    const response = await request(url, {
-      headers: {
-        accept: 'application/json',
-        ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
-        ...headers,
-      },
-      ...(form === undefined
-        ? {}
-        : { method: 'POST', body: new URLSearchParams({ ...form }).toString() }),
-      headersTimeout: answerMsMax,
-      bodyTimeout: answerMsMax,
-      signal: AbortSignal.timeout(2 * answerMsMax),
-    });
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    for await (const chunk of response.body) {
-      bytes += chunk.length;
-      if (bytes > answerBytesMax) throw unusable(url, 'it answers too much');
-      chunks.push(chunk);
-    }
-    const value: unknown =
-      response.statusCode === 200 ? JSON.parse(Buffer.concat(chunks).toString()) : undefined;
-    const body =
-      typeof value === 'object' && value !== null && !Array.isArray(value)
-        ? { ...value }
-        : undefined;
-    return { status: response.statusCode, body: body as Record<string, unknown> | undefined };
-  } catch (error) {
-    if (error instanceof Failure) throw error;
-    throw unusable(url, messageOf(error), error);
-  }
-}
-
-/** Keys that come in the open could be anybody's, and so could tokens that go there. */
-function refuseOpenText(text: string): void {
-  const url = new URL(text);
-  const local = ['127.0.0.1', '[::1]', 'localhost'].includes(url.hostname);
-  if (url.protocol !== 'https:' && !(url.protocol === 'http:' && local))
-    throw unusable(text, 'it does not speak HTTPS');
 }

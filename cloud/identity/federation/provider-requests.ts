@@ -1,0 +1,123 @@
+/** Requests to OpenID Connect providers, with limits on time and size. The HTTP client is loaded at the first one. */
+import type { Agent } from 'undici';
+import { type Clock, Failure, messageOf, parseRetryAfterMs, systemTrust } from '#common';
+
+export type Json = Readonly<Record<string, unknown>>;
+
+export interface ProviderRequest {
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Makes it a POST. */
+  readonly form?: Readonly<Record<string, string>>;
+}
+
+export interface ProviderResponse {
+  readonly status: number;
+  readonly text: string;
+  /** Undefined unless the text is a JSON object. */
+  readonly body: Json | undefined;
+}
+
+const responseBytesMax = 262_144;
+const responseMsMax = 10_000;
+/** A person is waiting, so only one short `Retry-After` is waited for. */
+const retryAfterMsMax = 3_000;
+
+let agent: Agent | undefined;
+
+export const providerFailure = (url: string, reason: string, cause?: unknown): Failure =>
+  new Failure('unreachable', 'provider-unusable', `Cannot use the identity provider: ${reason}`, {
+    facts: { url },
+    cause,
+  });
+
+/** The provider's metadata (OpenID Connect Discovery). */
+export async function discover(clock: Clock, issuer: string): Promise<Json> {
+  const metadata = await getJson(
+    clock,
+    `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`,
+  );
+  if (metadata.issuer !== issuer)
+    throw providerFailure(
+      issuer,
+      `its issuer is ${JSON.stringify(metadata.issuer)}. Configure exactly that value`,
+    );
+  return metadata;
+}
+
+export async function getJson(clock: Clock, url: string): Promise<Json> {
+  const { status, body } = await askProvider(clock, url);
+  if (status !== 200 || body === undefined)
+    throw providerFailure(
+      url,
+      `it answered ${status} without the expected JSON document. Check the issuer URL`,
+    );
+  return body;
+}
+
+/** Fails when the provider is silent or busy; returns any other response. */
+export async function askProvider(
+  clock: Clock,
+  url: string,
+  request: ProviderRequest = {},
+): Promise<ProviderResponse> {
+  const { protocol, hostname = '' } = URL.parse(url) ?? {};
+  const isLocal = ['127.0.0.1', '[::1]', 'localhost'].includes(hostname);
+  if (protocol !== 'https:' && !(protocol === 'http:' && isLocal))
+    throw providerFailure(url, 'keys and tokens would travel unencrypted. Use an https URL');
+  for (let isRetry = false; ; isRetry = true) {
+    const { status, text, retryAfter } = await send(clock, url, request);
+    if (status < 500 && status !== 429) return { status, text, body: objectIn(text) };
+    const delayMs = parseRetryAfterMs(retryAfter, clock.nowUs() / 1000);
+    if (isRetry || delayMs === undefined || delayMs > retryAfterMsMax)
+      throw providerFailure(url, `it answered ${status}. Try again later`);
+    await clock.sleep(delayMs);
+  }
+}
+
+async function send(clock: Clock, url: string, { headers, form }: ProviderRequest) {
+  const undici = await import('undici');
+  agent ??= new undici.Agent({ connect: systemTrust(), maxResponseSize: responseBytesMax });
+  const late = new AbortController();
+  const deadline = clock.after(responseMsMax, () =>
+    late.abort(new Error(`no response within ${responseMsMax / 1000} s`)),
+  );
+  try {
+    const response = await undici.request(url, {
+      dispatcher: agent,
+      method: form === undefined ? 'GET' : 'POST',
+      headers: {
+        accept: 'application/json',
+        'user-agent': 'pileus',
+        ...(form && { 'content-type': 'application/x-www-form-urlencoded' }),
+        ...headers,
+      },
+      body: form === undefined ? null : new URLSearchParams(form).toString(),
+      signal: late.signal,
+    });
+    return {
+      status: response.statusCode,
+      retryAfter: response.headers['retry-after'],
+      text: await response.body.text(),
+    };
+  } catch (error) {
+    throw providerFailure(
+      url,
+      `${messageOf(error)}. Check that this machine reaches it and trusts its CA`,
+      error,
+    );
+  } finally {
+    deadline.cancel();
+  }
+}
+
+function objectIn(text: string): Json | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? { ...value }
+      : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
