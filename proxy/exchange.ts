@@ -22,7 +22,7 @@ export interface Exchange {
   /** As it came over the wire: nothing decoded. */
   readonly url: string;
   /** What stood before `url` in the request line, where one address serves several APIs: `/s3`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
   /** Lower-case names; values as bytes (latin1). */
   readonly headers: IncomingHttpHeaders;
   /** Name, value, name, value …, as they came. */
@@ -32,7 +32,7 @@ export interface Exchange {
   readonly transactionId: string;
   readonly startedMs: number;
   /** The client: the other end of the connection, or the one that a trusted proxy names. */
-  readonly peer?: { readonly remoteAddress?: string | undefined };
+  readonly peer?: { readonly remoteAddress?: string | undefined } | undefined;
   /** The client used TLS. */
   readonly secure: boolean;
   /** Counts the request against the share of the caller's account, or of the client's address without one. Fails `busy` past that share. */

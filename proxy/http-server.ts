@@ -238,7 +238,7 @@ function createServe({ clock, settings }: HttpServerOptions, answer: Answer) {
       body,
       peer: client ?? socket,
       secure: client?.secure ?? 'encrypted' in socket,
-      ...(prefix === undefined ? {} : { prefix }),
+      prefix,
     };
     const { connection } = headers;
     await answer(asked, {
@@ -258,13 +258,13 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     const exchange: Exchange = {
       method,
       url,
-      ...(prefix === undefined ? {} : { prefix }),
+      prefix,
       headers,
       rawHeaders,
       body,
       transactionId: transactionId(options, headers['x-trans-id-extra']),
       startedMs: clock.monotonicMs(),
-      ...(peer === undefined ? {} : { peer }),
+      peer,
       secure,
     };
     let reply: Reply | undefined;
