@@ -73,6 +73,10 @@ const policy = [
   "style-src 'self'",
   // Consoles show the guest's pointer and its pictures by `data:`.
   "img-src 'self' blob: data:",
+  "font-src 'self'",
+  // Previews of videos and PDF files; the page sets the type of their blobs.
+  'media-src blob:',
+  'frame-src blob:',
   "connect-src 'self'",
   "form-action 'none'",
   "base-uri 'none'",
