@@ -10,6 +10,7 @@ import { silentLogger } from '#common';
 import { type DataFolder, dataFolder } from '#membership/data-folder';
 import { AdminAccess } from '#server/admin-access';
 import { endpointsAt } from '#server/roles/endpoints';
+import { settingsOf } from '#server/settings';
 import { startTestCloud, type TestCloud } from '../cloud/identity/testing/cloud.ts';
 import { dataOption } from './commands/options.ts';
 import { renderWelcome } from './welcome.ts';
@@ -22,7 +23,7 @@ beforeAll(async () => {
   cloud = await startTestCloud();
   folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-access-')));
   fs.mkdirSync(folder.path('secrets'));
-  const endpoints = endpointsAt({ host: '127.0.0.1', portBase: 8080 }, false);
+  const endpoints = endpointsAt({ host: '127.0.0.1', portBase: 8080 }, settingsOf({}).api);
   access = new AdminAccess({
     folder,
     identity: cloud.identity,

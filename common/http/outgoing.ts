@@ -12,7 +12,7 @@ export function systemTrust(): { readonly secureContext: SecureContext } {
 }
 
 /** The delay that a `Retry-After` header asks for, given as seconds or as a date. */
-export function parseRetryAfterMs(header: unknown, nowMs: number): number | undefined {
+export function retryDelayMs(header: unknown, nowMs: number): number | undefined {
   if (typeof header !== 'string') return undefined;
   const delayMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;
   return Number.isFinite(delayMs) ? Math.max(0, delayMs) : undefined;

@@ -12,7 +12,7 @@ import { calculateJwkThumbprint, exportJWK, FlattenedSign } from 'jose';
 import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Agent, request } from 'undici';
-import { type Clock, Failure, isFailure, messageOf, parseRetryAfterMs, systemTrust } from '#common';
+import { type Clock, Failure, isFailure, messageOf, retryDelayMs, systemTrust } from '#common';
 
 export interface AcmeParts {
   readonly directory: string;
@@ -240,7 +240,7 @@ export class AcmeClient {
         url,
         status: statusCode,
         location: String(headers.location),
-        retryAfterMs: parseRetryAfterMs(headers['retry-after'], clock.nowUs() / 1000),
+        retryAfterMs: retryDelayMs(headers['retry-after'], clock.nowUs() / 1000),
         text: await body.text(),
       };
     } catch (cause) {

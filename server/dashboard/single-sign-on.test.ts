@@ -229,11 +229,11 @@ test.each(['/.well-known/openid-configuration', '/token', '/jwks', '/me'])(
     configure({}, { jwks: { keys: [newKey().export({ format: 'jwk' })] } });
     faults[path] = () => passDeadline();
     await expect(signOn()).rejects.toThrow('no response within 10 s');
-    faults[path] = (response) => response.writeHead(429, { 'retry-after': 60 }).end();
+    faults[path] = (response) => response.writeHead(429, { 'retry-after': '60' }).end();
     await expect(signOn()).rejects.toThrow('answered 429. Try again later');
     faults[path] = (response) => {
       faults = {};
-      response.writeHead(503, { 'retry-after': 0 }).end();
+      response.writeHead(503, { 'retry-after': '0' }).end();
     };
     expect(await signOn()).toBe(email);
   },

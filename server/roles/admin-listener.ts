@@ -1,6 +1,5 @@
 /** What machines that watch the cloud ask: metrics as Prometheus text, and whether it is healthy. */
 import { timingSafeEqual } from 'node:crypto';
-import type { Socket } from 'node:net';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import {
   type Address,
@@ -83,7 +82,7 @@ function withoutDetails({ problems, failingWork, services, processes }: CloudSta
 }
 
 /** From this machine, by whichever of its addresses. */
-const isHere = ({ remoteAddress, localAddress }: Pick<Socket, 'remoteAddress' | 'localAddress'>) =>
+const isHere = ({ remoteAddress, localAddress }: Record<string, string | undefined>) =>
   remoteAddress !== undefined &&
   (remoteAddress === localAddress || /^(::ffff:)?127\.|^::1$/.test(remoteAddress));
 

@@ -49,7 +49,7 @@ test.each(['seconds', 'date'])(
     const first = await ca.client(form).find();
     ca.aheadMs = leftMs(first.certificate) - 60 * minuteMs;
     const later =
-      form === 'date' ? new Date(Date.now() + ca.aheadMs + 180 * minuteMs).toUTCString() : 10_800;
+      form === 'date' ? new Date(Date.now() + ca.aheadMs + 180 * minuteMs).toUTCString() : '10800';
     ca.faults['/order-plz'] = (response) => response.writeHead(429, { 'retry-after': later }).end();
     expect(await ca.client(form).find()).toEqual(first);
     Object.assign(ca, { faults: {}, paths: [] });
@@ -75,7 +75,7 @@ test('one 503 at each step costs no order', async () => {
   ])
     ca.faults[step] = (response) => {
       delete ca.faults[step];
-      response.writeHead(503, { 'retry-after': 1 }).end();
+      response.writeHead(503, { 'retry-after': '1' }).end();
     };
   await ca.client('busy').find();
   expect([ca.orders.length, ca.faults]).toEqual([1, {}]);
@@ -116,7 +116,7 @@ test('renewal information is polled as the CA asks, and a window in the past ren
   ca.faults['/dir'] = (response) => response.end(JSON.stringify(directory));
   ca.faults['/ari/'] = (response) => {
     const suggestedWindow = { start: new Date(startMs), end: new Date(startMs + minuteMs) };
-    response.writeHead(200, { 'retry-after': 3600 }).end(JSON.stringify({ suggestedWindow }));
+    response.writeHead(200, { 'retry-after': '3600' }).end(JSON.stringify({ suggestedWindow }));
   };
   const running = ca.client('revoked');
   expect(await running.find()).toEqual(first);

@@ -62,7 +62,7 @@ export async function startPebble(program = 'pebble') {
     const body = await text(incoming);
     ca.paths.push(path);
     const fault = Object.entries(ca.faults).find(([prefix]) => path.startsWith(prefix));
-    if (fault !== undefined) return fault[1](response);
+    if (fault !== undefined) return void fault[1](response);
     request(
       { host: '127.0.0.1', port, method, path, headers, ca: authority.certificate },
       (answer) => {

@@ -1,6 +1,6 @@
 /** Requests to OpenID Connect providers, with limits on time and size. The HTTP client is loaded at the first one. */
 import type { Agent } from 'undici';
-import { type Clock, Failure, messageOf, parseRetryAfterMs, systemTrust } from '#common';
+import { type Clock, Failure, messageOf, retryDelayMs, systemTrust } from '#common';
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -67,7 +67,7 @@ export async function askProvider(
   for (let isRetry = false; ; isRetry = true) {
     const { status, text, retryAfter } = await send(clock, url, request);
     if (status < 500 && status !== 429) return { status, text, body: objectIn(text) };
-    const delayMs = parseRetryAfterMs(retryAfter, clock.nowUs() / 1000);
+    const delayMs = retryDelayMs(retryAfter, clock.nowUs() / 1000);
     if (isRetry || delayMs === undefined || delayMs > retryAfterMsMax)
       throw providerFailure(url, `it answered ${status}. Try again later`);
     await clock.sleep(delayMs);
