@@ -1,4 +1,4 @@
-/** What 10,000 alarms cost that are looked at every minute: `node bench/alarms.ts [ALARMS]`. Measures and rows lie in memory, the state in a file. */
+/** What 10,000 alarms cost that are looked at every minute: `node bench/alarms.ts [ALARMS]`. Measures and rows are kept in memory, the state in a file. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

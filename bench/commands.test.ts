@@ -92,7 +92,7 @@ describe('bench commands', () => {
   it.each([
     [['object'], /missing required argument/],
     [['object', 'x', '--duration', '0'], /a number from/],
-    [['object', 'x', '--workers', '1.5'], /a whole number/],
+    [['object', 'x', '--workers', '1.5'], /an integer/],
     [['object', 'x', '--preset', 'none'], /Allowed choices/],
     [['object', 'nowhere.json'], /neither a known URL nor a file/],
     [['volume', 'nbd://127.0.0.1:9/v'], /--overwrite/],

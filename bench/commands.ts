@@ -47,11 +47,11 @@ interface Options {
 
 export function benchProgram(print: (text: string) => void, say: (line: string) => void): Command {
   const program = new Command('pileus bench')
-    .description('measure an object store or a volume, and compare several')
+    .description('benchmark object stores, volumes and the OpenStack APIs')
     .showHelpAfterError('(see --help)');
   program.addCommand(
     serverOptions(objectOptions(commonOptions(new Command('object'))))
-      .description('operations on an object store, over Swift or S3')
+      .description('measure an object store over Swift or S3')
       .argument('<target>', targetHelp)
       .action(async (given: string, options: Options) => {
         const target = parseTarget(given, { dialect: options.dialect, server: serverOf(options) });
@@ -60,7 +60,7 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
   );
   program.addCommand(
     serverOptions(volumeOptions(commonOptions(new Command('volume'))))
-      .description('reads and writes on a volume, over NBD with fio')
+      .description('measure a volume over NBD, with fio')
       .argument('<uri>', 'nbd://HOST:PORT/NAME or nbd+unix:///NAME?socket=PATH, or a JSON file')
       .action(async (given: string, options: Options) => {
         const target = parseTarget(given, { server: serverOf(options) });
@@ -70,11 +70,11 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
   program.addCommand(
     volumeOptions(objectOptions(commonOptions(new Command('compare'))))
       .description(
-        'run the same work on several targets in turns, and set the first against each other',
+        'run the same workloads on several targets in turn, and compare the first with the others',
       )
       .argument('<a>', targetHelp)
-      .argument('<b>', 'the same')
-      .argument('[more...]', 'the same')
+      .argument('<b>', 'another target, in the same forms')
+      .argument('[more...]', 'another target, in the same forms')
       .option('--pid-folder-a <dir>', 'folder of the pid files of A')
       .option('--pid-folder-b <dir>', 'folder of the pid files of B')
       .action(async (a: string, b: string, more: string[], options: Options) => {
@@ -98,18 +98,20 @@ export function benchProgram(print: (text: string) => void, say: (line: string) 
   );
   program.addCommand(
     new Command('start')
-      .description('time of a second start, and idle memory, of a cloud of its own')
+      .description('measure the restart time and idle memory of a temporary cloud')
       .addOption(
-        new Option('--only <services>', 'as for `up`').choices(['storage', 'all']).default('all'),
+        new Option('--only <services>', 'services to start, as for `up`')
+          .choices(['storage', 'all'])
+          .default('all'),
       )
-      .option('--port-base <n>', 'first of the ports', within(1_024, 65_000), 18_080)
-      .option('--rounds <n>', 'starts that are timed', within(1, 100), 5)
-      .option('--idle <seconds>', 'wait before memory is read', within(0, 3_600), 45)
+      .option('--port-base <n>', 'first port of the temporary cloud', within(1_024, 65_000), 18_080)
+      .option('--rounds <n>', 'number of timed starts', within(1, 100), 5)
+      .option('--idle <seconds>', 'idle time before memory is measured', within(0, 3_600), 45)
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
   program.addCommand(
     new Command('show')
-      .description('print recorded results again; of several targets also the ratios')
+      .description('print saved results, with ratios if they have several targets')
       .argument('<files...>', 'results written with --json')
       .action((files: string[]) =>
         print(renderWithRatios(files.flatMap((file) => readResult(file).rows))),
@@ -124,61 +126,83 @@ const targetHelp =
 
 const commonOptions = (command: Command): Command =>
   runOptions(command).addOption(
-    new Option('--preset <name>', 'which rows to run').choices(presetNames).default('quick'),
+    new Option('--preset <name>', 'set of workloads to run').choices(presetNames).default('quick'),
   );
 
 function runOptions(command: Command): Command {
   return command
-    .option('--only <text>', 'only the rows whose name contains this')
-    .option('--duration <seconds>', 'of each row', within(0.2, bounds.durationSMax), 8)
+    .option('--only <text>', 'run only workloads whose name contains this text')
+    .option(
+      '--duration <seconds>',
+      'measured time of each workload',
+      within(0.2, bounds.durationSMax),
+      8,
+    )
     .option(
       '--warm-up <seconds>',
-      'before each row, not counted',
+      'unmeasured time before each workload',
       within(0, bounds.durationSMax),
       2,
     )
-    .option('--rounds <n>', 'how often every row is run', whole(1, 100), 1)
-    .option('--retries <n>', 'run a row again when others disturbed it', whole(0, 100), 0)
+    .option('--rounds <n>', 'number of runs of each workload', whole(1, 100), 1)
+    .option('--retries <n>', 'repeats of a run that other processes disturbed', whole(0, 100), 0)
     .option('--json <file>', 'write the result to this file');
 }
 
 function objectOptions(command: Command): Command {
   return command
-    .option('--mix <shares>', 'own workload: read=70,write=20,list=5,delete=5')
-    .option('--sizes <shares>', 'object sizes of the own workload: 4KiB=80,1MiB=20')
-    .option('--concurrency <n>', 'of the own workload', whole(1, bounds.concurrencyMax), 32)
-    .option('--list-rows <n>', 'rows of a list operation of it', whole(1, bounds.listRowsMax), 1000)
+    .option('--mix <shares>', 'operations of a custom workload: read=70,write=20,list=5,delete=5')
+    .option('--sizes <shares>', 'object sizes of the custom workload: 4KiB=80,1MiB=20')
+    .option(
+      '--concurrency <n>',
+      'concurrent requests of the custom workload',
+      whole(1, bounds.concurrencyMax),
+      32,
+    )
+    .option(
+      '--list-rows <n>',
+      'entries that one list operation reads',
+      whole(1, bounds.listRowsMax),
+      1000,
+    )
     .option(
       '--listed <n>',
-      'objects laid out to be listed (default: as many rows as a list operation reads)',
+      'objects created for listing (default: --list-rows)',
       whole(0, bounds.listedMax),
     )
     .option(
       '--population <n>',
-      'objects of each size that it reads from',
+      'objects of each size created for reading',
       whole(8, bounds.populationMax),
       500,
     )
-    .option('--workers <n>', 'threads that make the load', whole(1, bounds.workersMax), 1)
-    .option('--container <name>', 'made for the bench and removed after it', 'pileus-bench')
+    .option('--workers <n>', 'load generator threads', whole(1, bounds.workersMax), 1)
+    .option(
+      '--container <name>',
+      'container that the benchmark creates and deletes',
+      'pileus-bench',
+    )
     .option(
       '--deletes <n>',
-      'objects laid out for a row of deletes only',
+      'objects created for a delete-only workload',
       whole(1, 1_000_000),
       2000,
     )
-    .option('--keep', 'leave container and objects for the next run')
-    .addOption(new Option('--dialect <name>', 'of a target that has several').choices(dialects));
+    .option('--keep', 'keep the container and its objects for the next run')
+    .addOption(
+      new Option('--dialect <name>', 'API to use if the target has several').choices(dialects),
+    );
 }
 
 function volumeOptions(command: Command): Command {
   return command
-    .option('--overwrite', 'the contents of the volume may be destroyed')
+    .option('--overwrite', 'allow the benchmark to destroy the contents of the volume')
     .option('--span <size>', 'part of the volume that is used', '1GiB');
 }
 
 function serverOptions(command: Command, writes = true): Command {
-  if (writes) command.option('--data-folder <dir>', "the server's data, for bytes on disk");
+  if (writes)
+    command.option('--data-folder <dir>', 'data folder of the server, to measure disk usage');
   return command
     .option(
       '--pid <pid...>',
@@ -265,7 +289,7 @@ function within(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (text.trim() === '' || !(value >= min && value <= max)) {
-      throw new InvalidArgumentError(`It is a number from ${min} to ${max}.`);
+      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`);
     }
     return value;
   };
@@ -274,7 +298,7 @@ function within(min: number, max: number): (text: string) => number {
 function whole(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = within(min, max)(text);
-    if (!Number.isInteger(value)) throw new InvalidArgumentError('It is a whole number.');
+    if (!Number.isInteger(value)) throw new InvalidArgumentError('Expected an integer.');
     return value;
   };
 }

@@ -76,7 +76,13 @@ export class Connection {
     this.#socket = socket;
     socket.setTimeout(ANSWER_MS, () => {
       if (this.#waiting)
-        socket.destroy(new Failure('unreachable', 'bench-timeout', 'No answer in time'));
+        socket.destroy(
+          new Failure(
+            'unreachable',
+            'bench-timeout',
+            'The request timed out. Check the target, or lower --concurrency',
+          ),
+        );
     });
     let failed: unknown;
     socket.on('error', (error) => {

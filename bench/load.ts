@@ -81,7 +81,14 @@ const share = (total: number, worker: number, count: number): number =>
 function ask(worker: Worker, job: Job): Promise<JobDone> {
   return new Promise((resolve, reject) => {
     const onError = (cause: unknown): void => {
-      reject(new Failure('bug', 'bench-worker', 'A load thread failed', { cause }));
+      reject(
+        new Failure(
+          'bug',
+          'bench-worker',
+          'A load generator thread failed. Check the cause, or lower --workers',
+          { cause },
+        ),
+      );
     };
     const onExit = (code: number): void => onError(new Error(`exit ${code}`));
     worker.once('error', onError);

@@ -1,7 +1,7 @@
 /**
  * Runs every workload on every target: round by round, workload by workload, target after target, so that what
  * disturbs the machine for a while disturbs all targets alike. Every other round the targets take turns the other
- * way round. The result file is written anew after each row: an interrupted run keeps what it has.
+ * way round. The result file is rewritten after each row: an interrupted run keeps what it has.
  */
 import * as os from 'node:os';
 import { Failure } from '#common';
@@ -46,7 +46,8 @@ export async function measure(targets: readonly Target[], options: MeasureOption
   try {
     for (const target of targets) benches.push(await openBench(target, options));
     const count = Math.min(...benches.map((bench) => bench.count));
-    if (count === 0) throw new Failure('invalid', 'bench-empty', 'No workload is left to run');
+    if (count === 0)
+      throw new Failure('invalid', 'bench-empty', 'No workload matches. Change --only or --preset');
     for (let round = 1; round <= options.rounds; round++) {
       const order = round % 2 === 1 ? benches : [...benches].reverse();
       for (let at = 0; at < count; at++) {
@@ -73,7 +74,9 @@ async function runQuietly(
 ): Promise<Row> {
   let best = await bench.run(what.at, what.round);
   for (let tries = 0; tries < options.retries && best.other_pct > QUIET_PCT; tries++) {
-    options.say(`${best.workload} on ${best.target}: others took ${best.other_pct} %, once more`);
+    options.say(
+      `${best.workload} on ${best.target}: other processes used ${best.other_pct} % of the CPU; repeating`,
+    );
     const again = await bench.run(what.at, what.round);
     if (again.other_pct < best.other_pct) best = again;
   }
@@ -112,7 +115,7 @@ function openVolume(target: Extract<Target, { kind: 'nbd' }>, options: MeasureOp
     throw new Failure(
       'denied',
       'bench-overwrite',
-      'A volume bench destroys what is on the volume: say --overwrite',
+      'The volume benchmark destroys the contents of the volume. Pass --overwrite to confirm',
       {
         facts: { uri: target.uri },
       },

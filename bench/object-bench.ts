@@ -65,7 +65,12 @@ export class ObjectBench {
     if (made.status >= 300 && made.status !== 409) {
       control.close();
       const facts = { container: options.container, status: made.status };
-      throw new Failure('denied', 'bench-container', 'The container could not be made', { facts });
+      throw new Failure(
+        'denied',
+        'bench-container',
+        'Cannot create the benchmark container. Check the credentials, or choose another --container',
+        { facts },
+      );
     }
     const present = new Set(await listNames(control, dialect));
     const { container, workers, seed } = options;
@@ -126,7 +131,7 @@ export class ObjectBench {
 
   async #fill(objects: readonly NamedObject[]): Promise<void> {
     if (objects.length === 0) return;
-    this.#options.say(`writing ${objects.length} objects to work on`);
+    this.#options.say(`creating ${objects.length} test objects`);
     const { tally } = await this.#load.once('write', objects, FILL_CONCURRENCY);
     if (tally.errors.size > 0) {
       const facts = {
@@ -135,7 +140,7 @@ export class ObjectBench {
       throw new Failure(
         'unreachable',
         'bench-fill',
-        'The objects to work on could not be written',
+        'Cannot write the test objects. Check the free space and quotas of the target',
         { facts },
       );
     }
@@ -147,7 +152,7 @@ export class ObjectBench {
   }
 
   async #clean(): Promise<void> {
-    this.#options.say('removing what was written');
+    this.#options.say('deleting the test objects');
     for (let sweep = 0; sweep < SWEEPS_MAX; sweep++) {
       const names = await listNames(this.#control, this.#dialect);
       if (names.length === 0) break;
@@ -160,7 +165,9 @@ export class ObjectBench {
     }
     const removed = await this.#control.send(this.#dialect.container('DELETE'), true);
     if (removed.status >= 300 && removed.status !== 404) {
-      this.#options.say(`the container ${this.#options.container} stays: status ${removed.status}`);
+      this.#options.say(
+        `could not delete container ${this.#options.container}: status ${removed.status}`,
+      );
     }
   }
 }
@@ -176,9 +183,14 @@ async function listNames(control: Connection, dialect: Dialect): Promise<string[
     if (answer.status === 404) return names;
     if (answer.status >= 300 || !answer.body) {
       const facts = { status: answer.status };
-      throw new Failure('unreachable', 'bench-listing', 'The container cannot be listed', {
-        facts,
-      });
+      throw new Failure(
+        'unreachable',
+        'bench-listing',
+        'Cannot list the benchmark container. Check that the user may read it',
+        {
+          facts,
+        },
+      );
     }
     const page = dialect.readPage(answer.body);
     for (const name of page.names) names.push(name);

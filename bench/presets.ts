@@ -69,7 +69,7 @@ export function objectPreset(name: PresetName, pace: Pace): ObjectWorkload[] {
   }
 }
 
-/** What lies in the container of the preset `million` besides what its rows write. */
+/** The objects in the container of the preset `million` besides what its rows write. */
 const MILLION = { objects: 1_000_000, sizeBytes: 128 };
 
 function dailyMix(pace: Pace): ObjectWorkload {
@@ -108,7 +108,11 @@ export function volumePreset(name: PresetName, pace: Pace, spanBytes: number): V
     case 'quick':
       return [read, write];
     case 'million':
-      throw new Failure('invalid', 'bench-preset', 'The preset million is of objects, not volumes');
+      throw new Failure(
+        'invalid',
+        'bench-preset',
+        'The preset million applies only to object stores. Choose another --preset',
+      );
     case 'daily':
       return [read, write, row('read', MIB, 16), row('write', MIB, 16)];
     case 'peers':
@@ -124,7 +128,12 @@ export function volumePreset(name: PresetName, pace: Pace, spanBytes: number): V
 export function parsePreset(text: string): PresetName {
   const known = presetNames.find((name) => name === text);
   if (known) return known;
-  throw new Failure('invalid', 'bench-preset', `Presets are ${presetNames.join(', ')}`, {
-    facts: { given: text },
-  });
+  throw new Failure(
+    'invalid',
+    'bench-preset',
+    `Unknown preset. Use one of: ${presetNames.join(', ')}`,
+    {
+      facts: { given: text },
+    },
+  );
 }

@@ -57,8 +57,8 @@ describe('processes', () => {
     writeFileSync(join(folder, 'file'), Buffer.alloc(100_000, 1));
     expect(bytesOnDisk(folder)).toBeGreaterThanOrEqual(before + 100_000);
     rmSync(join(folder, 'file'));
-    expect(() => serverRoots({ pid_folder: folder })).toThrow(/No pid file/);
+    expect(() => serverRoots({ pid_folder: folder })).toThrow(/no pid file/);
     rmSync(folder, { recursive: true });
-    expect(() => bytesOnDisk(folder)).toThrow(/cannot be measured/);
+    expect(() => bytesOnDisk(folder)).toThrow(/Cannot measure/);
   });
 });

@@ -96,7 +96,12 @@ export function serverRoots(place: ServerPlace | undefined): number[] {
     if (pid > 0) roots.push(pid);
   }
   if (roots.length === 0) {
-    throw new Failure('missing', 'bench-pids', 'No pid file in this folder', { facts: { folder } });
+    throw new Failure(
+      'missing',
+      'bench-pids',
+      'The pid folder contains no pid file. Start the server, or correct --pid-folder',
+      { facts: { folder } },
+    );
   }
   return roots;
 }
@@ -169,9 +174,14 @@ export function bytesOnDisk(folder: string | undefined): number | undefined {
   const { stdout } = spawnSync('du', ['-s', '--block-size=1', folder], { encoding: 'utf8' });
   const bytes = Number.parseInt(stdout, 10);
   if (Number.isNaN(bytes)) {
-    throw new Failure('missing', 'bench-data-folder', 'The data folder cannot be measured', {
-      facts: { folder },
-    });
+    throw new Failure(
+      'missing',
+      'bench-data-folder',
+      'Cannot measure the data folder. Check that --data-folder exists and is readable',
+      {
+        facts: { folder },
+      },
+    );
   }
   return bytes;
 }

@@ -55,10 +55,10 @@ export class ResponseReader {
   take(data: Buffer): Answer | undefined {
     let at = 0;
     while (at < data.length) {
-      if (this.#state === 'idle') throw broken('bytes that nobody asked for');
+      if (this.#state === 'idle') throw broken('data without a request');
       at = this.#step(data, at);
       if (this.isIdle) {
-        if (at < data.length) throw broken('bytes after the answer');
+        if (at < data.length) throw broken('data after the end of the response');
         return this.#answer();
       }
     }
@@ -90,7 +90,7 @@ export class ResponseReader {
         );
       case 'chunk-end':
         return this.#line(data, at, { end: '\r\n', max: CHUNK_LINE_BYTES_MAX }, (line) => {
-          if (line !== '') throw broken('a chunk longer than it said');
+          if (line !== '') throw broken('a chunk longer than its declared size');
           this.#state = 'chunk-line';
         });
       case 'trailer':
@@ -114,7 +114,7 @@ export class ResponseReader {
       before === 0 ? data.subarray(at) : Buffer.concat([this.#carry, data.subarray(at)]);
     const found = whole.indexOf(what.end, Math.max(0, before - what.end.length), 'latin1');
     if ((found === -1 ? whole.length : found) > what.max)
-      throw broken('a head or line without end');
+      throw broken('an overlong header or line');
     if (found === -1) {
       this.#carry = before === 0 ? Buffer.from(whole) : whole;
       return data.length;
@@ -174,10 +174,14 @@ function fieldOf(fields: string, name: string): string | undefined {
 
 function parseLength(text: string, radix: 10 | 16): number {
   const digits = radix === 10 ? /^\d{1,15}$/ : /^[\da-f]{1,12}$/i;
-  if (!digits.test(text)) throw broken('a length that is none');
+  if (!digits.test(text)) throw broken('an invalid length');
   return Number.parseInt(text, radix);
 }
 
 function broken(what: string): Failure {
-  return new Failure('corrupt', 'bench-http', `The server sent ${what}`);
+  return new Failure(
+    'corrupt',
+    'bench-http',
+    `The server sent ${what}. Check that the target is an HTTP/1.1 endpoint`,
+  );
 }

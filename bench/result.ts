@@ -78,17 +78,27 @@ export function readResult(path: string): Result {
   let content: string;
   try {
     if (fs.statSync(path).size > RESULT_BYTES_MAX) {
-      throw new Failure('invalid', 'bench-result', 'The result file is too large', {
-        facts: { path },
-      });
+      throw new Failure(
+        'invalid',
+        'bench-result',
+        'The result file is too large (over 64 MiB). Pass a file written with --json',
+        {
+          facts: { path },
+        },
+      );
     }
     content = fs.readFileSync(path, 'utf8');
   } catch (error) {
     if (error instanceof Failure) throw error;
-    throw new Failure('missing', 'bench-result', 'The result file cannot be read', {
-      facts: { path },
-      cause: error,
-    });
+    throw new Failure(
+      'missing',
+      'bench-result',
+      'The result file cannot be read. Check its path and permissions',
+      {
+        facts: { path },
+        cause: error,
+      },
+    );
   }
   return check(ResultSchema, parseJson(content, path), path);
 }

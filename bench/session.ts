@@ -77,23 +77,37 @@ interface LoginRequest {
 async function login(url: string, what: LoginRequest) {
   const answer = await request(url, { ...what, signal: AbortSignal.timeout(LOGIN_MS) }).catch(
     (cause: unknown) => {
-      throw new Failure('unreachable', 'bench-login', 'The login address does not answer', {
-        facts: { url },
-        cause,
-      });
+      throw new Failure(
+        'unreachable',
+        'bench-login',
+        'The authentication endpoint does not answer. Check the URL of the target',
+        {
+          facts: { url },
+          cause,
+        },
+      );
     },
   );
   const body = await answer.body.text();
   if (answer.statusCode >= 300) {
     const facts = { url, status: answer.statusCode };
-    throw new Failure('denied', 'bench-login', 'The login was refused', { facts });
+    throw new Failure(
+      'denied',
+      'bench-login',
+      'The login was refused. Check the credentials of the target',
+      { facts },
+    );
   }
   return { headers: answer.headers, body };
 }
 
 function swiftSession(token: string | undefined, storageUrl: string | undefined): SwiftSession {
   if (!token || !storageUrl) {
-    throw new Failure('invalid', 'bench-login', 'The login gave no token or no object store');
+    throw new Failure(
+      'invalid',
+      'bench-login',
+      'The login returned no token or no object-store endpoint. Check the catalog of the target',
+    );
   }
   const url = parseUrl(storageUrl);
   return { dialect: 'swift', origin: url.origin, basePath: url.pathname.replace(/\/$/, ''), token };

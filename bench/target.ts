@@ -121,10 +121,15 @@ function fromFile(path: string, dialect: Dialect): Target {
     content = fs.readFileSync(path, 'utf8');
   } catch (error) {
     const facts = { given: redact(path) };
-    throw new Failure('missing', 'bench-target', 'No such target: neither a known URL nor a file', {
-      facts,
-      cause: error,
-    });
+    throw new Failure(
+      'missing',
+      'bench-target',
+      'No such target: neither a known URL nor a file. See `pileus bench object --help`',
+      {
+        facts,
+        cause: error,
+      },
+    );
   }
   const document = parseJson(content, path);
   if (Value.Check(UpSchema, document)) return fromUp(document, dialect);
@@ -163,7 +168,8 @@ export function describeTarget(target: Target): {
 
 export function parseUrl(value: string): URL {
   const url = URL.canParse(value) ? new URL(value) : undefined;
-  if (!url) throw invalid('bench-url', 'Not a URL', redact(value));
+  if (!url)
+    throw invalid('bench-url', 'Invalid URL. Use the form SCHEME://HOST:PORT/PATH', redact(value));
   return url;
 }
 
@@ -180,7 +186,12 @@ export function check<T extends TSchema>(schema: T, value: unknown, where: strin
   if (Value.Check(schema, value)) return value as Static<T>;
   const [first] = Value.Errors(schema, value);
   const facts = { where, at: first?.instancePath ?? '', problem: first?.message ?? '' };
-  throw new Failure('invalid', 'bench-document', 'Not of the expected form', { facts });
+  throw new Failure(
+    'invalid',
+    'bench-document',
+    'The document has an invalid structure. See docs/formats/bench-result.md',
+    { facts },
+  );
 }
 
 const redact = (value: string): string => value.replace(/\/\/[^@/]*@/, '//…@');

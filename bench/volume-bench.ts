@@ -102,7 +102,7 @@ export class VolumeBench {
       throw new Failure(
         'unreachable',
         'bench-fio',
-        'fio failed; is it installed, and does the volume answer?',
+        'fio failed. Check that it is installed and that the NBD export is reachable',
         { facts, cause },
       );
     }
@@ -110,9 +110,14 @@ export class VolumeBench {
     const document = check(FioSchema, parseJson(stdout.slice(stdout.indexOf('{')), 'fio'), 'fio');
     const [job] = document.jobs;
     if (job?.error !== 0) {
-      throw new Failure('corrupt', 'bench-fio', 'fio met an error on the volume', {
-        facts: { error: job?.error },
-      });
+      throw new Failure(
+        'corrupt',
+        'bench-fio',
+        'fio reported an I/O error on the volume. Check the log of the NBD server',
+        {
+          facts: { error: job?.error },
+        },
+      );
     }
     return job;
   }

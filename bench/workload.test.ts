@@ -15,7 +15,7 @@ describe('workload texts', () => {
   ])('reads the size %s', (text, bytes) => expect(parseSize(text)).toBe(bytes));
 
   it.each(['', '-1', '1.5M', '4 QiB', 'k', '99999999999999999'])('refuses the size %j', (text) => {
-    expect(() => parseSize(text)).toThrow(/a size is like/);
+    expect(() => parseSize(text)).toThrow(/Invalid size/);
   });
 
   it('reads shares', () => {

@@ -69,7 +69,7 @@ export function parseSize(text: string): number {
   const match = /^(\d{1,15})([A-Za-z]*)$/.exec(text.trim());
   const unit = units[(match?.[2] ?? '?').toUpperCase()];
   if (!match || unit === undefined)
-    throw invalid('size', text, 'a size is like 4KiB, 1MiB or 4096');
+    throw invalid('size', text, 'Invalid size: use a form such as 4KiB, 1MiB or 4096');
   return Number(match[1]) * unit;
 }
 
@@ -81,9 +81,10 @@ export function parseSizes(text: string): SizeShare[] {
   }));
   for (const { sizeBytes } of shares) {
     if (sizeBytes > bounds.sizeBytesMax)
-      throw invalid('size', text, 'an object is at most 1 GiB here');
+      throw invalid('size', text, 'The object size must be at most 1 GiB');
   }
-  if (shares.length > bounds.sizesMax) throw invalid('sizes', text, 'too many sizes');
+  if (shares.length > bounds.sizesMax)
+    throw invalid('sizes', text, '--sizes has too many entries: remove some');
   return shares;
 }
 
@@ -92,10 +93,12 @@ export function parseMix(text: string): Record<OperationKind, number> {
   const mix = { read: 0, write: 0, list: 0, delete: 0 };
   for (const [kind, weight] of parseShares(text)) {
     const known = operationKinds.find((candidate) => candidate === kind);
-    if (!known) throw invalid('mix', text, `operations are ${operationKinds.join(', ')}`);
+    if (!known)
+      throw invalid('mix', text, `Unknown operation in --mix: use ${operationKinds.join(', ')}`);
     mix[known] = weight;
   }
-  if (operationKinds.every((kind) => mix[kind] === 0)) throw invalid('mix', text, 'nothing to do');
+  if (operationKinds.every((kind) => mix[kind] === 0))
+    throw invalid('mix', text, 'All shares are zero: make at least one positive');
   return mix;
 }
 
@@ -103,7 +106,7 @@ function parseShares(text: string): [string, number][] {
   return text.split(',').map((part) => {
     const [name, weight = '1'] = part.split('=');
     if (!name || !/^\d{1,6}(\.\d{1,6})?$/.test(weight)) {
-      throw invalid('shares', text, 'shares are like a=3,b=1');
+      throw invalid('shares', text, 'Invalid shares: use the form a=3,b=1');
     }
     return [name.trim(), Number(weight)];
   });

@@ -65,7 +65,11 @@ async function untilAnswer({ endpoints, s3 }: CloudInfo): Promise<number> {
     }
     await sleep(20);
   }
-  throw new Failure('unreachable', 'no-answer', `S3 did not answer within ${answerMsMax / 1000} s`);
+  throw new Failure(
+    'unreachable',
+    'no-answer',
+    `S3 did not answer within ${answerMsMax / 1000} s. Check that the ports from --port-base are free`,
+  );
 }
 
 function renderSeconds(seconds: readonly number[]): string {

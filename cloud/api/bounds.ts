@@ -1,4 +1,4 @@
-/** The limits of the API port. The data plane listens there too, and loads nothing else of this room. */
+/** The limits of the API port. The data plane listens there too, and loads nothing else of this module. */
 import type { AdmissionBounds } from './admission.ts';
 import type { EdgeBounds } from './edge.ts';
 

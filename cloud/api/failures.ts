@@ -113,7 +113,7 @@ const common = {
   'idempotency-key-invalid': {
     kind: 'invalid',
     status: 400,
-    say: () => 'An Idempotency-Key has 1 to 255 visible ASCII characters.',
+    say: () => 'The Idempotency-Key header must have 1 to 255 visible ASCII characters.',
   },
   'idempotency-key-reused': {
     kind: 'invalid',
@@ -125,23 +125,23 @@ const common = {
     kind: 'conflict',
     status: 409,
     say: () =>
-      'The first request with this Idempotency-Key is still being worked on. Try again in a moment.',
+      'The first request with this Idempotency-Key is still in progress. Try again in a moment.',
   },
   'answer-lost': {
     kind: 'conflict',
     status: 409,
     say: () =>
-      'The first request with this Idempotency-Key was carried out, but its answer was lost. Look at the resource before you ask with a new key.',
+      'The first request with this Idempotency-Key was executed, but its response was lost. Check the resource before you retry with a new key.',
   },
   'project-needed': {
     kind: 'invalid',
     status: 400,
-    say: () => 'A token that is scoped to a project is needed.',
+    say: () => 'A token that is scoped to a project is needed. Authenticate with a project.',
   },
   'bad-text': {
     kind: 'invalid',
     status: 400,
-    say: () => 'Text must not hold NUL characters.',
+    say: () => 'The request contains a NUL character. Remove it.',
   },
 } as const satisfies Readonly<Record<string, FailureEntry>>;
 
@@ -190,7 +190,12 @@ export function failureOf<T extends FailureTable>(
 ): Failure {
   const entry = table[code];
   if (entry === undefined)
-    throw new Failure('bug', 'unknown-code', 'No such failure', { facts: { code } });
+    throw new Failure(
+      'bug',
+      'unknown-code',
+      'The failure code is missing from the failure table of the API',
+      { facts: { code } },
+    );
   return new Failure(entry.kind, code, entry.say(facts), { facts, worded: true, cause });
 }
 
@@ -237,12 +242,12 @@ function wordingOf(dialect: Dialect, error: unknown): Wording {
       code: error.code,
       facts: error.facts,
     };
-  // Not ours: a room below failed. Its facts are for the log, not for the client.
+  // Not ours: a lower layer failed. Its facts are for the log, not for the client.
   const status = statusOfKind[error.kind];
   const message = status >= 500 ? (STATUS_CODES[status] ?? unexpected) : unexpectedOf(error.kind);
   return { status, message: status === 500 ? unexpected : message, code: error.code };
 }
 
 function unexpectedOf(kind: FailureKind): string {
-  return `The request could not be fulfilled (${kind}).`;
+  return `The request could not be fulfilled (${kind}). An operator can find the cause in the log by the request id.`;
 }

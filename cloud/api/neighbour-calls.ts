@@ -42,7 +42,7 @@ export function neighbourCalls(app: FastifyInstance): AskNeighbour {
   };
 }
 
-/** A request that another door of this process has taken: its client's address, and all limits that hold for clients. */
+/** A request that another listener of this process has taken: its client's address, and all limits that hold for clients. */
 export interface ClientRequest extends NeighbourRequest {
   readonly from: string;
 }
@@ -73,6 +73,11 @@ async function inject(
     const isClosed =
       error instanceof Error && 'code' in error && error.code === 'FST_ERR_REOPENED_CLOSE_SERVER';
     if (!isClosed) throw error;
-    throw new Failure('closed', 'services-closed', 'The services are closing', { cause: error });
+    throw new Failure(
+      'closed',
+      'services-closed',
+      'The API services are shutting down. Retry after the restart',
+      { cause: error },
+    );
   }
 }

@@ -62,6 +62,6 @@ describe('policy rules', () => {
     expect(() => new Policy({ bad: 'rule:nowhere' })).toThrow('no rule nowhere');
     expect(() => new Policy({ bad: 'admin' })).toThrow('not a check');
     expect(() => new Policy({ bad: 'role:a role:b' })).toThrow('did not expect');
-    expect(() => as('unheard of', {})).toThrow('not there');
+    expect(() => as('unheard of', {})).toThrow('undefined policy rule');
   });
 });

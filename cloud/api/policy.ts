@@ -44,7 +44,11 @@ export class Policy {
   with(replaced: PolicyRules): Policy {
     for (const rule of Object.keys(replaced)) {
       if (!Object.hasOwn(this.rules, rule))
-        throw new Failure('invalid', 'bad-policy', `There is no policy rule ${rule} to replace`);
+        throw new Failure(
+          'invalid',
+          'bad-policy',
+          `There is no policy rule ${rule} to override. Correct its name in policy.yaml`,
+        );
     }
     return new Policy({ ...this.rules, ...replaced });
   }
@@ -62,7 +66,7 @@ export class Policy {
   allows(rule: string, credentials: PolicyCredentials, target: PolicyTarget): boolean {
     const check = this.checks.get(rule);
     if (check === undefined) {
-      throw new Failure('bug', 'unknown-rule', 'A route names a policy rule that is not there', {
+      throw new Failure('bug', 'unknown-rule', 'A route refers to an undefined policy rule', {
         facts: { rule },
       });
     }
@@ -97,7 +101,12 @@ function parseRule(
   if (tokens.length === 0) return () => true;
   let at = 0;
   const fail = (why: string): never => {
-    throw new Failure('invalid', 'bad-policy', `Policy rule ${name}: ${why}`, { facts: { text } });
+    throw new Failure(
+      'invalid',
+      'bad-policy',
+      `Policy rule ${name}: ${why}. Correct it in policy.yaml`,
+      { facts: { text } },
+    );
   };
   const anyOf = (): Check => {
     const parts = [allOf()];
@@ -116,7 +125,7 @@ function parseRule(
     return (credentials, target) => parts.every((part) => part(credentials, target));
   };
   const one = (): Check => {
-    const token = tokens[at++] ?? fail('ends too early');
+    const token = tokens[at++] ?? fail('the expression ends too early');
     if (token.toLowerCase() === 'not') {
       const inner = one();
       return (credentials, target) => !inner(credentials, target);

@@ -39,7 +39,12 @@ export function bodyCheckOf(schema: TSchema): BodyCheck {
     if (validate(body)) return undefined;
     const [first] = validate.errors ?? [];
     if (first === undefined)
-      return { detail: 'The body is invalid', at: '', keyword: '', wanted: undefined };
+      return {
+        detail: 'The request body does not match the schema of the operation',
+        at: '',
+        keyword: '',
+        wanted: undefined,
+      };
     const { instancePath, keyword, params } = first;
     const property: unknown = params.missingProperty ?? params.additionalProperty;
     const wanted: unknown = params.limit ?? params.type;

@@ -3,9 +3,6 @@ import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Clock, Failure } from '#common';
 
-/** What a route declares as its body when it reads the bytes itself. */
-export const streamBody = 'stream' as const;
-
 /** Opened only when bytes are wanted: a HEAD, or a client that has gone, costs nothing. */
 export type StreamSource = () => AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>;
 
@@ -34,9 +31,14 @@ export async function* bytesOf(
     }
   } catch (error) {
     if (error instanceof Failure) throw error;
-    throw new Failure('closed', 'client-gone', 'The client ended the request early', {
-      cause: error,
-    });
+    throw new Failure(
+      'closed',
+      'client-gone',
+      'The client closed the connection before the end of the request body. Send the request again',
+      {
+        cause: error,
+      },
+    );
   }
 }
 

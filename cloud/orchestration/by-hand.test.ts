@@ -153,7 +153,7 @@ test('a check finds what others have changed, and an update changes it back', as
     ['disk', 'description'],
     ['deep', 'name'],
   ])
-    expect(said).toContain(`resources.${name}: Others have changed its ${property}`);
+    expect(said).toContain(`resources.${name}: Changed outside the stack: ${property}`);
   const plan = async (body = {}) => {
     const answer = await cloud.call('member', 'PATCH', `${path}/preview`, body);
     return answer.body.resource_changes;

@@ -16,7 +16,7 @@ export const stackFailures = {
     kind: 'invalid',
     status: 400,
     say: (facts) =>
-      `JSON body size or form is wrong${facts.detail === undefined ? '' : `: ${facts.detail}`}`,
+      `The request body must be valid JSON within the size limit${facts.detail === undefined ? '' : `: ${facts.detail}`}`,
   },
   'body-too-large': {
     kind: 'invalid',

@@ -68,7 +68,7 @@ async function find(core: StackCore, named: string): Promise<StackView> {
   if (row === undefined) throw stackFailure('not-found', { entity: 'Stack', name: named });
   if (other !== undefined)
     throw stackFailure('bad-request', {
-      why: `Several projects have a stack ${named}: name it by its id, ${rows.map(({ id }) => id).join(' or ')}`,
+      why: `Several projects have a stack ${named}. Use its id: ${rows.map(({ id }) => id).join(' or ')}`,
     });
   return await viewOf(core, numbered(row));
 }

@@ -7,21 +7,21 @@ export const orchestrationSettings = declareSettings({
     default: 512,
     min: -1,
     max: 1_000_000,
-    about: 'Stacks of a project, those of resources not counted; -1 is without limit.',
+    about: 'Maximum stacks per project, excluding nested stacks; -1 is unlimited.',
   },
   configsPerProject: {
     type: 'integer',
     default: 4_096,
     min: -1,
     max: 1_000_000,
-    about: 'Software configs of a project; -1 is without limit.',
+    about: 'Maximum software configs per project; -1 is unlimited.',
   },
   deploymentsPerProject: {
     type: 'integer',
     default: 4_096,
     min: -1,
     max: 1_000_000,
-    about: 'Software deployments of a project; -1 is without limit.',
+    about: 'Maximum software deployments per project; -1 is unlimited.',
   },
   resourcesPerStack: {
     type: 'integer',
@@ -29,49 +29,51 @@ export const orchestrationSettings = declareSettings({
     min: -1,
     max: 1_000_000,
     about:
-      'Resources of a stack, including those of its nested stacks (`max_resources_per_stack` in Heat); -1 is without limit.',
+      'Maximum resources per stack, including its nested stacks (`max_resources_per_stack` in Heat); -1 is unlimited.',
   },
   requestValuesMax: {
     type: 'integer',
     default: 2_000_000,
     min: 100_000,
     max: 100_000_000,
-    about: 'Values that reading and evaluating the templates of one request may produce.',
+    about:
+      'Maximum number of values produced by parsing and evaluating the templates of one request.',
   },
   requestBytesMax: {
     type: 'integer',
     default: 64 * 2 ** 20,
     min: 2 ** 20,
     max: 2 ** 30,
-    about: 'Text that reading and evaluating the templates of one request may produce.',
+    about:
+      'Maximum size of the text produced by parsing and evaluating the templates of one request.',
   },
   requestProcessorMs: {
     type: 'integer',
     default: 1_500,
     min: 100,
     max: 600_000,
-    about: 'Processor time for evaluating the templates of one request.',
+    about: 'Maximum CPU time for evaluating the templates of one request.',
   },
   depthMax: {
     type: 'integer',
     default: 5,
     min: 1,
     max: 20,
-    about: 'How deep stacks may lie within one another.',
+    about: 'Maximum depth of nested stacks.',
   },
   eventsPerStack: {
     type: 'integer',
     default: 1_000,
     min: 10,
     max: 100_000,
-    about: 'Events that are kept of a stack.',
+    about: 'Number of events retained per stack.',
   },
   timeoutMins: {
     type: 'integer',
     default: 60,
     min: 1,
     max: 10_080,
-    about: 'How long a change of a stack may take when its owner does not say.',
+    about: 'Default timeout of a stack operation.',
   },
   restorableMs: {
     type: 'integer',
@@ -79,20 +81,20 @@ export const orchestrationSettings = declareSettings({
     min: 0,
     max: 2_592_000_000,
     about:
-      'How long servers and volumes that an update replaces or removes, and the disks that it rebuilds, can be restored; 0 keeps none.',
+      'Retention of the servers, volumes and root disks that a stack update replaces, removes or rebuilds; 0 deletes them at once.',
   },
   templateHosts: {
     type: 'text',
     default: '',
     about:
-      'Hosts that `template_url` may name beside the object store of this cloud (comma-separated); `*` is any with a public address.',
+      'Hosts that `template_url` may name besides the object store of this cloud, separated by commas; `*` allows any public address.',
   },
   deletedKeepDays: {
     type: 'integer',
     default: 14,
     min: 0,
     max: 3_650,
-    about: 'Days that a deleted stack can still be shown.',
+    about: 'Days for which a deleted stack can still be shown.',
   },
 });
 

@@ -1,4 +1,4 @@
-/** The orchestration service's tables. Times are microseconds since 1970; what people give may hold secrets and is sealed. */
+/** The orchestration service's tables. Times are microseconds since 1970; user input may contain secrets and is encrypted. */
 
 export type StackRow = {
   readonly id: string;
@@ -30,7 +30,7 @@ export type StackRow = {
   readonly rollback: number;
   readonly timeout_mins: number | null;
   readonly tags_json: string;
-  /** Sealed: what random strings are made of. */
+  /** Encrypted: the seed of random strings. */
   readonly secret: string;
   readonly operation_id: string | null;
   readonly created_at_us: number;
@@ -44,7 +44,7 @@ export type RevisionRow = {
   readonly stack_id: string;
   readonly number: number;
   readonly action: string;
-  /** Sealed: template, environment and files. */
+  /** Encrypted: template, environment and files. */
   readonly content: string;
 };
 
@@ -66,7 +66,7 @@ export type ResourceRow = {
   readonly delegation: string;
   /** The delegation of the user who supplied its id and data, if it was adopted. It never runs with more than that user's roles. */
   readonly adopted_by: string | null;
-  /** Sealed: properties and what the type keeps. */
+  /** Encrypted: properties and what the type keeps. */
   readonly state: string;
   readonly created_at_us: number;
   readonly updated_at_us: number;
@@ -92,7 +92,7 @@ export type ConfigRow = {
   readonly project_id: string;
   readonly name: string;
   readonly group_name: string;
-  /** Sealed. */
+  /** Encrypted. */
   readonly content: string;
   readonly created_at_us: number;
 };
@@ -105,7 +105,7 @@ export type DeploymentRow = {
   readonly action: string;
   readonly status: string;
   readonly reason: string;
-  /** Sealed: values that go in and come out. */
+  /** Encrypted: values that go in and come out. */
   readonly content: string;
   readonly created_at_us: number;
   readonly updated_at_us: number | null;
@@ -117,7 +117,7 @@ export type SnapshotRow = {
   readonly name: string | null;
   readonly status: string;
   readonly reason: string;
-  /** Sealed: the content and the resources' data. */
+  /** Encrypted: the content and the resources' data. */
   readonly content: string;
   readonly created_at_us: number;
 };

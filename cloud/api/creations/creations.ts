@@ -3,7 +3,7 @@
  *
  *  1. A row for the key is written before the handler runs. The tries of one key take turns.
  *  2. Every transaction of the handler that inserts rows notes them in that row, by the same commit.
- *  3. The answer is kept, sealed, and every further try gets it.
+ *  3. The answer is stored encrypted, and every further try gets it.
  *  4. Whoever finds a row without an answer (the process died, or the handler failed half way) looks whether what was
  *     inserted is there, and answers that; only when it is not does the handler run again. What it asks of other services has keys, too
  *     (`child-keys.ts`), so it goes on with what the first try has made there.
@@ -185,7 +185,10 @@ export class Creations {
       await work();
     } catch (error) {
       if (!isFailure(error, 'closed'))
-        this.options.log.warn({ err: error }, 'the record of a keyed request was not written');
+        this.options.log.warn(
+          { err: error },
+          'could not store the result of a request with an Idempotency-Key',
+        );
     }
   }
 

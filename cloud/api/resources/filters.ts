@@ -35,7 +35,10 @@ function operated(filter: FilterValue, operator: string, operand: string): RawBu
   const { reference } = filter;
   if (operator === 'in') {
     const values = listOf(operand).map((value) => typed(filter, value));
-    if (values.length > inMax) throw filter.refuse(`At most ${inMax} values for ${filter.name}.`);
+    if (values.length > inMax)
+      throw filter.refuse(
+        `The filter ${filter.name} takes at most ${inMax} values. Split the request.`,
+      );
     return sql<boolean>`${reference} in (${sql.join(values)})`;
   }
   const comparison = sql.raw(comparisons[operator] ?? '=');
@@ -59,7 +62,7 @@ function typed(filter: FilterValue, value: string): string | number {
   if (filter.kind === 'text') return value;
   const number = Number(value);
   if (value.trim() === '' || !Number.isSafeInteger(number))
-    throw filter.refuse(`${filter.name} is compared with whole numbers.`);
+    throw filter.refuse(`The filter ${filter.name} must be an integer.`);
   return number;
 }
 

@@ -59,10 +59,12 @@ function sortsOf(
       ? query.getAll('sort_key').map((key, at) => [key, directions[at] ?? directions.at(-1)])
       : together.split(',').map((part) => part.split(':'));
   const asked = pairs.length === 0 ? [[rules.defaultSort, directions[0]]] : pairs;
-  if (asked.length > sortsMax) throw refuse(`At most ${sortsMax} sort keys.`);
+  if (asked.length > sortsMax) throw refuse(`Too many sort keys. Use at most ${sortsMax}.`);
   const sorts = asked.map(([key = '', direction = usual]): Sort => {
-    if (!rules.sortKeys.includes(key)) throw refuse(`Cannot sort by ${key.slice(0, 64)}.`);
-    if (direction !== 'asc' && direction !== 'desc') throw refuse('Sort direction is asc or desc.');
+    if (!rules.sortKeys.includes(key))
+      throw refuse(`Cannot sort by ${key.slice(0, 64)}. Use one of: ${rules.sortKeys.join(', ')}.`);
+    if (direction !== 'asc' && direction !== 'desc')
+      throw refuse('The sort direction must be asc or desc.');
     return [rules.columns?.[key] ?? key, direction];
   });
   return [...sorts, ['id', sorts.at(-1)?.[1] ?? usual]];

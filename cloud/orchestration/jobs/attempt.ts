@@ -100,7 +100,9 @@ const units: Readonly<Record<string, string>> = {
 export function asRequestLimit(error: unknown): unknown {
   if (!isFailure(error) || error.code !== 'limit-exceeded') return error;
   const { limit, max } = error.facts;
-  return limitExceeded(`The templates need more than ${max} ${units[String(limit)]}.`);
+  return limitExceeded(
+    `The templates need more than ${max} ${units[String(limit)]}. Simplify them, or split the stack.`,
+  );
 }
 
 class JobMeter implements Meter {

@@ -121,6 +121,6 @@ export function forAnswer<T extends object>(core: StackCore, part: T): T {
   const { bytesMax } = budget.limits;
   if (budget.used.bytes <= bytesMax) return part;
   throw limitExceeded(
-    `The answer would have more than ${bytesMax} bytes (orchestration.requestBytesMax). Ask for fewer stacks or resources at a time.`,
+    `The response would have more than ${bytesMax} bytes (orchestration.requestBytesMax). Request fewer stacks or resources at a time.`,
   );
 }

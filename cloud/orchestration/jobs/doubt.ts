@@ -34,7 +34,8 @@ function doubtAbout({ stack, content, ...core }: Stored): string | undefined {
           checkEnvironment(content.environment);
           if (isEarlier) checkTemplates(newest);
         });
-  if (refusal !== undefined) return `Part of it is ignored, and would now be refused: ${refusal}`;
+  if (refusal !== undefined)
+    return `Part of its template or environment is ignored, and would now be refused: ${refusal}`;
   if (!isEarlier) return undefined;
   let place: Path | undefined;
   const undefinable = refusalOf(() => {

@@ -54,7 +54,7 @@ class Unanswered extends Error {
   readonly key: string;
 
   constructor(key: string) {
-    super('A question about a resource has no answer');
+    super('Template evaluation received no result for a resource lookup');
     this.key = key;
   }
 }

@@ -149,7 +149,9 @@ function parameterTypes(content: Content): ReadonlyMap<string, ParameterType> {
 function fileOf(files: Files, name: string): string {
   const text = Object.hasOwn(files, name) ? files[name] : undefined;
   if (text !== undefined) return text;
-  throw badRequest(`The environment file "${name}" is not among the files`);
+  throw badRequest(
+    `The environment file "${name}" is not among the files. Add it to "files", or remove it from "environment_files"`,
+  );
 }
 
 /** The `openstack` client sends templates and environments as JSON, and keeps a byte order mark: neither is a change of a file. */

@@ -64,16 +64,17 @@ export async function judge(current: ThingRecord, wanted: Wanted): Promise<Judge
     unsure,
   });
   if (!isSameType(row.stands_for, wanted.standsFor))
-    return { ...as('replace', `It was a ${row.type}`), changes: [] };
+    return { ...as('replace', `Its type was ${row.type}`), changes: [] };
   if (status === 'FAILED' && isBroken(current, isStack)) return as('replace', row.reason);
-  if (state.applied === null && !isStack) return as('replace', 'It was never finished');
+  if (state.applied === null && !isStack) return as('replace', 'Its creation did not finish');
   const immutable = immutableIn(compared, current, type);
   if (immutable !== undefined) return as('update', undefined, immutable);
-  if (type.isRenewed === true && !isUndoing) return as('replace', 'Every change makes a new one');
+  if (type.isRenewed === true && !isUndoing)
+    return as('replace', 'Every update replaces this resource');
   if (compared.effect === 'replace') return as('replace');
   const isChanged = compared.effect !== 'none';
   if (isChanged && !isUndoing && (await type.renews?.(before, properties, wanted.find)) === true)
-    return as('replace', 'An input of its configuration makes a new one');
+    return as('replace', 'An input with replace_on_change has changed');
   const refusal = isUndoing ? undefined : type.forbids?.(before, properties);
   if (isChanged)
     return as('update', Object.keys(drift).length === 0 ? undefined : row.reason, refusal);

@@ -129,7 +129,7 @@ function timesOf({ name, schedule }: PlayedPolicy, fromUs: number, toUs: number)
   let ms = schedule?.last(toUs / 1e3);
   while (ms !== undefined && ms * 1e3 >= fromUs) {
     if (moments.length >= timesMax)
-      throw badRequest(`${name} acts too often to be played over so many days`);
+      throw badRequest(`${name} triggers too often to be replayed. Choose fewer days`);
     moments.push({ atUs: ms * 1e3, policy: name, isScheduled: true, acts: () => true });
     ms = schedule?.last(ms - 2_000);
   }

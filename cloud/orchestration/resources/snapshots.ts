@@ -130,7 +130,7 @@ async function take(
       .executeTakeFirstOrThrow();
     if (Number(count) >= snapshotsMax)
       throw stackFailure('request-limit', {
-        why: `Request limit exceeded: A stack has at most ${snapshotsMax} snapshots.`,
+        why: `Request limit exceeded: A stack has at most ${snapshotsMax} snapshots. Delete one first.`,
       });
     const content = await contentFor(stack, tx);
     const revised = await revise(core, tx, stack, { action: 'SNAPSHOT', content, delegation });
@@ -154,7 +154,7 @@ async function restore(core: StackCore, request: Request): Promise<void> {
   const stack = await liveStackOf(core, request);
   if (row.status !== 'COMPLETE')
     throw stackFailure('not-supported', {
-      feature: `Going back to a snapshot that is ${row.status}`,
+      feature: `Restoring a snapshot with status ${row.status}`,
     });
   const { content, resources } = openSnapshot(core, row);
   const author = await jointAuthor(core, callerOf(request), authorOf({ stack, content }));

@@ -39,7 +39,9 @@ export async function deliverSignal(
     const now = openThing(core.sealer, row);
     const { data, reason } = receive(now.state.data, details);
     if (JSON.stringify(data).length > signalBytesMax)
-      throw limitExceeded(`The signals to ${thing.name} have more than ${signalBytesMax} bytes.`);
+      throw limitExceeded(
+        `The signals to ${thing.name} have more than ${signalBytesMax} bytes. Send less data.`,
+      );
     const { state } = sealedRow(core.sealer, withChange(now, {}, { data }));
     await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
     await tellOf(core, tx, row, reason);

@@ -141,16 +141,16 @@ outputs:
     };
     const size = async () =>
       (await cloud.call('member', 'GET', `${path}/outputs/size`)).body.output.output_value;
-    expect(await signal('more', { current: 'ok' })).toContain('the alarm is over');
+    expect(await signal('more', { current: 'ok' })).toContain('the alarm has cleared');
     await cloud.operations.restore.begin('command', 0);
     expect(await signal('more')).toContain('not scaled');
     await cloud.operations.restore.finish();
-    expect(await signal('more')).toContain('group goes from 1 to 2');
+    expect(await signal('more')).toContain('group scales from 1 to 2');
     await expect.poll(size).toBe(2);
-    expect(await signal('more')).toContain('rests for');
+    expect(await signal('more')).toContain('cooldown ends in');
     // Each costs a tenth.
     expect(await signal('all')).toContain(
-      'group goes from 2 to 3, since 9 would cost more than 0.3 an hour',
+      'group scales from 2 to 3, since 9 would cost more than 0.3 an hour',
     );
     await expect.poll(size).toBe(3);
     // A change of the template leaves it as large as signals have made it.
@@ -316,7 +316,7 @@ resources:
     expect(refused.body.error.message).toContain('too often');
     const never = template.replace('cooldown: 120', 'schedule: {start: 0 0 30 2 *}');
     await cloud.call('member', 'PUT', await own('played'), { template: never });
-    expect((await cloud.settled('played')).stack_status_reason).toContain('no such day');
+    expect((await cloud.settled('played')).stack_status_reason).toContain('date does not exist');
     expect((await play('busy', {})).status).toBe(400);
     expect((await play('none', {})).status).toBe(404);
   });

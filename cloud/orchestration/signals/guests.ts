@@ -59,7 +59,8 @@ function detailsIn(body: string): Value {
   try {
     return JSON.parse(body) as Value;
   } catch (error) {
-    if (error instanceof SyntaxError) throw badRequest(`A signal is JSON: ${error.message}`);
+    if (error instanceof SyntaxError)
+      throw badRequest(`The body of a signal must be JSON: ${error.message}`);
     throw error;
   }
 }

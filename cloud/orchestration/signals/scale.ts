@@ -52,7 +52,7 @@ export async function scaleBy(
     const group = await read(core, tx, groupOf(view, policy));
     const { said, data } = isAlarm(details)
       ? await scale(view, tx, { policy, group, priced, isScheduled: false })
-      : { said: 'nothing to do, the alarm is over', data: {} };
+      : { said: 'not scaled: the alarm has cleared', data: {} };
     await write(core, tx, policy, data);
     await tellOf(core, tx, policy.row, said);
   });
@@ -72,7 +72,7 @@ export async function scaleOnTime(
     if (await isBeingChanged(tx, view.stack, group)) return false;
     const { said, data } = await scale(view, tx, { policy, group, priced, isScheduled: true });
     await write(core, tx, policy, { ...data, [scheduledKey]: timeMs });
-    await tellOf(core, tx, policy.row, `it is time, ${said}`);
+    await tellOf(core, tx, policy.row, `scheduled scaling, ${said}`);
     return true;
   });
 }
@@ -127,14 +127,14 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   const members = membersIn(group.state.data);
   const only = (said: string): Scaled => ({ said, data: {} });
   if (members === undefined || (await isBeingChanged(tx, view.stack, group)))
-    return only(`${group.name} is being changed and was not scaled`);
+    return only(`${group.name} was not scaled: an update is in progress`);
   const nowMs = core.nowUs() / 1000;
   const restS = [policy, group].map((one) => {
     const sinceMs = nowMs - Number(at(one.state.data, scaledKey) ?? 0);
     return Number(at(propertiesOf(one), 'cooldown') ?? 0) - sinceMs / 1000;
   });
   const leftS = isScheduled ? 0 : Math.ceil(Math.max(...restS));
-  if (leftS > 0) return only(`${group.name} was scaled a moment ago and rests for ${leftS} s`);
+  if (leftS > 0) return only(`${group.name} was not scaled: its cooldown ends in ${leftS} s`);
   const before = members.names.length;
   const wanted = resized(members, adjusted(before, propertiesOf(policy)), properties);
   const paid = affordable(before, priced, properties);
@@ -147,13 +147,13 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
       ? 'exceed the limits of a stack (orchestration.resourcesPerStack, orchestration.requestBytesMax)'
       : `cost more than ${textOf(at(properties, 'hourly_price_max') ?? '')} an hour`;
   const limit = after === wanted.names.length ? '' : `, since ${wanted.names.length} would ${why}`;
-  if (before === after) return only(`${group.name} has ${after} already${limit}`);
+  if (before === after) return only(`${group.name} stays at size ${after}${limit}`);
   const leaving = withLeaving(group, members, next, nowMs);
   await reviseGroup(view, tx, group, [...leaving.names, ...next.names]);
   const data = { ...membersData(next), ...leavingData(leaving), [scaledKey]: nowMs };
   await write(core, tx, group, data);
   return {
-    said: `${group.name} goes from ${before} to ${after}${limit}`,
+    said: `${group.name} scales from ${before} to ${after}${limit}`,
     data: { [scaledKey]: nowMs },
   };
 }
@@ -221,7 +221,7 @@ export async function dismiss(
     if (!isDue || members === undefined || (await isBeingChanged(tx, view.stack, group))) return;
     await reviseGroup(view, tx, group, members.names);
     await write(core, tx, group, leavingData({ names: [], untilMs: 0 }));
-    await tellOf(core, tx, group.row, `${names.length} that had left the list go`);
+    await tellOf(core, tx, group.row, `deleting ${names.length} drained members`);
   });
 }
 

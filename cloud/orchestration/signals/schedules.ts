@@ -111,7 +111,7 @@ async function act(core: StackCore, { id, stackId, timeMs }: Due): Promise<boole
     const isDone = await withThing(core, stackId, id, (found) => scaleOnTime(core, found, timeMs));
     return isDone ?? true;
   } catch (error) {
-    core.log.warn({ err: error, policy: id }, `a schedule was not kept: ${messageOf(error)}`);
+    core.log.warn({ err: error, policy: id }, `scheduled scaling failed: ${messageOf(error)}`);
     return !isFailure(error, 'busy') && !isFailure(error, 'unreachable');
   }
 }

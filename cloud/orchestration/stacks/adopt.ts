@@ -18,14 +18,20 @@ export function adoptedFrom({ adopt_stack_data: given, ...body }: StackRequest):
     typeof given === 'string'
       ? parseYaml(given, { what: 'adopt data' }).value
       : spendOn(given as Value);
-  if (!isMap(data)) throw badRequest('Invalid adopt data: it is no map');
+  if (!isMap(data))
+    throw badRequest(
+      'Invalid adopt data: it must be a map, as `openstack stack abandon` writes it',
+    );
   const map = (name: string): ValueMap => {
     const section = at(data, name) ?? {};
     if (isMap(section)) return section;
-    throw badRequest(`Invalid adopt data: "${name}" is no map`);
+    throw badRequest(`Invalid adopt data: "${name}" must be a map`);
   };
   const template = at(data, 'template');
-  if (template === undefined) throw badRequest('Invalid adopt data: it has no template');
+  if (template === undefined)
+    throw badRequest(
+      'Invalid adopt data: "template" is missing. Use the output of `openstack stack abandon`',
+    );
   if (Object.values(map('files')).some((text) => typeof text !== 'string'))
     throw badRequest('Invalid adopt data: "files" must map names to strings');
   const files = { ...map('files'), ...body.files } as Readonly<Record<string, string>>;
@@ -55,7 +61,8 @@ export function unadoptable(
   { name, adopts, visit }: ResourceType,
   known: Value | undefined,
 ): string | undefined {
-  if (adopts === false) return `Resources of the type ${name} cannot be adopted`;
+  if (adopts === false)
+    return `Resources of the type ${name} cannot be adopted. Remove them from the adopt data, and add them with an update`;
   const id = isMap(known)
     ? at(known, visit === undefined ? 'resource_id' : 'resources')
     : undefined;

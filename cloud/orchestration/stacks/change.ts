@@ -106,7 +106,12 @@ export async function revise(
   const now = core.nowUs();
   const { action, content } = revision;
   if (stack.action === 'SNAPSHOT')
-    await endSnapshot(tx, stack.id, 'FAILED', 'The stack was changed before it was whole');
+    await endSnapshot(
+      tx,
+      stack.id,
+      'FAILED',
+      'The stack was changed before the snapshot completed. Create another snapshot',
+    );
   await insertRows(tx, 'stack_revision', {
     stack_id: stack.id,
     number,

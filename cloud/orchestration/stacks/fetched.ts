@@ -68,7 +68,7 @@ export async function templateAt(
   });
   if (text !== undefined) return text;
   throw badRequest(
-    'Could not retrieve template: it is fetched from the object store of this cloud only, and from hosts of the setting orchestration.templateHosts',
+    'Could not retrieve template: its host is not allowed. Store it in the object store of this cloud, or have the host added to orchestration.templateHosts',
   );
 }
 

@@ -65,7 +65,8 @@ export function collectLocalFiles(paths: LocalPaths, { read, stored }: LocalDisk
 
   const document = (path: string, namesFile: NamesFile): string => {
     const text = decodeText(read(path), path);
-    if (text.trim() === '') throw new Failure('invalid', 'unreadable-text', `${path} is empty`);
+    if (text.trim() === '')
+      throw new Failure('invalid', 'unreadable-text', `${path} is empty. Check the path`);
     try {
       if (namesFile === inTemplate) readInterface(text);
     } catch (error) {

@@ -39,7 +39,9 @@ export function refuseUnknownConstraints({ parameters }: Template): void {
     for (const { custom_constraint: named } of constraints)
       if (named !== undefined && !isKnown(named))
         throw placed(
-          problem(`The custom constraint "${named}" is not supported (constraint not found)`),
+          problem(
+            `The custom constraint "${named}" is not supported (constraint not found). Correct its name, or remove it`,
+          ),
           ['parameters', name],
         );
 }

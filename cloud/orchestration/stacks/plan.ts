@@ -103,7 +103,7 @@ const deletionOf = ({ name, row, isCurrent }: ThingRecord, losses: DataLoss[]): 
   effect: 'delete',
   physicalId: row.physical_id,
   changes: [],
-  reason: isCurrent ? 'The template has it no more' : 'An earlier update replaced it',
+  reason: isCurrent ? 'Removed from the template' : 'An earlier update replaced it',
   refusal: undefined,
   losses,
 });
@@ -138,7 +138,7 @@ async function plan(
     if (current === undefined) {
       const { changes } = compare(type, {}, after, unknown);
       return {
-        change: { ...harmless, effect: 'create', changes, reason: 'The template has it new' },
+        change: { ...harmless, effect: 'create', changes, reason: 'Added to the template' },
       };
     }
     const choice = await choose(view, current, {

@@ -46,7 +46,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const found = definition.resources.get(name);
   if (found === undefined) throw notFound('Resource', name);
   if (found.standsFor !== autoScalingGroup.name)
-    throw badRequest(`${name} is no ${autoScalingGroup.name}`);
+    throw badRequest(`Resource ${name} cannot be replayed: choose an ${autoScalingGroup.name}`);
   const wanted = [found, ...ofType(scalingPolicy.name), ...ofType(watchedType)];
   const known = await compute(view, namedPropertiesJob, { definition, resources: wanted });
   const propertiesOf = (one: ResourceDefinition): ValueMap => known.get(one.name) ?? {};
@@ -69,13 +69,16 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
         .map((policy) => ({ policy: policy.name, rule }));
     });
   if (policies.length > playedMax || told.length > playedMax)
-    throw badRequest(`Up to ${playedMax} policies and alarms of a group can be played`);
+    throw badRequest(
+      `A replay supports at most ${playedMax} policies and alarms per group. Remove some`,
+    );
   const watched: Watched[] = [];
   let values = 0;
   for (const one of told) {
     const load = await loadOf(view, one.rule, { fromUs, toUs });
     values += load.length;
-    if (values > valuesMax) throw badRequest('There are too many measures: play fewer days');
+    if (values > valuesMax)
+      throw badRequest('There are too many measures to replay. Choose fewer days');
     watched.push({ ...one, load });
   }
 

@@ -41,7 +41,7 @@ export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Wr
   );
   if (found.length > resourcesMax)
     throw stackFailure('request-limit', {
-      why: `The project has more than the ${resourcesMax} resources that a template takes.`,
+      why: `The project has more than ${resourcesMax} unmanaged resources, the limit of one template. Adopt some into a stack first.`,
     });
   const refers = referrer(found, lists);
   const resources = found.map(({ kind, shown, name }) => [
@@ -51,7 +51,7 @@ export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Wr
   return {
     template: {
       heat_template_version: '2021-04-16',
-      description: 'What the project has',
+      description: 'Resources of the project that no stack manages',
       resources: Object.fromEntries(resources),
     },
     environment: {},

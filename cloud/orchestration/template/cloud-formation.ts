@@ -204,7 +204,10 @@ class Translator {
       case 'Fn::MemberListToMap':
         return { 'Fn::MemberListToMap': [first, second, this.value(third)] };
       default:
-        if (name.startsWith('Fn::')) throw problem(`The function "${name}" is not supported`);
+        if (name.startsWith('Fn::'))
+          throw problem(
+            `The function "${name}" is not supported. Use one that \`openstack orchestration template function list\` shows`,
+          );
         return undefined;
     }
   }
@@ -216,7 +219,8 @@ class Translator {
 
   private mapping(name: Value): Value {
     const found = typeof name === 'string' ? at(this.mappings, name) : undefined;
-    if (found === undefined) throw problem(`There is no mapping ${textOf(name)}`);
+    if (found === undefined)
+      throw problem(`There is no mapping ${textOf(name)}. Define it under Mappings`);
     return found;
   }
 }
@@ -228,7 +232,7 @@ export const findInMap: TemplateFunction = ({ name, given, resolve }) => {
     found = isMap(found ?? null) ? at(found as ValueMap, textOf(key)) : undefined;
   if (found !== undefined) return found;
   throw problem(
-    `"${name}" finds nothing for ${textOf(resolve(first))}, ${textOf(resolve(second))}`,
+    `"${name}" found no entry for the keys ${textOf(resolve(first))}, ${textOf(resolve(second))}. Add it to the mapping`,
   );
 };
 

@@ -234,7 +234,7 @@ class Definer {
       const path = ['resources', name];
       try {
         if (/[/\0]/.test(name) || name.length > 255)
-          throw problem(`"${name}" is no name for a resource`);
+          throw problem(`Invalid resource name "${name}". Use at most 255 characters, without "/"`);
         if (!isMap(one)) throw problem(`Each resource must contain a type key.`);
         const condition = at(one, 'condition');
         if (condition !== undefined && !this.holds(condition, [...path, 'condition'])) continue;

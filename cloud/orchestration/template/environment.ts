@@ -152,7 +152,9 @@ export function typeFor(
     if (next === undefined || next === found) return found;
     found = next;
   }
-  throw problem(`The type ${type} leads to itself in the environment`);
+  throw problem(
+    `The resource_registry maps the type ${type} to itself. Remove the circular mapping`,
+  );
 }
 
 /** The entries of `resources` whose name or pattern fits. */

@@ -26,7 +26,7 @@ export function knownOf(
     file: (name) =>
       (Object.hasOwn(files, name) ? files[name] : undefined) ?? unknown(`The file ${name}`),
     condition: (name) => unknown(`The condition ${name}`),
-    facade: (what) => unknown(`The ${what} around it`),
+    facade: (what) => unknown(`The ${what} of the parent resource`),
   };
   return Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) => {

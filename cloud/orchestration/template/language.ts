@@ -64,7 +64,7 @@ function walk(
   path: Path,
   depth: number,
 ): Value | typeof absent {
-  if (depth > depthMax) throw placed(problem('It is nested too deeply'), path);
+  if (depth > depthMax) throw placed(problem('The value is nested too deeply. Flatten it'), path);
   if (!isList(value) && !isMap(value)) return spendOn(value);
   spend(2);
   const inner = (one: Value, ...within: Path) =>

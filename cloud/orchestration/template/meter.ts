@@ -44,7 +44,7 @@ export const limitExceeded = (why: string): Failure =>
 export const depthMax = 500;
 
 export const tooDeep = (): Failure =>
-  limitExceeded(`A value is nested more than ${depthMax} levels deep.`);
+  limitExceeded(`A value is nested more than ${depthMax} levels deep. Flatten it.`);
 
 /** Pays for `copies` copies of a value, as they would be written out: a part that is shared counts wherever it appears. */
 export function spendOn<T extends Value>(value: T, copies = 1): T {

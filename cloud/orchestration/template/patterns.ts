@@ -72,8 +72,10 @@ function matchesSlowly(pattern: string, text: string): boolean {
     return test.runInContext(context, { timeout: timeoutMs }) === true;
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
-      throw limitExceeded(`The pattern "${pattern}" takes more than ${timeoutMs} ms to match.`);
-    const why = error instanceof Error ? error.message : 'it cannot be read';
+      throw limitExceeded(
+        `The pattern "${pattern}" takes more than ${timeoutMs} ms to match. Simplify it.`,
+      );
+    const why = error instanceof Error ? error.message : 'its syntax is invalid';
     throw problem(`The pattern "${pattern}" cannot be used: ${why}`);
   } finally {
     // The text may be a secret.

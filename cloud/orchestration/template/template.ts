@@ -54,7 +54,12 @@ function read(given: Value, edition: Edition): Template {
   const data = parsed === undefined ? spendOn(given) : parsed.value;
   const lineOf = (path: Path) => parsed?.lineOf(path);
   try {
-    if (data === null) throw problem('The template is empty.', 'template-format', []);
+    if (data === null)
+      throw problem(
+        'The template is empty. It needs at least a heat_template_version.',
+        'template-format',
+        [],
+      );
     if (!isMap(data))
       throw problem('The template is not a JSON object or YAML mapping.', 'template-format', []);
     return {

@@ -104,7 +104,8 @@ export const versions: readonly LanguageVersion[] = steps.map(([date, name], at)
 /** Of templates of CloudFormation, translated: the newest, with what only they have. */
 export const cfnVersion: LanguageVersion = (() => {
   const newest = versions.at(-1);
-  if (newest === undefined) throw new Failure('bug', 'no-version', 'There is no version');
+  if (newest === undefined)
+    throw new Failure('bug', 'no-version', 'The table of template versions is empty');
   const own = Object.entries({
     'Fn::FindInMap': findInMap,
     'Fn::Select': selectOne,

@@ -51,7 +51,7 @@ export function bindAliases(
     if (anchor === undefined) return;
     if (anchor.size === undefined)
       throw problem(
-        `The alias *${alias.source} is used within its own anchor, so its value has no end`,
+        `The alias *${alias.source} is used within its own anchor. Remove the circular reference`,
         'template-format',
         [],
       );

@@ -219,7 +219,7 @@ function plain(
   if (wrong !== undefined) throw refused(wrong, wrong.message);
   // A `---` at the end, with nothing but comments after it, loses nothing.
   if (another && edition > 1 && /^(?!---[ \t]*$)[ \t]*[^#\s]/m.test(text.slice(another.pos[0])))
-    throw refused(another, 'It holds several documents: leave one');
+    throw refused(another, 'The file contains several documents. Keep one');
   bindAliases(document.contents, (node, isKey) => {
     if (node.value instanceof Numeral && (isKey || edition === 1)) node.value = node.value.text;
   });
@@ -227,7 +227,7 @@ function plain(
     return (document.toJS({ maxAliasCount: aliasCountMax }) ?? null) as Value;
   } catch (error) {
     // Unresolved or too many aliases.
-    throw unreadable(what, error instanceof Error ? error.message : 'not readable');
+    throw unreadable(what, error instanceof Error ? error.message : 'invalid syntax');
   }
 }
 
@@ -247,7 +247,7 @@ function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: 
       if (!isShallow || (isScalar(key) && typeof key.value === 'symbol') || name === '<<') continue;
       const former = seen.get(name) ?? '';
       if (former !== '' && former !== written(value))
-        throw refused(key, `"${name}" is given twice, and the second would replace the first`);
+        throw refused(key, `"${name}" is given twice. Remove or rename one of them`);
       seen.set(name, written(value));
     }
   };

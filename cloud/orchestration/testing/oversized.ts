@@ -58,8 +58,8 @@ const values = /more than 2000000 values \(orchestration\.requestValuesMax\)/;
 const bytes = /more than 67108864 bytes \(orchestration\.requestBytesMax\)/;
 const resources = /Maximum resources per stack exceeded/;
 const deep = /nested more than 500 levels/;
-const longText = /makes is too long: the most is 4194304/;
-const steps = /too many steps or too much memory: the most is 2000000/;
+const longText = /is too long. Keep it within 4194304/;
+const steps = /too many steps or too much memory \(limit: 2000000/;
 
 const posted = (path: string, body: () => ValueMap, refusal?: RegExp): Oversized => ({
   request: () => ({ method: 'POST', path, body: { stack_name: 's', ...body() } }),

@@ -1,4 +1,4 @@
-/** Texts that servers are set up with, sealed: scripts hold passwords. */
+/** Software configs. They are stored encrypted, because scripts contain passwords. */
 
 import { deleteRows, findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';

@@ -151,9 +151,14 @@ export function nestedStacks(
 }
 
 const gone = () =>
-  new Failure('missing', 'resource-gone', 'The nested stack is not there any more', {
-    worded: true,
-  });
+  new Failure(
+    'missing',
+    'resource-gone',
+    'The nested stack no longer exists. Mark its resource unhealthy and update the parent stack',
+    {
+      worded: true,
+    },
+  );
 
 /** An output that cannot be computed is null, as upstream has it. */
 function nullUnlessPassing(error: unknown): null {

@@ -31,9 +31,14 @@ export async function askService(
     service !== 'object_store' &&
     /[\\#\s]|\/(\.|%2e){1,2}(\/|$)/i.test(path.split('?', 1)[0] ?? '')
   )
-    throw new Failure('invalid', 'stack-validation', `The path ${path} contains an invalid id`, {
-      worded: true,
-    });
+    throw new Failure(
+      'invalid',
+      'stack-validation',
+      `The path ${path} contains an invalid id. Correct the property that supplies it`,
+      {
+        worded: true,
+      },
+    );
   const header = version === undefined || version.includes(' ') ? version : `${service} ${version}`;
   const reply = await core.call({
     token: await asker.token(),

@@ -1,4 +1,4 @@
-/** A resource's row with what is sealed in it. */
+/** A resource's row with its decrypted state. */
 import { createHash } from 'node:crypto';
 import type { Sealing } from '../core.ts';
 import type { Standing } from '../plan/order.ts';

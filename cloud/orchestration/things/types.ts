@@ -66,7 +66,7 @@ export function typeOf(
   if (source === undefined)
     throw problem(
       /^(https?|file):|\.(yaml|template)$/.test(standsFor)
-        ? `Could not fetch remote template "${standsFor}": it is not among the files`
+        ? `Could not fetch remote template "${standsFor}": it is not among the files. Add it to "files"`
         : `The Resource Type (${type}) could not be found.`,
     );
   const found = read(files, standsFor);

@@ -16,7 +16,7 @@ export interface Entity {
   readonly name: string;
   /** `port`, as in `/v2.0/ports` and `{"port": …}`. */
   readonly entity: string;
-  /** Some lie below others that their properties name. */
+  /** The path may include a parent resource that the properties name. */
   readonly path: string | ((properties: ValueMap) => string);
   readonly properties: Schema;
   readonly attributes: Readonly<Record<string, string>>;
@@ -102,10 +102,20 @@ export const retirementQuery = ({ removal, restorableSeconds: seconds }: Thing):
 
 /** It exists and has its data, but is not in the state that a check expects. */
 export const unready = (what: string, status: string): Failure =>
-  new Failure('invalid', 'resource-unready', `The ${what} is ${status}`, { worded: true });
+  new Failure(
+    'invalid',
+    'resource-unready',
+    `The ${what} is ${status}. Check it in its service, then update the stack`,
+    { worded: true },
+  );
 
 export const gone = (what: string): Failure =>
-  new Failure('missing', 'resource-gone', `The ${what} is not there any more`, { worded: true });
+  new Failure(
+    'missing',
+    'resource-gone',
+    `The ${what} no longer exists. Update the stack with --converge to re-create it`,
+    { worded: true },
+  );
 
 /** Whom to ask, and in which version. */
 const atService = ({ service = 'network', version }: Pick<Entity, 'service' | 'version'>) => ({
@@ -139,7 +149,7 @@ export function idOf(answer: ValueMap | undefined, entity: string): string {
   const made = answer && at(answer, entity);
   const id = isMap(made) ? at(made, 'id') : undefined;
   if (typeof id === 'string') return id;
-  throw new Error(`The service has answered without a ${entity}`);
+  throw new Error(`The response of the service contains no ${entity}. Update the stack to retry`);
 }
 
 async function update(declared: Entity, thing: Thing): Promise<Progress> {

@@ -46,7 +46,7 @@ export interface Thing {
   /** Before the change that is under way. */
   readonly before: ValueMap;
   readonly metadata: Value;
-  /** What the type keeps, sealed; `progress` is gone when an action has ended. */
+  /** What the type stores, encrypted; `progress` is gone when an action has ended. */
   readonly data: ValueMap;
   readonly progress: ValueMap;
   /** Its `update_policy`, for types that have `policies`. */

@@ -243,7 +243,7 @@ function advanced(thing: ThingRecord, progress: Progress): Acted {
   const { drift = {} } = progress;
   const names = Object.keys(drift);
   if (names.length > 0) {
-    const reason = `resources.${thing.name}: Others have changed its ${names.join(', ')}`;
+    const reason = `resources.${thing.name}: Changed outside the stack: ${names.join(', ')}`;
     const found = { progress: { [driftKey]: drift } };
     return {
       thing: withChange(thing, { ...physical, status: 'FAILED', reason }, found),

@@ -68,13 +68,13 @@ async function sizeRefusal({ core, stack, things }: StackView, grown: readonly S
   const [valuesMax, bytesMax] = [requestValuesMax / 2, 2 * requestBytesMax];
   if (totalOf([...things.map(sizeOf), ...grown]).values > valuesMax)
     return limitExceeded(
-      `The properties of the stack's resources have more than ${valuesMax} values (half of orchestration.requestValuesMax).`,
+      `The properties of the stack's resources have more than ${valuesMax} values (half of orchestration.requestValuesMax). Split the stack.`,
     );
   const stored = await treeBytesOf(tx, (await rootOf(tx, stack)).id);
   return stored + storedBytesPerByte * totalOf(grown).bytes <= bytesMax
     ? undefined
     : limitExceeded(
-        `The resources of the stack and its nested stacks take more than ${bytesMax} bytes to store (twice orchestration.requestBytesMax).`,
+        `The resources of the stack and its nested stacks take more than ${bytesMax} bytes to store (twice orchestration.requestBytesMax). Split the stack.`,
       );
 }
 

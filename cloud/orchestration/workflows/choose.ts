@@ -64,7 +64,11 @@ async function asItIs(
   const { row, state, status, action } = thing;
   if (type.visit !== undefined)
     return converges && status === 'COMPLETE'
-      ? withChange(thing, { action: 'UPDATE', status: 'FAILED', reason: 'It is looked over' })
+      ? withChange(thing, {
+          action: 'UPDATE',
+          status: 'FAILED',
+          reason: 'It is compared with its actual state',
+        })
       : thing;
   if (row.stands_for !== standsFor || state.applied === null) return thing;
   if (status === 'COMPLETE')

@@ -85,6 +85,9 @@ async function expire(
   } catch (error) {
     if (isPassing(error) || !isFailure(error)) throw error;
     // Protected, or in use by something that was restored: its owner wants it.
-    core.log.warn({ err: error, stack: stackId, path: place.path }, 'an expired resource is kept');
+    core.log.warn(
+      { err: error, stack: stackId, path: place.path },
+      'could not delete an expired stack resource',
+    );
   }
 }

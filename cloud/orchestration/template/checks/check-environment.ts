@@ -22,7 +22,7 @@ export function checkEnvironment({ event_sinks, resource_registry }: Environment
     const path = ['resource_registry', name];
     if (name === 'resources' && isMap(value)) checkResources(value, path);
     else if (name === 'resources' && value !== null)
-      throw placed(problem('It must be a map of resource names'), path);
+      throw placed(problem('"resources" must be a map of resource names'), path);
     else if (lists.has(name) || isMap(value)) throw misplaced(path);
     else checkMapping(name, value, path);
   }

@@ -36,7 +36,7 @@ function walk(
 ): void {
   if (!isList(value) && !isMap(value)) return;
   if (path.length > 2 * depthMax)
-    throw placed(problem('It is nested too deeply'), path.slice(0, 4));
+    throw placed(problem('The value is nested too deeply. Flatten it'), path.slice(0, 4));
   const entries: [string, Value][] = Object.entries(value);
   spend(isList(value) ? entries.length : 3 * entries.length);
   for (const [key, item] of entries) {

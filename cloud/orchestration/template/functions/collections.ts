@@ -47,7 +47,10 @@ export const repeat =
 function product(lists: readonly (readonly Value[])[]): Value[][] {
   const count = lists.reduce((total, list) => total * list.length, 1);
   if (lists.some((list) => list.length === 0)) return [];
-  if (count > itemsMax) throw limitExceeded(`It repeats ${count} times; ${itemsMax} is the most`);
+  if (count > itemsMax)
+    throw limitExceeded(
+      `"repeat" would produce ${count} items; the limit is ${itemsMax}. Shorten the lists`,
+    );
   spend(count * lists.length);
   // The last list changes fastest.
   return Array.from({ length: count }, (_, index) => {

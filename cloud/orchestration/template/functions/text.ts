@@ -57,7 +57,7 @@ function joinedWithin(texts: readonly string[], delimiter: string, name: string)
   const length = texts.reduce((sum, text) => sum + text.length + delimiter.length, 0);
   if (length - delimiter.length > textBytesMax)
     throw limitExceeded(
-      `The text that "${name}" makes is too long: the most is ${textBytesMax} characters.`,
+      `The result of "${name}" is too long. Keep it within ${textBytesMax} characters.`,
     );
   return texts.join(delimiter);
 }
@@ -176,7 +176,9 @@ export const digest: TemplateFunction = ({ name, given, resolve, scope }) => {
   const known = getHashes().find((hash) => hash.toLowerCase() === algorithm.toLowerCase());
   if (known === undefined) throw problem(`Algorithm must be one of ${getHashes().join(', ')}`);
   if (scope.edition > 1 && /[\u0100-\uffff]/.test(value))
-    throw problem(`"${name}" hashes the Latin-1 encoding, and its value has other characters`);
+    throw problem(
+      `"${name}" hashes the Latin-1 encoding, and its value has other characters. Remove them`,
+    );
   return createHash(known).update(value, 'latin1').digest('hex');
 };
 

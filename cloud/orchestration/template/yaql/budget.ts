@@ -20,7 +20,7 @@ export function spend(units: number): void {
   left -= Math.max(0, units);
   if (left < 0)
     throw limitExceeded(
-      `The expression takes too many steps or too much memory: the most is ${unitsMax} units.`,
+      `The expression takes too many steps or too much memory (limit: ${unitsMax} units). Simplify it.`,
     );
   spendValues(Math.max(0, units) * valuesPerUnit);
 }

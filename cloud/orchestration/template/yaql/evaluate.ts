@@ -32,7 +32,9 @@ export function evaluateYaql(expression: Expression, data: Value): Value {
     );
   } catch (error) {
     // The call stack is the bound on recursion, of `def` and of values alike.
-    throw error instanceof RangeError ? problem('The expression is nested too deeply') : error;
+    throw error instanceof RangeError
+      ? problem('The expression is nested too deeply. Simplify it')
+      : error;
   }
 }
 
@@ -44,7 +46,7 @@ function refuseUnknown(expression: Expression): void {
   );
   const odd = calls.find(({ name }) => !library.has(name) && !defined.includes(name));
   if (odd !== undefined)
-    throw problem(`Unknown function "${odd.name}": it is not among those that Pileus has`);
+    throw problem(`Unknown function "${odd.name}". See the YAQL section of docs/user/stacks.md`);
 }
 
 function evaluate(expression: Expression, context: Context): Item {
@@ -72,7 +74,7 @@ function evaluate(expression: Expression, context: Context): Item {
     case 'binary':
       return binary(expression, context);
     case 'pair':
-      throw problem('"=>" can only stand in a map or among the arguments of a function');
+      throw problem('"=>" is valid only in a map or in the arguments of a function');
   }
 }
 
@@ -121,22 +123,27 @@ function member(of: Item, name: string): Item {
   const items = itemsOf(of);
   if (items !== undefined) return new Iteration(items.map((one) => member(one, name)));
   if (of instanceof Dict) return indexed(of, [name]);
-  throw problem(`"${name}" is asked of a value of type ${typeNameOf(of)}, which has no keys`);
+  throw problem(
+    `Cannot read the key "${name}" of a value of type ${typeNameOf(of)}: it must be a dict`,
+  );
 }
 
 function indexed(of: Item, [key, fallback, ...more]: readonly Item[]): Item {
   if (of instanceof Dict && key !== undefined && more.length === 0) {
     const found = [of.find(key), fallback].find((one) => one !== undefined);
     if (found !== undefined) return found;
-    throw problem(`There is no "${stringOf(key)}" in the data of the expression`);
+    throw problem(
+      `There is no "${stringOf(key)}" in the data of the expression. Check the key, or use get() with a default`,
+    );
   }
   if (!isArray(of) || typeof key !== 'bigint' || fallback !== undefined)
     throw problem(
       of instanceof Iteration
         ? `A value of type ${of.typeName} has no index: call toList() first`
-        : 'An index is list[integer], dict[key] or dict[key, default]',
+        : 'An index must have the form list[integer], dict[key] or dict[key, default]',
     );
   const found = of.at(Number(key));
-  if (found === undefined) throw problem(`The index ${key} is out of range`);
+  if (found === undefined)
+    throw problem(`The index ${key} is out of range. Check the length with len() first`);
   return found;
 }

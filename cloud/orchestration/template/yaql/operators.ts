@@ -103,7 +103,7 @@ export function checkBits(bits: number): void {
   if (bits > bitsMax) throw tooLarge();
 }
 
-const tooLarge = () => problem(`An integer has more than ${bitsMax} bits`);
+const tooLarge = () => problem(`An integer has more than ${bitsMax} bits. Use smaller numbers`);
 
 /** As in Python, integers divide downwards, and a remainder has the sign of the divisor. */
 function arithmetic(operator: string, one: bigint | number, other: bigint | number): Item {

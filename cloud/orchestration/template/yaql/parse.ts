@@ -71,7 +71,8 @@ export function partsOf(expression: Expression): Expression[] {
 }
 
 function tokensOf(text: string, edition: Edition): Token[] {
-  if (text.length > charactersMax) throw problem('Bad expression: it is too long');
+  if (text.length > charactersMax)
+    throw problem('Bad expression: it is too long. Split it into several expressions');
   spend(text.length);
   const tokens: Token[] = [];
   const end = text.trimEnd().length;
@@ -154,7 +155,8 @@ class Parser {
   }
 
   private expression(above: number): Expression {
-    if (++this.depth > depthMax) throw problem('Bad expression: it is nested too deeply');
+    if (++this.depth > depthMax)
+      throw problem('Bad expression: it is nested too deeply. Simplify it');
     let one = this.unary();
     for (;;) {
       const [kind, operator] = this.next;

@@ -23,7 +23,9 @@ export class Regex extends Opaque {
   constructor(pattern: string, flags = '') {
     super();
     if (pattern.length > patternLengthMax)
-      throw problem(`A regular expression has more than ${patternLengthMax} characters`);
+      throw problem(
+        `A regular expression has more than ${patternLengthMax} characters. Shorten it`,
+      );
     try {
       this.compiled = RE2JS.compile(`${flags && `(?${flags})`}${translated(pattern)}`);
     } catch (error) {

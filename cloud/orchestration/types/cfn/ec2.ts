@@ -301,7 +301,12 @@ export const ec2Address: ResourceType = {
   create: async (thing) => {
     const outside = await first(thing, 'networks', 'router:external=true');
     if (outside === undefined)
-      throw new Failure('missing', 'no-network', 'There is no external network', { worded: true });
+      throw new Failure(
+        'missing',
+        'no-network',
+        'There is no external network. Ask an administrator to create one',
+        { worded: true },
+      );
     const answer = await thing.ask({
       ...network,
       method: 'POST',
@@ -363,7 +368,12 @@ async function addressOf(thing: Thing): Promise<string | undefined> {
 async function associate(thing: Thing) {
   const id = await addressOf(thing);
   if (id === undefined)
-    throw new Failure('missing', 'no-address', 'There is no such address', { worded: true });
+    throw new Failure(
+      'missing',
+      'no-address',
+      'The floating IP was not found. Check EIP or AllocationId',
+      { worded: true },
+    );
   await lead(thing, id, thing.properties);
   return done({ physicalId: thing.physicalName });
 }

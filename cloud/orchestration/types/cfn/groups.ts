@@ -39,7 +39,9 @@ const rollingUpdate = map({
   MinInstancesInService: integer({ default: 0, ...atLeast(0) }),
   PauseTime: text({
     default: 'PT0S',
-    constraints: [{ allowed_pattern: duration, description: 'PauseTime has the form PT#H#M#S' }],
+    constraints: [
+      { allowed_pattern: duration, description: 'PauseTime must have the form PT#H#M#S' },
+    ],
   }),
 });
 

@@ -93,7 +93,9 @@ const subnet: ResourceType = {
   create: async (thing) => {
     const { VpcId: network = '', CidrBlock: block = '' } = thing.properties;
     if (!fits(textOf(block), await get(thing, 'network', network)))
-      throw problem(`The CidrBlock ${textOf(block)} is not within the CidrBlock of the VPC`);
+      throw problem(
+        `The CidrBlock ${textOf(block)} is not within the CidrBlock of the VPC. Choose a range inside it`,
+      );
     const id = await create(thing, 'subnet', { network_id: network, cidr: block, ip_version: 4 });
     await moveSubnet(thing, { id, network_id: network }, (await mainRouter(thing, network))?.id);
     return done({ physicalId: id });
@@ -152,7 +154,7 @@ const routeTableAssociation: ResourceType = {
   check: async (thing) => {
     const { RouteTableId: router, SubnetId: id } = thing.properties;
     if ((await routerOfSubnet(thing, await get(thing, 'subnet', id))) !== router)
-      throw gone('association of the subnet');
+      throw gone('subnet association');
     return done();
   },
 };

@@ -1,5 +1,5 @@
 /**
- * A server is created and waited for. One that ends in error is removed and made anew, as a host may have been full or lost for a moment: its network
+ * A server is created and waited for. One that ends in error is deleted and created again, as a host may have been full or lost for a moment: its network
  * ports are free again only when it has gone.
  */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';

@@ -32,4 +32,9 @@ export function failed(server: ValueMap): Failure {
 }
 
 export const gone = () =>
-  new Failure('missing', 'resource-gone', 'The server is not there any more', { worded: true });
+  new Failure(
+    'missing',
+    'resource-gone',
+    'The server no longer exists. Update the stack with --converge to re-create it',
+    { worded: true },
+  );

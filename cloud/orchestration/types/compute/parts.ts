@@ -69,7 +69,12 @@ export const keyPair: ResourceType = {
 };
 
 const missing = (what: string) =>
-  new Failure('missing', 'resource-gone', `The ${what} is not there any more`, { worded: true });
+  new Failure(
+    'missing',
+    'resource-gone',
+    `The ${what} no longer exists. Update the stack with --converge to re-create it`,
+    { worded: true },
+  );
 
 async function pairOf(thing: Thing): Promise<ValueMap | undefined> {
   const name = encodeURIComponent(thing.physicalId ?? '');

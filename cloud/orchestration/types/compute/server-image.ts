@@ -32,9 +32,14 @@ export async function imageServer(
   const status = textOf((image && at(image, 'status')) ?? 'gone');
   if (status === 'active') return done();
   if (['gone', 'killed', 'deleted'].includes(status))
-    throw new Failure('invalid', 'resource-in-error', `The image of the server is ${status}`, {
-      worded: true,
-    });
+    throw new Failure(
+      'invalid',
+      'resource-in-error',
+      `The snapshot image of the server has status ${status}. See \`openstack server event list\` for the cause`,
+      {
+        worded: true,
+      },
+    );
   return waiting();
 }
 

@@ -49,9 +49,14 @@ function configType(
     },
     check: async (thing) => {
       if ((await thing.configs.find(thing.physicalId ?? thing.id)) !== undefined) return done();
-      throw new Failure('missing', 'resource-gone', 'The configuration is not there any more', {
-        worded: true,
-      });
+      throw new Failure(
+        'missing',
+        'resource-gone',
+        'The software config no longer exists. Update the stack with --converge to re-create it',
+        {
+          worded: true,
+        },
+      );
     },
     remove: async (thing) => {
       await thing.configs.remove();
@@ -152,7 +157,9 @@ export const multipartMime = configType(
       const config = textOf((await thing.configs.find(given))?.config ?? given);
       length += config.length + partLength;
       if (length > multipartLengthMax)
-        throw limitExceeded(`The parts have more than ${multipartLengthMax} characters together.`);
+        throw limitExceeded(
+          `The MIME parts have more than ${multipartLengthMax} characters in total. Shorten them.`,
+        );
       texts.push(partsOf(config, one));
     }
     return mime(texts.flat());

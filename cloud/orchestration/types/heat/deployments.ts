@@ -64,7 +64,7 @@ async function configFor(thing: Thing, action: string): Promise<Config | undefin
     throw new Failure(
       'invalid',
       'stack-validation',
-      `There is no configuration ${textOf(id ?? '')}`,
+      `Software config ${textOf(id ?? '')} was not found. Correct the config property`,
       {
         worded: true,
       },
@@ -229,9 +229,14 @@ function filledIn(value: Value, key: string, values: ValueMap, isStrict: boolean
   if (first !== undefined && others.length === 0 && first[0] === key) {
     const found = at(values, textOf(first[1]));
     if (found === undefined && isStrict)
-      throw new Failure('invalid', 'stack-validation', `Input ${textOf(first[1])} is not given`, {
-        worded: true,
-      });
+      throw new Failure(
+        'invalid',
+        'stack-validation',
+        `Input ${textOf(first[1])} has no value. Add it to input_values`,
+        {
+          worded: true,
+        },
+      );
     return found ?? null;
   }
   return Object.fromEntries(

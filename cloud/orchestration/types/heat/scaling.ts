@@ -272,9 +272,11 @@ function scheduleProblem(policy: ValueMap): string | undefined {
     const schedule = scheduleOf(policy);
     // Its time zone is looked at only when a time is asked for; and to find none takes long each time.
     const isNever = schedule !== undefined && schedule.last(farMs) === undefined;
-    return isNever ? 'The schedule has no time: there is no such day.' : undefined;
+    return isNever
+      ? 'The schedule never triggers: its date does not exist. Correct the cron expression.'
+      : undefined;
   } catch (error) {
-    return `The schedule is none: ${String(error).slice(0, 200)}`;
+    return `The schedule must be a valid cron expression and time zone: ${String(error).slice(0, 200)}`;
   }
 }
 

@@ -46,7 +46,10 @@ export const waitConditionHandle: ResourceType = {
     const odd = Object.keys(given).find((key) => !signalKeys.includes(key));
     if (odd !== undefined || (status !== 'SUCCESS' && status !== 'FAILURE'))
       throw unfit('Metadata format invalid');
-    if (number > signalsMax) throw unfit(`A handle takes ${signalsMax} signals`);
+    if (number > signalsMax)
+      throw unfit(
+        `A wait condition handle takes at most ${signalsMax} signals. Use another handle`,
+      );
     const reason = textOf(at(given, 'reason') ?? `Signal ${number} received`);
     const id = textOf(at(given, 'id') ?? number);
     const signal = { status, reason, data: at(given, 'data') ?? null };
@@ -74,7 +77,7 @@ export const waitCondition: ResourceType = {
       throw new Failure(
         'invalid',
         'stack-validation',
-        'The handle is no wait condition handle of this stack',
+        'The handle property must refer to a wait condition handle of this stack',
         { worded: true },
       );
     const signals = Object.values(signalsOf(data)).filter(isMap);

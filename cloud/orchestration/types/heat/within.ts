@@ -38,9 +38,14 @@ export function spendOnMembers(member: Value, count: number): void {
 export async function settled(thing: Thing): Promise<Progress> {
   const state = await thing.nested.state();
   if (state === undefined)
-    throw new Failure('missing', 'resource-gone', 'The nested stack is not there any more', {
-      worded: true,
-    });
+    throw new Failure(
+      'missing',
+      'resource-gone',
+      'The nested stack no longer exists. Mark its resource unhealthy and update the parent stack',
+      {
+        worded: true,
+      },
+    );
   if (state.failure !== undefined)
     throw new Failure('invalid', 'nested-failed', state.failure, { worded: true });
   return state.settled ? done({ physicalId: thing.id }) : waiting({ physicalId: thing.id });

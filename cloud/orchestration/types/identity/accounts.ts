@@ -95,7 +95,7 @@ export async function idOf(thing: Thing, many: string, named: Value): Promise<st
   throw new Failure(
     'invalid',
     'stack-validation',
-    `There is no ${many.slice(0, -1)} ${textOf(named)}`,
+    `There is no ${many.slice(0, -1)} ${textOf(named)}. Check its name or id`,
     { worded: true },
   );
 }

@@ -64,9 +64,14 @@ async function create(thing: Thing): Promise<Progress> {
   // An import that has failed leaves the image as it was before, with its method named.
   const failed = textOf((shown && at(shown, 'os_glance_failed_import')) ?? '');
   if (['gone', 'killed', 'deleted'].includes(status) || failed !== '')
-    throw new Failure('invalid', 'resource-in-error', 'The image could not be fetched', {
-      worded: true,
-    });
+    throw new Failure(
+      'invalid',
+      'resource-in-error',
+      'The image could not be downloaded. Check its location',
+      {
+        worded: true,
+      },
+    );
   return waiting();
 }
 

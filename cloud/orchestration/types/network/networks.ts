@@ -192,7 +192,7 @@ export const routerInterface: ResourceType = {
     }
   },
   check: async (thing) => {
-    if (!(await isPlugged(thing))) throw gone('interface of the router');
+    if (!(await isPlugged(thing))) throw gone('router interface');
     return done();
   },
 };

@@ -97,7 +97,12 @@ async function associate(thing: Thing) {
   const ports = answer && at(answer, 'ports');
   const first = isList(ports) ? ports[0] : undefined;
   if (!isMap(first))
-    throw new Failure('invalid', 'stack-validation', 'The server has no port', { worded: true });
+    throw new Failure(
+      'invalid',
+      'stack-validation',
+      'The server has no port. Attach it to a network first',
+      { worded: true },
+    );
   await lead(thing, textOf(ip ?? ''), textOf(first.id ?? ''));
   return done({ physicalId: thing.physicalName });
 }

@@ -24,7 +24,7 @@ function headerProblem(headers: Headers): string | undefined {
     if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name))
       return `${JSON.stringify(name)} is not a valid header name: use letters, digits and hyphens`;
     if (/(?!\t)\p{Cc}/u.test(value))
-      return `The value of ${name} contains a line break or another control character`;
+      return `The value of ${name} contains a line break or another control character. Remove it`;
   }
   return undefined;
 }

@@ -80,7 +80,9 @@ async function bodiesOf(thing: Thing): Promise<Record<string, string>> {
   const versions = listed.filter(({ name }) => name === object).reverse();
   const bytes = versions.reduce((sum, one) => sum + Number(one.bytes), 0);
   if (versions.length > signalsMax || bytes > signalsBytesMax)
-    throw refused(`A handle takes ${signalsMax} signals of ${signalsBytesMax} bytes in all`);
+    throw refused(
+      `A signal handle takes at most ${signalsMax} signals and ${signalsBytesMax} bytes in total. Send fewer or smaller signals`,
+    );
   const known = isMap(thing.data.bodies) ? thing.data.bodies : {};
   const bodies: Record<string, string> = {};
   for (const version of versions) {

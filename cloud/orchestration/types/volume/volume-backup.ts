@@ -26,9 +26,14 @@ export async function backUpVolume(thing: Thing): Promise<Progress> {
   const status = textOf((isMap(backup) ? at(backup, 'status') : undefined) ?? 'gone');
   if (status === 'available') return done();
   if (status === 'gone' || status.startsWith('error'))
-    throw new Failure('invalid', 'resource-in-error', `The backup of the volume is ${status}`, {
-      worded: true,
-    });
+    throw new Failure(
+      'invalid',
+      'resource-in-error',
+      `The backup of the volume is ${status}. See its fail_reason in \`openstack volume backup show\``,
+      {
+        worded: true,
+      },
+    );
   return waiting();
 }
 

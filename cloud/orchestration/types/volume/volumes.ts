@@ -35,7 +35,12 @@ async function until(thing: Thing, wanted: readonly string[], id?: string): Prom
   // These leave the contents as they were.
   if (status === 'error_extending' || status === 'error_deleting') throw unready('volume', status);
   if (status === 'gone' || status === 'deleted' || status.startsWith('error'))
-    throw new Failure('invalid', 'resource-in-error', `The volume is ${status}`, { worded: true });
+    throw new Failure(
+      'invalid',
+      'resource-in-error',
+      `The volume is ${status}. See \`openstack volume message list\` for the cause`,
+      { worded: true },
+    );
   return waiting(more);
 }
 
@@ -237,9 +242,14 @@ export const volume: ResourceType = {
     if (status === 'deleting') return waiting();
     if (status === 'in-use' || status.endsWith('ing')) {
       if (thing.nowMs - thing.begunMs > 120_000)
-        throw new Failure('conflict', 'resource-in-use', `The volume is ${status}`, {
-          worded: true,
-        });
+        throw new Failure(
+          'conflict',
+          'resource-in-use',
+          `The volume is ${status}. See \`openstack volume message list\` for the cause`,
+          {
+            worded: true,
+          },
+        );
       return waiting();
     }
     const path = `/volumes/${thing.physicalId}${retirementQuery(thing)}`;
@@ -289,9 +299,14 @@ async function attach(thing: Thing): Promise<Progress> {
     return shown && at(shown, 'status') === 'in-use' ? done({ physicalId: textOf(id) }) : waiting();
   if (at(thing.progress, 'asked') !== undefined) {
     if (String(shown && at(shown, 'status')).startsWith('error'))
-      throw new Failure('invalid', 'resource-in-error', 'The volume could not be attached', {
-        worded: true,
-      });
+      throw new Failure(
+        'invalid',
+        'resource-in-error',
+        'The volume could not be attached. See `openstack server event list` for the cause',
+        {
+          worded: true,
+        },
+      );
     return waiting();
   }
   await thing.ask({

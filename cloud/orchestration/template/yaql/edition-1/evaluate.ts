@@ -13,7 +13,7 @@ const stepsMax = 100_000;
 export function evaluateEdition1(expression: Expression, data: Value): Value {
   for (const part of partsOf(expression)) {
     if (part.kind === 'call' && !Object.hasOwn(yaqlFunctions, part.name))
-      throw problem(`Unknown function "${part.name}": it is not among those that Pileus has`);
+      throw problem(`Unknown function "${part.name}". See the YAQL section of docs/user/stacks.md`);
     const isNewer =
       (part.kind === 'binary' && /~|->/.test(part.operator)) ||
       (part.kind === 'unary' && part.operator === '+');
@@ -28,7 +28,7 @@ class Evaluation {
 
   of(expression: Expression, item: Value): Value {
     if (++this.steps > stepsMax)
-      throw limitExceeded(`The expression takes too many steps: the most is ${stepsMax}.`);
+      throw limitExceeded(`The expression takes too many steps (limit: ${stepsMax}). Simplify it.`);
     spend(2);
     const found = this.step(expression, item);
     // Only these can make a value larger than their arguments.
@@ -73,9 +73,10 @@ class Evaluation {
   private index({ of, at: wanted }: Expression & { kind: 'index' }, item: Value): Value {
     const within = this.of(of, item);
     const [first] = wanted;
-    if (first === undefined) throw problem('An index is empty');
+    if (first === undefined)
+      throw problem('An index is empty. Put a key or a number in the brackets');
     if (isMap(within)) return at(within, textOf(this.of(first, item))) ?? null;
-    if (!isList(within)) throw problem('Only lists and maps have an index');
+    if (!isList(within)) throw problem('Only lists and maps can be indexed');
     if (first.kind !== 'value' && !isNumeric(first))
       return within.filter((one) => truth(this.of(first, one)));
     const found = within.at(numberOf(this.of(first, item)));
@@ -143,14 +144,14 @@ function member(of: Value, name: string): Value {
   if (isMap(of)) {
     const found = at(of, name);
     if (found !== undefined) return found;
-    throw problem(`There is no "${name}" in the data of the expression`);
+    throw problem(`There is no "${name}" in the data of the expression. Check the key`);
   }
-  throw problem(`"${name}" is asked of what is no map`);
+  throw problem(`Cannot read the key "${name}": the value must be a map`);
 }
 
 function numberOf(value: Value): number {
   if (typeof value === 'number') return value;
-  throw problem(`${textOf(value)} is no number`);
+  throw problem(`${textOf(value)} must be a number`);
 }
 
 function arithmetic(operator: string, one: Value, other: Value): Value {

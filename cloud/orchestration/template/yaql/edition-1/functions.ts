@@ -66,7 +66,7 @@ const flat = (items: readonly Value[]): Value[] =>
 function whole(value: Value): Value {
   const number = typeof value === 'string' ? Number(value.trim() || Number.NaN) : Number(value);
   if (Number.isNaN(number) || typeof value === 'object')
-    throw problem(`${textOf(value)} is no number`);
+    throw problem(`${textOf(value)} must be a number`);
   return Math.trunc(number);
 }
 
@@ -74,7 +74,7 @@ function entry(call: Called, index: number): Value {
   const found = list(call).at(index);
   if (found !== undefined) return found;
   if (call.count > 1) return call.value(1);
-  throw problem(`"${call.name}" of an empty list`);
+  throw problem(`"${call.name}" of an empty list needs a default value`);
 }
 
 const merged = (one: ValueMap, other: ValueMap): ValueMap => {
@@ -96,7 +96,7 @@ const extreme = (call: Called, sign: 1 | -1): Value => {
     call.count > 1 && !isList(call.value(0)) ? [call.value(0), call.value(1)] : list(call);
   const best = [...items].sort((one, other) => sign * order(one, other))[0];
   if (best !== undefined) return best;
-  throw problem(`"${call.name}" of an empty list`);
+  throw problem(`"${call.name}" of an empty list needs a default value`);
 };
 
 export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
@@ -156,7 +156,7 @@ export const yaqlFunctions: Readonly<Record<string, YaqlFunction>> = {
   range: (call) => {
     const [from, to] =
       call.count > 1 ? [Number(call.value(0)), Number(call.value(1))] : [0, Number(call.value(0))];
-    if (!(to - from <= 10_000)) throw problem('"range" is too long');
+    if (!(to - from <= 10_000)) throw problem('"range" is too long. Use a smaller range');
     return Array.from({ length: Math.max(0, to - from) }, (_, index) => from + index);
   },
   groupBy: (call) => {

@@ -142,7 +142,7 @@ const selecting: readonly Overload[] = [
   ),
   method('single', { collection }, ({ collection: items }) => {
     if (items.length === 1) return items[0] ?? null;
-    throw problem(`"single" of a collection of ${items.length} items`);
+    throw problem(`"single" needs exactly one item, but the collection has ${items.length}`);
   }),
   method('defaultIfEmpty', { collection, default: collection }, (a) =>
     a.collection.length === 0 ? a.default : a.collection,

@@ -36,7 +36,7 @@ function stripped(text: string, what: string | null, ends: 'left' | 'right' | 'b
 }
 
 function split(text: string, separator: string | null, splitsMax: number): string[] {
-  if (separator === '') throw problem('"split" has an empty separator');
+  if (separator === '') throw problem('The separator of "split" must not be empty');
   if (separator === null) {
     const words = [...text.matchAll(/\S+/g)];
     const last = splitsMax < 0 ? undefined : words[splitsMax];
