@@ -7,7 +7,7 @@ export { objectPreset, type Pace, type PresetName, volumePreset } from './preset
 export { type MachineUse, watchMachine } from './processes.ts';
 export { type Result, type Row, readResult, writeResult } from './result.ts';
 export { renderRows } from './table.ts';
-export { parseTarget, type ServerPlace, type Target } from './target.ts';
+export { parseTarget, type ServerLocation, type Target } from './target.ts';
 export type { ObjectWorkload, VolumeWorkload } from './workload.ts';
 
 /** Runs one bench command, given what stands after `pileus bench`; failures are thrown. */

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Failure } from '#common';
-import type { ServerPlace } from './target.ts';
+import type { ServerLocation } from './target.ts';
 
 interface ProcessTime {
   readonly parent: number;
@@ -87,7 +87,7 @@ export function family(processes: Processes, roots: readonly number[]): Set<numb
 }
 
 /** The processes that a target names, at this moment. */
-export function serverRoots(place: ServerPlace | undefined): number[] {
+export function serverRoots(place: ServerLocation | undefined): number[] {
   const roots = [...(place?.pids ?? [])];
   const folder = place?.pid_folder;
   if (folder === undefined) return roots;
@@ -120,7 +120,7 @@ export interface MachineUse {
 }
 
 /** Starts to watch; the function it returns says what was used since. */
-export function watchMachine(place: ServerPlace | undefined): () => MachineUse {
+export function watchMachine(place: ServerLocation | undefined): () => MachineUse {
   const [before, startedMs, busyBefore] = [readProcesses(), performance.now(), busyS()];
   return () => {
     const [after, elapsedS] = [readProcesses(), (performance.now() - startedMs) / 1000];

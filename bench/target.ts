@@ -48,7 +48,7 @@ export const TargetSchema = Type.Union([
   Type.Object({ kind: Type.Literal('nbd'), name, uri: text, server }),
 ]);
 export type Target = Static<typeof TargetSchema>;
-export type ServerPlace = NonNullable<Target['server']>;
+export type ServerLocation = NonNullable<Target['server']>;
 
 /** The part of `pileus up --json` that is needed here. */
 const UpSchema = Type.Object({
@@ -64,7 +64,7 @@ export type Dialect = (typeof dialects)[number];
 export interface TargetOptions {
   /** Which of its dialects to speak to a cloud that has several. */
   readonly dialect?: Dialect | undefined;
-  readonly server?: ServerPlace | undefined;
+  readonly server?: ServerLocation | undefined;
   readonly name?: string | undefined;
 }
 

@@ -6,12 +6,12 @@ import type { Operations } from '#cloud/operations';
 import type { TaskPool } from '#common';
 import type { Hidden } from './jobs/mask.ts';
 import type { OrchestrationSettings } from './settings.ts';
+import type { Surroundings } from './stack-resources/live-resource.ts';
+import type { ResourceRecord } from './stack-resources/state.ts';
 import type { Content } from './stacks/content.ts';
 import type { TemplateStore } from './stacks/fetched.ts';
 import type { StackTables } from './tables.ts';
 import type { StackDefinition } from './template/definition.ts';
-import type { Surroundings } from './things/live-thing.ts';
-import type { ThingRecord } from './things/state.ts';
 import type { NestedStacks, Service } from './types/type.ts';
 
 export type Db = Kysely<StackTables>;
@@ -74,14 +74,14 @@ export type LoadHistory = (
   query: LoadQuery,
 ) => Promise<readonly { readonly atUs: number; readonly sum: number; readonly count: number }[]>;
 
-export interface Sealing {
+export interface Cipher {
   seal(purpose: string, text: string): string;
   open(purpose: string, sealed: string): string;
 }
 
 export interface CoreOptions extends ServiceParts {
   readonly operations: Operations;
-  readonly sealer: Sealing;
+  readonly sealer: Cipher;
   readonly call: CallService;
   readonly templates: TemplateStore;
   readonly delegations: Delegations;
@@ -97,7 +97,7 @@ export interface CoreOptions extends ServiceParts {
 
 export type NestedFactory = (
   around: Surroundings,
-  record: ThingRecord,
+  record: ResourceRecord,
   name: string,
 ) => NestedStacks;
 
@@ -111,7 +111,7 @@ interface Defined {
 
 export class StackCore extends ServiceCore<StackTables> {
   readonly operations: Operations;
-  readonly sealer: Sealing;
+  readonly sealer: Cipher;
   readonly call: CallService;
   readonly templates: TemplateStore;
   readonly delegations: Delegations;

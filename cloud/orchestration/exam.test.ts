@@ -4,7 +4,7 @@ import type { Operation } from '#cloud/operations';
 import { examineWorkflow } from '../operations/testing/examine.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
-import { openRoom, stackMigrations } from './testing/cloud.ts';
+import { openOrchestration, stackMigrations } from './testing/cloud.ts';
 import { memoryServices } from './testing/memory-services.ts';
 import { prepareStack } from './testing/prepare-stack.ts';
 
@@ -25,7 +25,7 @@ describe('the exam of stacks', { timeout: 240_000 }, () => {
       const state = await database.open(stackMigrations);
       const services = memoryServices();
       if (change !== 'CREATE') {
-        const room = openRoom(state, services);
+        const room = openOrchestration(state, services);
         await room.operations.open();
         await room.operations.outcome(
           await prepareStack(state, room.operations, services, 'CREATE', first),
@@ -34,7 +34,7 @@ describe('the exam of stacks', { timeout: 240_000 }, () => {
       }
       return {
         open: async (reached) => {
-          const { operations } = openRoom(state, services, reached);
+          const { operations } = openOrchestration(state, services, reached);
           await operations.open();
           return { operations, close: () => operations.close() };
         },

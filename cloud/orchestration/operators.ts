@@ -4,13 +4,13 @@ import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
 import { prepareStack } from './jobs/read-stack.ts';
 import { type ReplayView, viewOf as viewOfReplay } from './resources/replay.ts';
+import { authorOf, tokenFor } from './stack-resources/rights.ts';
 import { type Explanation, explainStack } from './stacks/explain.ts';
 import { maskedChanges } from './stacks/masked.ts';
 import { type PlannedChange, planChanges } from './stacks/plan.ts';
 import { replay } from './stacks/replay.ts';
 import type { StackRequest } from './stacks/request.ts';
 import { numbered, type StackView, viewOf } from './stacks/view.ts';
-import { authorOf, tokenFor } from './things/rights.ts';
 
 export interface StackOperators {
   /** `stack`: a name, or an id where several projects have one of that name. What `wanted` does not say stays. */

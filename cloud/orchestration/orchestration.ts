@@ -7,8 +7,8 @@ import { type StackOperators, stackOperators } from './operators.ts';
 import { type Authenticate, stackService } from './service.ts';
 import { type GuestSignal, takeGuestSignal } from './signals/guests.ts';
 import { scheduleWork } from './signals/schedules.ts';
+import { nestedStacks } from './stack-resources/nested.ts';
 import { doubtfulStacks } from './stacks/doubtful.ts';
-import { nestedStacks } from './things/nested.ts';
 import { convergeWorkflow } from './workflows/converge.ts';
 import { expireWorkflow } from './workflows/expire.ts';
 

@@ -6,12 +6,12 @@ import { createMetrics, Failure, silentLogger, systemClock, systemRandom } from 
 import { callerAt } from '../api/testing/service-cloud.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
-import { openRoom, stackMigrations } from './testing/cloud.ts';
+import { openOrchestration, stackMigrations } from './testing/cloud.ts';
 import { memoryServices } from './testing/memory-services.ts';
 
 const database = new TestDatabase('sqlite');
 let state: State;
-let room: ReturnType<typeof openRoom>;
+let room: ReturnType<typeof openOrchestration>;
 let server: ApiServer;
 /** For whom services were asked. */
 const askers = new Set<string>();
@@ -20,7 +20,7 @@ let isAway = false;
 beforeAll(async () => {
   state = await database.open(stackMigrations);
   const services = memoryServices();
-  room = openRoom(state, {
+  room = openOrchestration(state, {
     ...services,
     call: async (call) => {
       askers.add(call.token);

@@ -23,7 +23,7 @@ export type StackRow = {
   readonly failure: string | null;
   /** Why there was a rollback. */
   readonly cause: string | null;
-  /** Of the user who asked for the newest revision; see `things/rights.ts`. */
+  /** Of the user who asked for the newest revision; see `stack-resources/rights.ts`. */
   readonly delegation: string;
   /** The author of revisions and snapshots that were stored without one. */
   readonly inherited_author: string | null;

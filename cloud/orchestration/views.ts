@@ -2,6 +2,8 @@
 
 import { isoSeconds, messageOf } from '#common';
 import type { Request } from './caller.ts';
+import type { ResourceRecord } from './stack-resources/state.ts';
+import type { StackValues } from './stack-resources/values.ts';
 import { reasonOf, statusOf } from './stacks/status.ts';
 import type { StackView } from './stacks/view.ts';
 import type { StackEventRow, StackRow } from './tables.ts';
@@ -10,8 +12,6 @@ import type { Environment } from './template/environment.ts';
 import { Unknown } from './template/language.ts';
 import { shownParameter } from './template/parameters.ts';
 import { textOf, type Value, type ValueMap } from './template/value.ts';
-import type { ThingRecord } from './things/state.ts';
-import type { StackValues } from './things/values.ts';
 import { shownOf } from './workflows/hooks.ts';
 
 type Base = Pick<Request, 'baseUrl'>;
@@ -114,7 +114,7 @@ export interface ResourceParts {
 export const resourceView = (
   request: Base,
   stack: StackRow,
-  thing: ThingRecord,
+  thing: ResourceRecord,
   parts: ResourceParts,
 ) => resourceFields(request, stack, thing.row, shownOf(thing), parts);
 
@@ -132,7 +132,7 @@ export const awaitedView = (
 };
 
 type ShownRow = Pick<
-  ThingRecord['row'],
+  ResourceRecord['row'],
   'name' | 'type' | 'physical_id' | 'reason' | 'created_at_us' | 'updated_at_us'
 >;
 

@@ -1,8 +1,8 @@
 /** What a guest finds at the metadata address of what it is to be set up with, in the form that OpenStack's agents read. */
 import type { StackCore } from '../core.ts';
+import { configView } from '../stack-resources/configs.ts';
+import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
 import { at, isMap, type ValueMap } from '../template/value.ts';
-import { configView } from '../things/configs.ts';
-import { openThing, type ThingRecord } from '../things/state.ts';
 import { collectConfig, metadataAddress } from './address.ts';
 import { answeredAt } from './inputs.ts';
 import { configsOfServer } from './rows.ts';
@@ -64,11 +64,11 @@ async function metadataOf(
     .where('stack.project_id', '=', projectId)
     .executeTakeFirst();
   if (row === undefined) return undefined;
-  const thing = openThing(core.sealer, row);
+  const thing = openResource(core.sealer, row);
   if (!isSetUp(thing)) return undefined;
   return isMap(thing.state.metadata) ? thing.state.metadata : {};
 }
 
 /** Whether the resource is a server that looks for what it is to be set up with. */
-export const isSetUp = ({ state }: ThingRecord): boolean =>
+export const isSetUp = ({ state }: ResourceRecord): boolean =>
   at(state.applied ?? state.wanted, 'user_data_format') === 'SOFTWARE_CONFIG';

@@ -18,7 +18,7 @@ export const openDeployment = (
   { id, content }: Pick<DeploymentRow, 'id' | 'content'>,
 ): DeploymentContent => parseJson<DeploymentContent>(sealer.open(id, content));
 
-export const sealDeployment = (
+export const encryptDeployment = (
   { sealer }: Pick<StackCore, 'sealer'>,
   id: string,
   content: DeploymentContent,

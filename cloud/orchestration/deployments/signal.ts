@@ -1,9 +1,9 @@
 /** What a guest says of a deployment: its outputs, and whether it has worked. */
 import type { StackCore, Tx } from '../core.ts';
+import { findConfig, openConfig } from '../stack-resources/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { at, isList, isMap, textOf, type Value } from '../template/value.ts';
-import { findConfig, openConfig } from '../things/configs.ts';
-import { openDeployment, sealDeployment } from './rows.ts';
+import { encryptDeployment, openDeployment } from './rows.ts';
 
 const always = ['deploy_stdout', 'deploy_stderr', 'deploy_status_code'];
 
@@ -38,7 +38,7 @@ export async function signalDeployment(
     .set({
       status: failed ? 'FAILED' : 'COMPLETE',
       reason: failed ? why.join(', ').slice(0, 2_000) : 'Outputs received',
-      content: sealDeployment(core, row.id, { ...openDeployment(core, row), outputs }),
+      content: encryptDeployment(core, row.id, { ...openDeployment(core, row), outputs }),
       updated_at_us: core.nowUs(),
     })
     .where('id', '=', row.id)

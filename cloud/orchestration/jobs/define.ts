@@ -1,12 +1,12 @@
 /** Jobs that read a stack's templates: its definition, the interfaces of its nested templates, and the line of a problem. */
 
+import { type Interfaces, interfacesOf } from '../stack-resources/types.ts';
 import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import type { Edition } from '../template/edition.ts';
 import { spendOn } from '../template/meter.ts';
 import type { Path } from '../template/problem.ts';
 import { lineIn } from '../template/template.ts';
-import { type Interfaces, interfacesOf } from '../things/types.ts';
 import type { NestedStack } from '../types/type.ts';
 import type { Job } from './job.ts';
 

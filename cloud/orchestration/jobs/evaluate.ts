@@ -5,6 +5,9 @@
  * answers. Only a `get_attr` within the arguments of another takes a further round.
  */
 import { isFailure } from '#common';
+import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
+import { checked, foresee } from '../stack-resources/properties.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import {
   evaluateIn,
   type Inputs,
@@ -17,9 +20,6 @@ import { spend, spendOn } from '../template/meter.ts';
 import { isLimit, type Path } from '../template/problem.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { languageNamed } from '../template/versions.ts';
-import { lookupValues, namesIn } from '../things/lookups.ts';
-import { checked, foresee } from '../things/properties.ts';
-import { typeOf } from '../things/types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Schema } from '../types/schema.ts';
 import type { Job } from './job.ts';

@@ -1,5 +1,8 @@
 /** Checks a stack's types, and its properties as far as they are known, before anything is created. Pure. */
 
+import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
+import { type Foreseen, foresee, propertiesPath } from '../stack-resources/properties.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import type { Content } from '../stacks/content.ts';
 import { spendOnNamedResources } from '../stacks/named-resources.ts';
 import {
@@ -13,9 +16,6 @@ import { Unknown } from '../template/language.ts';
 import { spend } from '../template/meter.ts';
 import { hinted, type Path, placed, problem } from '../template/problem.ts';
 import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { lookupValues, namesIn } from '../things/lookups.ts';
-import { type Foreseen, foresee, propertiesPath } from '../things/properties.ts';
-import { typeOf } from '../things/types.ts';
 import { type Lookup, readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 

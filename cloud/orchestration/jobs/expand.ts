@@ -1,6 +1,8 @@
 /** A stack with all the stacks nested in it, as far as they can be known beforehand: their resources are counted from the root, and listed for a preview. Pure. */
 import { isFailure } from '#common';
 import { usersOf } from '../plan/order.ts';
+import { type Foreseen, foresee } from '../stack-resources/properties.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import {
   type Content,
   contentWithin,
@@ -17,8 +19,6 @@ import { spendOn } from '../template/meter.ts';
 import { isLimit } from '../template/problem.ts';
 import { readInterface } from '../template/template.ts';
 import { at, type Value, type ValueMap } from '../template/value.ts';
-import { type Foreseen, foresee } from '../things/properties.ts';
-import { typeOf } from '../things/types.ts';
 import type { NestedStack, ResourceType } from '../types/type.ts';
 
 export interface Bounds {

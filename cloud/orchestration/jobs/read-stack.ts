@@ -1,11 +1,11 @@
 /** Reads stacks by way of jobs: those that requests bring, and those that are stored. */
 import type { StackCore } from '../core.ts';
+import { resourcesAllowed } from '../stack-resources/tree-size.ts';
+import { learn, unlearnt } from '../stack-resources/types.ts';
 import type { Content, StackIdentity } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { isLimit, lined, unlinedPlaceOf } from '../template/problem.ts';
-import { resourcesAllowed } from '../things/tree-size.ts';
-import { learn, unlearnt } from '../things/types.ts';
 import { compute, type Owner } from './compute.ts';
 import { type Defined, defineJob, interfacesJob, lineJob } from './define.ts';
 import { type Intent, type Prepared, prepareJob } from './prepare.ts';

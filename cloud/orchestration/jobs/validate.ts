@@ -1,4 +1,6 @@
 /** The jobs of `template validate` and `resource type list`. */
+
+import { typeOf } from '../stack-resources/types.ts';
 import type { Content } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
 import { type Environment, typeFor } from '../template/environment.ts';
@@ -9,7 +11,6 @@ import { startingWith } from '../template/patterns.ts';
 import { problem } from '../template/problem.ts';
 import { readTemplate } from '../template/template.ts';
 import { at, isMap, type Value } from '../template/value.ts';
-import { typeOf } from '../things/types.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Job } from './job.ts';
 import { contentFrom } from './request-content.ts';

@@ -1,6 +1,7 @@
 /** What becomes of a resource that is there when a revision wants it so: plans say it, and changes do it, by this one rule. */
+
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
-import type { ThingRecord } from '../things/state.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Configs, ResourceType } from '../types/type.ts';
 import { type Comparison, compare, type PropertyChange } from './compare.ts';
@@ -41,12 +42,12 @@ export const checkedKey = 'isChecked';
 /** In the progress of an update: the judgement's `unsure`. */
 export const unsureKey = 'unsure';
 
-export const driftOf = ({ status, action, state }: ThingRecord): ValueMap => {
+export const driftOf = ({ status, action, state }: ResourceRecord): ValueMap => {
   const drift = status === 'FAILED' && action === 'CHECK' ? at(state.progress, driftKey) : {};
   return isMap(drift) ? drift : {};
 };
 
-export async function judge(current: ThingRecord, wanted: Wanted): Promise<Judgement> {
+export async function judge(current: ResourceRecord, wanted: Wanted): Promise<Judgement> {
   const { type, properties, unknown, isUndoing = false } = wanted;
   const { row, state, status } = current;
   const isStack = type.visit !== undefined;
@@ -93,7 +94,7 @@ const isSameType = (one: string, other: string): boolean =>
 /** In Heat's words. A property that is not known yet may turn out unchanged. */
 function immutableIn(
   { changes }: Comparison,
-  { row }: ThingRecord,
+  { row }: ResourceRecord,
   type: ResourceType,
 ): string | undefined {
   const names = changes
@@ -104,7 +105,7 @@ function immutableIn(
 }
 
 /** What of a stack within has failed is judged there; all of it is broken when somebody has said so, and no check. */
-function isBroken(thing: ThingRecord, isStack: boolean): boolean {
+function isBroken(thing: ResourceRecord, isStack: boolean): boolean {
   const { action, state } = thing;
   if (isStack)
     return (
@@ -121,7 +122,7 @@ export function unsureIn(progress: ValueMap): string[] {
 }
 
 /** After an update that failed half way, the properties that it was about may have either value; and others have changed those that drifted. */
-function unsureOf(thing: ThingRecord, type: ResourceType): string[] {
+function unsureOf(thing: ResourceRecord, type: ResourceType): string[] {
   const { applied, wanted, progress } = thing.state;
   if (applied === null || thing.status !== 'FAILED') return [];
   const untouched = type.untouched?.(progress) ?? [];
@@ -133,7 +134,7 @@ function unsureOf(thing: ThingRecord, type: ResourceType): string[] {
 }
 
 function setAgain(
-  { state }: ThingRecord,
+  { state }: ResourceRecord,
   unsure: readonly string[],
   { changes }: Comparison,
   properties: ValueMap,

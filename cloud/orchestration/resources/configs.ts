@@ -5,16 +5,16 @@ import { countAsked, parameter, type Request, route, type StackCaller } from '..
 import type { StackCore } from '../core.ts';
 import { checkQuota } from '../deployments/quota.ts';
 import { notFound } from '../failures.ts';
-import { projectOf } from '../stacks/find.ts';
-import type { ConfigRow } from '../tables.ts';
-import type { Value } from '../template/value.ts';
 import {
   configForReader,
   configRow,
   configSummary,
   configView,
   findConfig,
-} from '../things/configs.ts';
+} from '../stack-resources/configs.ts';
+import { projectOf } from '../stacks/find.ts';
+import type { ConfigRow } from '../tables.ts';
+import type { Value } from '../template/value.ts';
 import { seesSecrets } from './screen.ts';
 
 const Body = Type.Object({

@@ -7,15 +7,15 @@ import { configsFor } from '../deployments/guests.ts';
 import { checkQuota } from '../deployments/quota.ts';
 import {
   deploymentsOf,
+  encryptDeployment,
   findDeployment,
   openDeployment,
-  sealDeployment,
 } from '../deployments/rows.ts';
 import { badRequest, notFound } from '../failures.ts';
+import { findConfig } from '../stack-resources/configs.ts';
 import { projectOf } from '../stacks/find.ts';
 import type { DeploymentRow } from '../tables.ts';
 import type { ValueMap } from '../template/value.ts';
-import { findConfig } from '../things/configs.ts';
 import { timeOf } from '../views.ts';
 
 const all = '/software_deployments';
@@ -80,7 +80,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
       action: action ?? row.action,
       status: status ?? row.status,
       reason: (reason ?? row.reason).slice(0, 2_000),
-      content: sealDeployment(core, row.id, {
+      content: encryptDeployment(core, row.id, {
         inputs: (wanted.input_values as ValueMap | null | undefined) ?? known.inputs,
         outputs: (wanted.output_values as ValueMap | null | undefined) ?? known.outputs,
       }),
@@ -112,7 +112,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
           action: '',
           status: '',
           reason: '',
-          content: sealDeployment(core, id, { inputs: {}, outputs: null }),
+          content: encryptDeployment(core, id, { inputs: {}, outputs: null }),
           created_at_us: core.nowUs(),
           updated_at_us: null,
         };

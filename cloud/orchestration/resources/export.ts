@@ -6,12 +6,12 @@ import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { forAnswer } from '../jobs/compute.ts';
+import { LiveResource } from '../stack-resources/live-resource.ts';
 import { ofStack, writeEvents } from '../stacks/events.ts';
 import { liveStackOf, projectOf, viewFor } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
 import { findStack, numbered, type StackView, viewOf } from '../stacks/view.ts';
 import { writeTemplate } from '../stacks/written.ts';
-import { LiveThing } from '../things/live-thing.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 
@@ -75,7 +75,7 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
       action,
       status,
       type: row.type,
-      physical_name: new LiveThing(thing, around, {}).physicalName,
+      physical_name: new LiveResource(thing, around, {}).physicalName,
       metadata: state.metadata,
       resource_data: state.data,
       ...(within === undefined

@@ -4,6 +4,7 @@ import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import type { Prepared } from '../jobs/prepare.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
+import { hiddenIn } from '../stack-resources/secrets.ts';
 import { fetched } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
 import { masked, maskedFields } from '../stacks/masked.ts';
@@ -11,7 +12,6 @@ import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/req
 import { validateStack } from '../stacks/validate.ts';
 import type { StackRow } from '../tables.ts';
 import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
-import { hiddenIn } from '../things/secrets.ts';
 import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>

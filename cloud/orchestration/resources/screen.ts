@@ -8,6 +8,9 @@
  */
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
+import { ReaderValues } from '../stack-resources/reader-values.ts';
+import { type Secrets, secretsOf } from '../stack-resources/secrets.ts';
+import { StackValues } from '../stack-resources/values.ts';
 import { readingToken } from '../stacks/authors.ts';
 import type { Content } from '../stacks/content.ts';
 import { projectOf } from '../stacks/find.ts';
@@ -18,9 +21,6 @@ import type { StackDefinition } from '../template/definition.ts';
 import type { Environment } from '../template/environment.ts';
 import { blanked, mask } from '../template/mask.ts';
 import type { Value, ValueMap } from '../template/value.ts';
-import { ReaderValues } from '../things/reader-values.ts';
-import { type Secrets, secretsOf } from '../things/secrets.ts';
-import { StackValues } from '../things/values.ts';
 import { environmentView, stackDetail } from '../views.ts';
 
 /** An export holds every secret of a stack, so nothing is gained by keeping one from those who may ask for it. */

@@ -8,6 +8,7 @@ import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
 import { forAnswer } from '../jobs/compute.ts';
 import { definedAsStored } from '../jobs/read-stack.ts';
+import { authorOf } from '../stack-resources/rights.ts';
 import { jointAuthor, visitedContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { liveStackOf, stackOf } from '../stacks/find.ts';
@@ -22,7 +23,6 @@ import {
 import { statusOf } from '../stacks/status.ts';
 import { numbered } from '../stacks/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
-import { authorOf } from '../things/rights.ts';
 import { accepted, timeOf } from '../views.ts';
 import { Screen } from './screen.ts';
 import { reviseFor } from './stack.ts';

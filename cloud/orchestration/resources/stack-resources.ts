@@ -19,15 +19,20 @@ import { currentOf, usersOf } from '../plan/order.ts';
 import { signalAddresses, signalledBy } from '../signals/caller.ts';
 import { deliverSignal } from '../signals/deliver.ts';
 import { clearHook, hookToClear } from '../signals/hooks.ts';
+import { configForReader } from '../stack-resources/configs.ts';
+import {
+  encryptedRow,
+  openResource,
+  type ResourceRecord,
+  withChange,
+} from '../stack-resources/state.ts';
+import { allOf, type StackValues } from '../stack-resources/values.ts';
 import { writeEvents } from '../stacks/events.ts';
 import { viewFor } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { isMap, type Value, type ValueMap } from '../template/value.ts';
-import { configForReader } from '../things/configs.ts';
-import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
-import { allOf, type StackValues } from '../things/values.ts';
 import { awaitedView, resourceView } from '../views.ts';
 import { refuseMisspeltFilters } from './query.ts';
 import { Screen, seesSecrets } from './screen.ts';
@@ -128,12 +133,12 @@ async function metadataFor(core: StackCore, request: Request): Promise<Value> {
 async function thingOf(
   core: StackCore,
   request: Request,
-): Promise<{ readonly view: StackView; readonly thing: ThingRecord }> {
+): Promise<{ readonly view: StackView; readonly thing: ResourceRecord }> {
   const view = await viewFor(core, request);
   return { view, thing: thingIn(view, request) };
 }
 
-function thingIn({ things }: StackView, request: Request): ThingRecord {
+function thingIn({ things }: StackView, request: Request): ResourceRecord {
   const name = parameter(request, 'resource_name');
   const current = currentOf(things);
   // A physical id names it as well.
@@ -212,7 +217,7 @@ function filterOf(query: URLSearchParams) {
 async function attributesOf(
   request: Request,
   { view, values }: { readonly view: StackView; readonly values: StackValues },
-  thing: ThingRecord,
+  thing: ResourceRecord,
 ) {
   const { type, thing: live } = values.liveOf(thing.name);
   const more: Record<string, Value> = {};
@@ -225,7 +230,7 @@ async function attributesOf(
   };
 }
 
-async function detailed(request: Request, view: StackView, thing: ThingRecord) {
+async function detailed(request: Request, view: StackView, thing: ResourceRecord) {
   const nested = await findStack(view.core, thing.id);
   const screen = new Screen(view.core, request, view.stack);
   const parts = {
@@ -275,7 +280,7 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
     const row = await query.executeTakeFirst();
     const stack = await findStack({ db: tx }, thing.row.stack_id);
     if (row === undefined || stack === undefined) throw notFound('Resource', thing.name);
-    const known = openThing(core.sealer, row);
+    const known = openResource(core.sealer, row);
     // One that the change under way has done with would make it fail, and those that use it have been told its id.
     const isDoneWith = statusOf(stack) === 'IN_PROGRESS' && known.revision === stack.wanted;
     if (isDoneWith || known.status === 'IN_PROGRESS')
@@ -284,7 +289,7 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
     if (!isBroken && `${known.action}_${known.status}` !== 'CHECK_FAILED') return;
     // Whoever says so wants another one, whatever a check had found.
     const changed = withChange(known, { ...marked, reason }, { progress: {} });
-    const { state } = sealedRow(core.sealer, changed);
+    const { state } = encryptedRow(core.sealer, changed);
     await tx
       .updateTable('stack_resource')
       .set({ ...marked, state, reason, updated_at_us: core.nowUs() })

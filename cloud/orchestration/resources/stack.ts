@@ -5,6 +5,7 @@ import { callerOf, isAsked, parameter, type Request, route, type StackCaller } f
 import type { StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
+import { authorOf, tokenFor } from '../stack-resources/rights.ts';
 import { jointAuthor, keepsContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { type Content, contentOf, emptied } from '../stacks/content.ts';
@@ -18,7 +19,6 @@ import { refuseImmutable, validateStack } from '../stacks/validate.ts';
 import { numbered, type StackView, viewOf, type WantedStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
-import { authorOf, tokenFor } from '../things/rights.ts';
 import { accepted, outputOf } from '../views.ts';
 import { Screen } from './screen.ts';
 

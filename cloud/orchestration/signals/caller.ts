@@ -3,13 +3,13 @@ import { timingSafeEqual } from 'node:crypto';
 import { findRow } from '#cloud/state';
 import type { StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
+import { LiveResource, signalPrefix } from '../stack-resources/live-resource.ts';
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
-import { LiveThing, signalPrefix } from '../things/live-thing.ts';
-import type { ThingRecord } from '../things/state.ts';
 
 export interface Signalled {
   readonly view: StackView;
-  readonly thing: ThingRecord;
+  readonly thing: ResourceRecord;
 }
 
 /** Whom a token is for; nobody when it is none, or its resource has gone. */
@@ -22,7 +22,7 @@ export async function signalledBy(core: StackCore, token: string): Promise<Signa
   const thing = view.things.find(({ id }) => id === resourceId);
   if (thing === undefined) return undefined;
   const around = { core, stack, siblings: view.things, content: view.content };
-  const expected = Buffer.from(new LiveThing(thing, around, {}).signalling().token);
+  const expected = Buffer.from(new LiveResource(thing, around, {}).signalling().token);
   const given = Buffer.from(token);
   if (expected.length !== given.length || !timingSafeEqual(expected, given)) return undefined;
   return { view, thing };
@@ -46,7 +46,7 @@ export function signalAddresses(
     const thing = view?.things.find(({ id }) => id === resourceId);
     if (view === undefined || thing === undefined) return undefined;
     const { stack, things: siblings, content } = view;
-    const { token } = new LiveThing(thing, { core, stack, siblings, content }, {}).signalling();
+    const { token } = new LiveResource(thing, { core, stack, siblings, content }, {}).signalling();
     return `${core.url}/v1/${stack.project_id}/signals/${token}`;
   };
 }

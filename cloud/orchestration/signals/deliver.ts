@@ -5,10 +5,15 @@ import type { StackCore } from '../core.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { notFound, stackFailure } from '../failures.ts';
 import { refuseDeep } from '../jobs/transfer.ts';
+import {
+  encryptedRow,
+  openResource,
+  type ResourceRecord,
+  withChange,
+} from '../stack-resources/state.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import { limitExceeded } from '../template/meter.ts';
 import type { Value } from '../template/value.ts';
-import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
-import { typeOf } from '../things/types.ts';
 import type { Signalled } from './caller.ts';
 import { scaleBy } from './scale.ts';
 import { tellOf } from './tell.ts';
@@ -36,13 +41,13 @@ export async function deliverSignal(
   await core.change(async (tx) => {
     const row = await findRow(tx, 'stack_resource', { id: thing.id });
     if (row === undefined) throw notFound('Resource', thing.name);
-    const now = openThing(core.sealer, row);
+    const now = openResource(core.sealer, row);
     const { data, reason } = receive(now.state.data, details);
     if (JSON.stringify(data).length > signalBytesMax)
       throw limitExceeded(
         `The signals to ${thing.name} have more than ${signalBytesMax} bytes. Send less data.`,
       );
-    const { state } = sealedRow(core.sealer, withChange(now, {}, { data }));
+    const { state } = encryptedRow(core.sealer, withChange(now, {}, { data }));
     await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
     await tellOf(core, tx, row, reason);
   });
@@ -50,7 +55,7 @@ export async function deliverSignal(
 
 async function deliverDeployment(
   core: StackCore,
-  { id, row: resource }: ThingRecord,
+  { id, row: resource }: ResourceRecord,
   details: Value,
 ): Promise<void> {
   await core.change(async (tx) => {

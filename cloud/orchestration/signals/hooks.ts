@@ -3,16 +3,21 @@
 import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
+import {
+  encryptedRow,
+  openResource,
+  type ResourceRecord,
+  withChange,
+} from '../stack-resources/state.ts';
 import { writeEvents } from '../stacks/events.ts';
 import { hookNames } from '../template/environment.ts';
 import { at, textOf, type Value } from '../template/value.ts';
-import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
 import { hookKey, hookOf, shownOf } from '../workflows/hooks.ts';
 import { wakeStack } from './tell.ts';
 
 export async function clearHook(
   core: StackCore,
-  things: readonly ThingRecord[],
+  things: readonly ResourceRecord[],
   wanted: Value,
 ): Promise<void> {
   const hook = textOf(wanted);
@@ -23,12 +28,12 @@ export async function clearHook(
   await core.change(async (tx) => {
     const row = await findRow(tx, 'stack_resource', { id });
     if (row === undefined) throw notFound('Resource', name);
-    const thing = openThing(core.sealer, row);
+    const thing = openResource(core.sealer, row);
     // Cleared twice at once is cleared.
     if (hookOf(thing) !== hook) return;
     const { [hookKey]: _, ...progress } = thing.state.progress;
     const changed = withChange(thing, {}, { progress });
-    const { state } = sealedRow(core.sealer, changed);
+    const { state } = encryptedRow(core.sealer, changed);
     await tx
       .updateTable('stack_resource')
       // What it waits for by itself begins now.

@@ -1,14 +1,14 @@
 /** What a member of a scaling group costs an hour: what all of them have now, by today's prices. */
 import type { StackCore } from '../core.ts';
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
 import type { ResourceRow } from '../tables.ts';
 import { at } from '../template/value.ts';
-import type { ThingRecord } from '../things/state.ts';
 
 /** Undefined while there is nobody whose price could be known, and where nothing has one. */
 export async function memberPrice(
   { core }: Pick<StackView, 'core'>,
-  group: ThingRecord,
+  group: ResourceRecord,
 ): Promise<number | undefined> {
   const properties = group.state.applied ?? group.state.wanted;
   if (at(properties, 'hourly_price_max') === undefined) return undefined;
@@ -17,7 +17,7 @@ export async function memberPrice(
 
 export async function priceOf(
   core: StackCore,
-  group: ThingRecord,
+  group: ResourceRecord,
 ): Promise<{ readonly amount: number; readonly currency: string } | undefined> {
   // Those that are still being made may have no price yet.
   const members = (await thingsIn(core, [group.id])).filter(({ status }) => status === 'COMPLETE');

@@ -3,6 +3,14 @@
 import { findRow, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
+import { authorOf, authorOfApplied, weaker } from '../stack-resources/rights.ts';
+import {
+  encryptedRow,
+  openResource,
+  type ResourceRecord,
+  withChange,
+} from '../stack-resources/state.ts';
+import { rootOf, treeSizeOf } from '../stack-resources/tree-size.ts';
 import { rootAuthor } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { contentWithin } from '../stacks/content.ts';
@@ -10,9 +18,6 @@ import { statusOf } from '../stacks/status.ts';
 import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
-import { authorOf, authorOfApplied, weaker } from '../things/rights.ts';
-import { openThing, sealedRow, type ThingRecord, withChange } from '../things/state.ts';
-import { rootOf, treeSizeOf } from '../things/tree-size.ts';
 import { resourceTypes } from '../types/all.ts';
 import {
   adjusted,
@@ -77,26 +82,30 @@ export async function scaleOnTime(
   });
 }
 
-export function propertiesOf({ row, state }: ThingRecord): ValueMap {
+export function propertiesOf({ row, state }: ResourceRecord): ValueMap {
   const properties = state.applied ?? state.wanted;
   return resourceTypes.get(row.stands_for)?.asScaling?.(properties, state.data) ?? properties;
 }
 
-function groupOf(view: StackView, policy: ThingRecord): ThingRecord {
+function groupOf(view: StackView, policy: ResourceRecord): ResourceRecord {
   const named = textOf(at(propertiesOf(policy), 'auto_scaling_group_id') ?? '');
   const known = view.things.find(({ isCurrent, row }) => isCurrent && row.physical_id === named);
   if (known === undefined) throw notFound('Resource', named);
   return known;
 }
 
-async function read(core: StackCore, tx: Tx, { id, name }: ThingRecord): Promise<ThingRecord> {
+async function read(
+  core: StackCore,
+  tx: Tx,
+  { id, name }: ResourceRecord,
+): Promise<ResourceRecord> {
   const row = await findRow(tx, 'stack_resource', { id });
   if (row === undefined) throw notFound('Resource', name);
-  return openThing(core.sealer, row);
+  return openResource(core.sealer, row);
 }
 
 /** Also while an update of a stack around it may still be rolled back to members that scaling would delete. */
-async function isBeingChanged(tx: Tx, around: StackRow, group: ThingRecord): Promise<boolean> {
+async function isBeingChanged(tx: Tx, around: StackRow, group: ResourceRecord): Promise<boolean> {
   if (group.status === 'IN_PROGRESS') return true;
   const find = (id: string) => findStack({ db: tx }, id);
   if ((await find(group.id))?.has_leftovers !== 1) return false;
@@ -106,8 +115,8 @@ async function isBeingChanged(tx: Tx, around: StackRow, group: ThingRecord): Pro
 }
 
 interface Scaling {
-  readonly policy: ThingRecord;
-  readonly group: ThingRecord;
+  readonly policy: ResourceRecord;
+  readonly group: ResourceRecord;
   /** What a member costs an hour. */
   readonly priced: number | undefined;
   /** Then nobody rests from an earlier change. */
@@ -162,7 +171,7 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
 async function roomFor(
   { core, stack }: StackView,
   tx: Tx,
-  group: ThingRecord,
+  group: ResourceRecord,
   count: number,
 ): Promise<number> {
   const { resourcesPerStack: max, requestBytesMax } = core.settings;
@@ -176,7 +185,12 @@ async function roomFor(
 }
 
 /** Those who are not listed any more stay for a while, if the group says so. */
-function withLeaving(group: ThingRecord, before: Members, after: Members, nowMs: number): Leaving {
+function withLeaving(
+  group: ResourceRecord,
+  before: Members,
+  after: Members,
+  nowMs: number,
+): Leaving {
   const drainMs = Number(at(propertiesOf(group), 'drain_seconds') ?? 0) * 1_000;
   const former = leavingIn(group.state.data);
   const dropped = before.names.filter((name) => !after.names.includes(name));
@@ -187,7 +201,7 @@ function withLeaving(group: ThingRecord, before: Members, after: Members, nowMs:
 async function reviseGroup(
   { core, stack, content }: StackView,
   tx: Tx,
-  group: ThingRecord,
+  group: ResourceRecord,
   names: readonly string[],
 ): Promise<void> {
   const template = templateOf(propertiesOf(group), { names });
@@ -225,7 +239,12 @@ export async function dismiss(
   });
 }
 
-async function write(core: StackCore, tx: Tx, thing: ThingRecord, data: ValueMap): Promise<void> {
+async function write(
+  core: StackCore,
+  tx: Tx,
+  thing: ResourceRecord,
+  data: ValueMap,
+): Promise<void> {
   if (Object.keys(data).length === 0) return;
   // A group that has scaled since a failed update no longer has the members from before it.
   const changed = withChange(
@@ -233,6 +252,6 @@ async function write(core: StackCore, tx: Tx, thing: ThingRecord, data: ValueMap
     {},
     { data: { ...thing.state.data, ...data }, undo: undefined },
   );
-  const { state } = sealedRow(core.sealer, changed);
+  const { state } = encryptedRow(core.sealer, changed);
   await updateRows(tx, 'stack_resource', { id: thing.id }, { state });
 }

@@ -8,8 +8,8 @@ import { LRUCache } from 'lru-cache';
 import { findRow } from '#cloud/state';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
+import { openResource } from '../stack-resources/state.ts';
 import { findStack, viewOf } from '../stacks/view.ts';
-import { openThing } from '../things/state.ts';
 import {
   autoScalingGroup,
   leavingIn,
@@ -81,7 +81,7 @@ const policies = (core: StackCore) =>
 async function dismissAll(core: StackCore): Promise<void> {
   const nowMs = core.nowUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
-    const { names, untilMs } = leavingIn(openThing(core.sealer, row).state.data);
+    const { names, untilMs } = leavingIn(openResource(core.sealer, row).state.data);
     if (names.length === 0 || untilMs > nowMs) continue;
     await withThing(core, row.stack_id, row.id, (found) => dismiss(core, found, nowMs));
   }
@@ -102,7 +102,7 @@ async function withThing<T>(
 
 async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undefined> {
   const row = await findRow(core.db, 'stack_resource', { id });
-  return row && scheduleOf(propertiesOf(openThing(core.sealer, row)));
+  return row && scheduleOf(propertiesOf(openResource(core.sealer, row)));
 }
 
 /** Whether this time is over and done with. */

@@ -1,13 +1,13 @@
 /** A stack made of what is there already: data that `stack abandon` or `stack export` has given, here or in another cloud. */
 
 import { contentFrom } from '../jobs/request-content.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { mergeEnvironments, readEnvironment } from '../template/environment.ts';
 import { spendOn } from '../template/meter.ts';
 import { badRequest, placed, problem } from '../template/problem.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
-import { typeOf } from '../things/types.ts';
 import type { ResourceType } from '../types/type.ts';
 import type { Content } from './content.ts';
 import type { StackRequest } from './request.ts';

@@ -1,8 +1,15 @@
 /** Who is the author of a revision's content. Only a request that sends all of the content makes its caller the author with all roles. */
 import type { StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
+import {
+  authorOf,
+  exceeds,
+  hasEnded,
+  limited,
+  tokenFor,
+  userOf,
+} from '../stack-resources/rights.ts';
 import type { StackRow } from '../tables.ts';
-import { authorOf, exceeds, hasEnded, limited, tokenFor, userOf } from '../things/rights.ts';
 import { type Content, contentOf, lasting } from './content.ts';
 import type { StackRequest } from './request.ts';
 import { findStack, type WantedStack, wantedOf } from './view.ts';

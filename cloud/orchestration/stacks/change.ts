@@ -4,7 +4,7 @@ import { insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
-import { type Content, contentOf, emptied, lasting, sealContent } from './content.ts';
+import { type Content, contentOf, emptied, encryptContent, lasting } from './content.ts';
 import { ofStack, writeEvents } from './events.ts';
 import { endSnapshot } from './snapshots.ts';
 import { reasonOf } from './status.ts';
@@ -116,7 +116,7 @@ export async function revise(
     stack_id: stack.id,
     number,
     action,
-    content: sealContent(core.sealer, stack.id, number, content),
+    content: encryptContent(core.sealer, stack.id, number, content),
   });
   const changed: StackRow = {
     ...stack,

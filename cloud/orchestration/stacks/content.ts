@@ -1,7 +1,7 @@
 /** What a revision of a stack is made of, as people gave it. */
 
 import { createHash } from 'node:crypto';
-import type { Db, Sealing, StackCore, Tx } from '../core.ts';
+import type { Cipher, Db, StackCore, Tx } from '../core.ts';
 import { withImplicit } from '../plan/implicit.ts';
 import type { StackRow } from '../tables.ts';
 import { defineStack, type StackDefinition } from '../template/definition.ts';
@@ -80,15 +80,15 @@ export function surroundingsOf({ environment, files }: Content): string {
 
 const purposeOf = (stackId: string, number: number) => `stack/${stackId}/${number}`;
 
-export const sealContent = (
-  sealer: Sealing,
+export const encryptContent = (
+  sealer: Cipher,
   stackId: string,
   number: number,
   content: Content,
 ): string => sealer.seal(purposeOf(stackId, number), JSON.stringify(content));
 
 export const openContent = (
-  sealer: Sealing,
+  sealer: Cipher,
   stackId: string,
   number: number,
   sealed: string,

@@ -2,7 +2,7 @@
 
 import type { StackCore } from '../core.ts';
 import { currentOf, unwanted } from '../plan/order.ts';
-import type { ThingRecord } from '../things/state.ts';
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import { reasonOf, statusOf } from './status.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
 
@@ -73,7 +73,7 @@ async function within(view: StackView, prefix: string): Promise<Explained[]> {
 /** With what is within, where it is a stack: the reason is in the leaf. */
 async function explained(
   core: StackCore,
-  thing: ThingRecord,
+  thing: ResourceRecord,
   prefix: string,
 ): Promise<Explained[]> {
   const { row, name } = thing;

@@ -1,6 +1,6 @@
 /** The data that a plan would destroy, in a stack and in the stacks nested in it. */
 import { unwanted } from '../plan/order.ts';
-import type { ThingRecord } from '../things/state.ts';
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { HeldData } from '../types/type.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
@@ -19,7 +19,7 @@ export interface DataLoss {
 
 export const lossOf = (
   { core }: StackView,
-  { name, row }: ThingRecord,
+  { name, row }: ResourceRecord,
   { isRestorable }: HeldData,
   what: string | undefined,
 ): DataLoss[] => {
@@ -36,13 +36,13 @@ export const uncertain = (losses: readonly DataLoss[]): DataLoss[] =>
   losses.map((one) => ({ ...one, isCertain: false }));
 
 /** Undefined unless the resource is a nested stack that exists. */
-export async function nestedView(view: StackView, thing: ThingRecord) {
+export async function nestedView(view: StackView, thing: ResourceRecord) {
   if (thing.row.physical_id !== thing.id) return undefined;
   const nested = await findStack(view.core, thing.id);
   return nested?.deleted_at_us === null ? await viewOf(view.core, nested) : undefined;
 }
 
-export async function lostWith(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+export async function lostWith(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
   const { row, state } = thing;
   if (row.deletion_policy === 'Retain' || row.physical_id === null) return [];
   const holds = resourceTypes.get(row.stands_for)?.holds;
@@ -52,7 +52,7 @@ export async function lostWith(view: StackView, thing: ThingRecord): Promise<Dat
 }
 
 /** If every resource of a nested stack is deleted. */
-export async function lostWithin(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+export async function lostWithin(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
   const nested = await nestedView(view, thing);
   if (nested === undefined) return [];
   const losses: DataLoss[] = [];
@@ -61,7 +61,7 @@ export async function lostWithin(view: StackView, thing: ThingRecord): Promise<D
 }
 
 /** If an unchanged nested stack deletes what a failed update had replaced in it. */
-export async function lostInCleanup(view: StackView, thing: ThingRecord): Promise<DataLoss[]> {
+export async function lostInCleanup(view: StackView, thing: ResourceRecord): Promise<DataLoss[]> {
   const nested = await nestedView(view, thing);
   if (nested?.stack.has_leftovers !== 1) return [];
   const going = new Set(unwanted(nested.definition.resources, nested.things));

@@ -1,9 +1,9 @@
 /** Values of a stack without its secrets: parts of answers, and plans. */
 import { compute, type Owner } from '../jobs/compute.ts';
 import { maskJob } from '../jobs/mask.ts';
+import { secretsOf } from '../stack-resources/secrets.ts';
 import type { Masking } from '../template/mask.ts';
 import type { Value } from '../template/value.ts';
-import { secretsOf } from '../things/secrets.ts';
 import type { Content } from './content.ts';
 import type { PlannedChange } from './plan.ts';
 import type { StackView } from './view.ts';

@@ -1,13 +1,13 @@
 /** Parameters whose `custom_constraint` says that they name a resource: whether the resource exists. */
 
 import { isFailure, messageOf } from '#common';
+import { isLookup, type Lookups, lookupValues } from '../stack-resources/lookups.ts';
 import { isFormat } from '../template/custom-constraints.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
 import { placed, problem } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { isLookup, type Lookups, lookupValues } from '../things/lookups.ts';
 import type { Service, ServiceRequest } from '../types/type.ts';
 
 type Ask = (request: ServiceRequest) => Promise<ValueMap | undefined>;

@@ -3,15 +3,15 @@ import { isFailure } from '#common';
 import { defined, withLine } from '../jobs/read-stack.ts';
 import { compare, type PropertyChange } from '../plan/compare.ts';
 import { currentOf } from '../plan/order.ts';
+import { LiveResource } from '../stack-resources/live-resource.ts';
+import { propertiesPath } from '../stack-resources/properties.ts';
+import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
+import { typeOf } from '../stack-resources/types.ts';
+import { StackValues } from '../stack-resources/values.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { Unknown } from '../template/language.ts';
 import { isLimit } from '../template/problem.ts';
 import type { Value, ValueMap } from '../template/value.ts';
-import { LiveThing } from '../things/live-thing.ts';
-import { propertiesPath } from '../things/properties.ts';
-import { type ThingRecord, withChange } from '../things/state.ts';
-import { typeOf } from '../things/types.ts';
-import { StackValues } from '../things/values.ts';
 import type { ResourceType } from '../types/type.ts';
 import { type Choice, choose } from '../workflows/choose.ts';
 import { type Content, contentWithin, lasting, surroundingsOf } from './content.ts';
@@ -66,7 +66,7 @@ export async function planChanges(
   const view = { ...known, content: lasting(known.content) };
   const planning = { view, definition, content, token, surroundings: surroundingsOf(content) };
   const planned = new Map<string, PlannedChange>();
-  const returning = new Map<string, ThingRecord>();
+  const returning = new Map<string, ResourceRecord>();
   const valuesNow = () => {
     const back = [...returning.values()].map((one) => withChange(one, { is_current: 1 }));
     return new StackValues({ ...view, things: [...view.things, ...back] }, token, (name, what) => {
@@ -97,7 +97,10 @@ export async function planChanges(
   return all;
 }
 
-const deletionOf = ({ name, row, isCurrent }: ThingRecord, losses: DataLoss[]): PlannedChange => ({
+const deletionOf = (
+  { name, row, isCurrent }: ResourceRecord,
+  losses: DataLoss[],
+): PlannedChange => ({
   name,
   type: row.type,
   effect: 'delete',
@@ -124,7 +127,7 @@ async function plan(
   planning: Planning,
   values: StackValues,
   resource: ResourceDefinition,
-): Promise<{ readonly change: PlannedChange; readonly chosen?: ThingRecord }> {
+): Promise<{ readonly change: PlannedChange; readonly chosen?: ResourceRecord }> {
   const { view, definition, content } = planning;
   const { name, standsFor } = resource;
   const current = currentOf(view.things).get(name);
@@ -219,14 +222,14 @@ async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): P
 /** Plans the nested stack. If its template or parameters are not known yet, any of its data may be lost. */
 async function harmWithin(
   { view, content, token }: Planning,
-  thing: ThingRecord,
+  thing: ResourceRecord,
   { type, after, unknown }: Foreseen,
 ): Promise<Harm> {
   const { core, stack, things: siblings } = view;
   const nested = await nestedView(view, thing);
   if (nested === undefined) return { refusal: undefined, losses: [] };
   const around = { core, stack, siblings, content, token };
-  const live = new LiveThing(thing, around, after, thing.state.applied ?? {});
+  const live = new LiveResource(thing, around, after, thing.state.applied ?? {});
   const wanted =
     unknown.size > 0 ? undefined : ((await type.withinAfter?.(live)) ?? type.within?.(after));
   if (wanted === undefined)

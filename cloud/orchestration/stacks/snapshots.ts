@@ -6,11 +6,11 @@
 import { createHash } from 'node:crypto';
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
+import { askService } from '../stack-resources/requests.ts';
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
-import { askService } from '../things/requests.ts';
-import type { ThingRecord } from '../things/state.ts';
 import type { ServiceRequest } from '../types/type.ts';
 import type { Content } from './content.ts';
 
@@ -88,7 +88,7 @@ export async function endSnapshot(
 export async function writeKept(
   core: StackCore,
   tx: Tx,
-  things: readonly ThingRecord[],
+  things: readonly ResourceRecord[],
 ): Promise<void> {
   const found = things.flatMap((thing) => {
     const kept = thing.action === 'SNAPSHOT' ? at(thing.state.data, keptKey) : undefined;

@@ -2,11 +2,11 @@
 import type { StackCore } from '../core.ts';
 import type { Prepared } from '../jobs/prepare.ts';
 import { withLine } from '../jobs/read-stack.ts';
+import { Lookups } from '../stack-resources/lookups.ts';
+import { askService } from '../stack-resources/requests.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { placed, problem } from '../template/problem.ts';
 import { textOf } from '../template/value.ts';
-import { Lookups } from '../things/lookups.ts';
-import { askService } from '../things/requests.ts';
 import type { ServiceRequest } from '../types/type.ts';
 import { checkNamedResources } from './named-resources.ts';
 

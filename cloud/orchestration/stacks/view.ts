@@ -3,9 +3,9 @@
 import { findRow, sortedRows } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import { definedAsStored, learnTypes } from '../jobs/read-stack.ts';
+import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
-import { openThing, type ThingRecord } from '../things/state.ts';
 import { type Content, contentOf, surroundingsOf } from './content.ts';
 
 export interface StackView {
@@ -15,7 +15,7 @@ export interface StackView {
   readonly definition: StackDefinition;
   /** What stacks within are made with, in short. */
   readonly surroundings: string;
-  readonly things: readonly ThingRecord[];
+  readonly things: readonly ResourceRecord[];
 }
 
 export const findStack = (
@@ -58,5 +58,5 @@ export async function viewOf(core: StackCore, stack: StackRow): Promise<StackVie
   ]);
   const types = rows.map((row) => row.stands_for);
   await learnTypes({ core, stack }, wanted.content.files, types);
-  return { core, ...wanted, things: rows.map((row) => openThing(core.sealer, row)) };
+  return { core, ...wanted, things: rows.map((row) => openResource(core.sealer, row)) };
 }

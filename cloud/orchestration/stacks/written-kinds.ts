@@ -76,7 +76,8 @@ const bootsFrom = (server: ValueMap): ValueMap | undefined =>
   server.image === '' ? mapsIn(server['os-extended-volumes:volumes_attached'])[0] : undefined;
 
 /** Of a volume that is in a server: where. */
-export const placeOf = (volume: ValueMap): ValueMap | undefined => mapsIn(volume.attachments)[0];
+export const attachmentOf = (volume: ValueMap): ValueMap | undefined =>
+  mapsIn(volume.attachments)[0];
 
 /** In the order in which people write them. */
 export const writtenKinds: readonly WrittenKind[] = [
@@ -222,9 +223,9 @@ export const writtenKinds: readonly WrittenKind[] = [
     type: 'OS::Cinder::VolumeAttachment',
     many: 'volumes',
     from: { service: 'volume', path: '/volumes/detail', version: 'volume 3.59' },
-    isOwn: (volume) => placeOf(volume) !== undefined && volume.boots !== true,
+    isOwn: (volume) => attachmentOf(volume) !== undefined && volume.boots !== true,
     properties: (volume, refers) => {
-      const place = placeOf(volume) ?? {};
+      const place = attachmentOf(volume) ?? {};
       return said({
         instance_uuid: refers(place.server_id),
         volume_id: refers(volume.id),

@@ -1,10 +1,10 @@
 /** A template of what a project has and no stack looks after: to make the same elsewhere, or for a stack that adopts all of it. */
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
+import { askService } from '../stack-resources/requests.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
-import { askService } from '../things/requests.ts';
-import { placeOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
+import { attachmentOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
 
 /** As `stack adopt` takes it. */
 export interface Written {
@@ -109,7 +109,7 @@ function joined(lists: Lists): Lists {
       ports: ports.filter((port) => port.device_id === server.id),
     }),
     'OS::Cinder::VolumeAttachment': (volume) => {
-      const server = servers.find(({ id }) => id === placeOf(volume)?.server_id);
+      const server = servers.find(({ id }) => id === attachmentOf(volume)?.server_id);
       const disks = server?.['os-extended-volumes:volumes_attached'];
       const first = isList(disks) ? disks[0] : undefined;
       const boots = server?.image === '' && isMap(first) && first.id === volume.id;

@@ -60,7 +60,7 @@ export interface StackDefinition {
 
 export type ResourceScope = Pick<Scope, 'reference' | 'attribute'>;
 
-export interface StackPlace {
+export interface StackIdentity {
   readonly id: string;
   readonly name: string;
   readonly projectId: string;
@@ -71,7 +71,7 @@ export interface DefinitionParts {
   readonly template: Template;
   readonly environment: Environment;
   readonly files: Readonly<Record<string, string>>;
-  readonly place: StackPlace;
+  readonly place: StackIdentity;
   /** Of the resource that this stack stands for, where it does. */
   readonly facade?: ValueMap;
 }

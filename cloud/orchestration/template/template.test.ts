@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { messageOf } from '#common';
-import { foresee } from '../things/properties.ts';
+import { foresee } from '../stack-resources/properties.ts';
 import { value as valueType } from '../types/heat/values.ts';
 import { defineStack, evaluateIn, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';

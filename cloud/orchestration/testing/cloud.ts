@@ -22,7 +22,7 @@ import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';
 import { createOrchestration } from '../orchestration.ts';
 import { orchestrationSettings } from '../settings.ts';
-import { nestedStacks } from '../things/nested.ts';
+import { nestedStacks } from '../stack-resources/nested.ts';
 import { type MemoryServices, memoryServices } from './memory-services.ts';
 
 const project = 'p'.repeat(32);
@@ -44,7 +44,7 @@ export interface Answer {
 }
 
 /** Operations and the service, as one process has them. */
-export function openRoom(
+export function openOrchestration(
   state: State,
   services: MemoryServices,
   reached?: (point: string) => void,
@@ -113,7 +113,7 @@ export async function startStackCloud(
   const database = new TestDatabase(engine);
   const state = await database.open(stackMigrations);
   const services = memoryServices(observe);
-  const { operations, service, ...room } = openRoom(state, services, undefined, own);
+  const { operations, service, ...room } = openOrchestration(state, services, undefined, own);
   await operations.open();
   const common = {
     clock: systemClock,

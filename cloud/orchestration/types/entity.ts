@@ -6,9 +6,9 @@ import { inPlace, list, map, type Schema, text } from './schema.ts';
 import {
   done,
   type Progress,
+  type Resource,
   type ResourceType,
   type Service,
-  type Thing,
   waiting,
 } from './type.ts';
 
@@ -21,20 +21,20 @@ export interface Entity {
   readonly properties: Schema;
   readonly attributes: Readonly<Record<string, string>>;
   /** The body of its creation; of a change, what has changed. */
-  body(properties: ValueMap, thing: Thing): ValueMap;
+  body(properties: ValueMap, thing: Resource): ValueMap;
   /** Whether it has a name that is made up when nobody says. */
   readonly named?: boolean;
-  readonly after?: (thing: Thing, id: string) => Promise<void>;
+  readonly after?: (thing: Resource, id: string) => Promise<void>;
   attribute?: ResourceType['attribute'];
   readonly updates?: boolean;
   /** What becomes of parts of the body that a template takes away; others stay as they are. */
   readonly cleared?: ValueMap;
   /** What others have changed that its body does not say. */
-  readonly drift?: (thing: Thing) => Promise<ValueMap>;
+  readonly drift?: (thing: Resource) => Promise<ValueMap>;
   /** Before it goes. */
-  readonly leave?: (thing: Thing) => Promise<void>;
+  readonly leave?: (thing: Resource) => Promise<void>;
   /** Before it is made. */
-  readonly prepare?: (thing: Thing) => Promise<void>;
+  readonly prepare?: (thing: Resource) => Promise<void>;
   /** The network service unless said. */
   readonly service?: Service;
   readonly version?: string;
@@ -50,7 +50,7 @@ const patienceMs = 120_000;
 
 export function entityType(declared: Entity): ResourceType {
   const { name, entity, properties, attributes } = declared;
-  const show = async (thing: Thing): Promise<ValueMap | undefined> => {
+  const show = async (thing: Resource): Promise<ValueMap | undefined> => {
     if (thing.physicalId === undefined) return undefined;
     const answer = await thing.ask({
       ...atService(declared),
@@ -72,7 +72,7 @@ export function entityType(declared: Entity): ResourceType {
       await declared.after?.(thing, id);
       return done({ physicalId: id });
     },
-    ...(declared.updates === false ? {} : { update: (thing: Thing) => update(declared, thing) }),
+    ...(declared.updates === false ? {} : { update: (thing: Resource) => update(declared, thing) }),
     remove: (thing) => removeEntity(thing, declared),
     check: async (thing) => {
       if ((await show(thing)) === undefined) throw gone(entity);
@@ -97,7 +97,7 @@ export function entityType(declared: Entity): ResourceType {
 }
 
 /** What makes the DELETE of a server or volume keep it restorable, where that is due. */
-export const retirementQuery = ({ removal, restorableSeconds: seconds }: Thing): string =>
+export const retirementQuery = ({ removal, restorableSeconds: seconds }: Resource): string =>
   removal === 'retired' && seconds > 0 ? `?retire_for=${seconds}` : '';
 
 /** It exists and has its data, but is not in the state that a check expects. */
@@ -123,10 +123,10 @@ const atService = ({ service = 'network', version }: Pick<Entity, 'service' | 'v
   ...(version === undefined ? {} : { version }),
 });
 
-const pathOf = ({ path }: Entity, { properties }: Thing): string =>
+const pathOf = ({ path }: Entity, { properties }: Resource): string =>
   typeof path === 'string' ? path : path(properties);
 
-async function create(declared: Entity, thing: Thing): Promise<string> {
+async function create(declared: Entity, thing: Resource): Promise<string> {
   await declared.prepare?.(thing);
   const body = bodyOf(declared, thing.properties, thing);
   const answer = await thing.ask({
@@ -138,7 +138,7 @@ async function create(declared: Entity, thing: Thing): Promise<string> {
   return idOf(answer, declared.entity);
 }
 
-function bodyOf(declared: Entity, properties: ValueMap, thing: Thing): ValueMap {
+function bodyOf(declared: Entity, properties: ValueMap, thing: Resource): ValueMap {
   const { value_specs: specs, tags: _tags, ...rest } = properties;
   const own = declared.body(rest, thing);
   const named = declared.named === false ? {} : { name: at(rest, 'name') ?? thing.physicalName };
@@ -152,7 +152,7 @@ export function idOf(answer: ValueMap | undefined, entity: string): string {
   throw new Error(`The response of the service contains no ${entity}. Update the stack to retry`);
 }
 
-async function update(declared: Entity, thing: Thing): Promise<Progress> {
+async function update(declared: Entity, thing: Resource): Promise<Progress> {
   const id = thing.physicalId ?? '';
   const before = bodyOf(declared, thing.before, thing);
   const after = bodyOf(declared, thing.properties, thing);
@@ -174,7 +174,12 @@ async function update(declared: Entity, thing: Thing): Promise<Progress> {
   return done();
 }
 
-async function setTags(declared: Entity, thing: Thing, id: string, before: Value): Promise<void> {
+async function setTags(
+  declared: Entity,
+  thing: Resource,
+  id: string,
+  before: Value,
+): Promise<void> {
   const wanted = at(thing.properties, 'tags') ?? [];
   if (isEqual(wanted, before)) return;
   await thing.ask({
@@ -185,7 +190,7 @@ async function setTags(declared: Entity, thing: Thing, id: string, before: Value
   });
 }
 
-async function removeEntity(thing: Thing, declared: Entity): Promise<Progress> {
+async function removeEntity(thing: Resource, declared: Entity): Promise<Progress> {
   if (thing.physicalId === undefined) return done();
   try {
     await declared.leave?.(thing);
@@ -201,7 +206,7 @@ async function removeEntity(thing: Thing, declared: Entity): Promise<Progress> {
 }
 
 /** What is in use now may be free in a moment: ports of servers go a little after them. */
-export function whileInUse(error: unknown, thing: Thing): Progress {
+export function whileInUse(error: unknown, thing: Resource): Progress {
   const isConflict = error instanceof Error && 'kind' in error && error.kind === 'conflict';
   if (!isConflict || thing.nowMs - thing.begunMs > patienceMs) throw error;
   return waiting();

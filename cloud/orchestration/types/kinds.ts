@@ -14,7 +14,7 @@ import {
   oneOf,
   text,
 } from './schema.ts';
-import { done, type ResourceType, type Thing } from './type.ts';
+import { done, type Resource, type ResourceType } from './type.ts';
 import { hasOnlyRestorable } from './volume/restorable.ts';
 
 export const flavor = entityType({
@@ -95,7 +95,7 @@ interface Lending {
 }
 
 /** Who may use one that is not everybody's. */
-async function lend(thing: Thing, lending: Lending): Promise<void> {
+async function lend(thing: Resource, lending: Lending): Promise<void> {
   const { service, path, property, word, whenNone } = lending;
   const projectsOf = async (from: ValueMap): Promise<readonly string[]> => {
     const named = at(from, property);
@@ -116,7 +116,7 @@ async function lend(thing: Thing, lending: Lending): Promise<void> {
   for (const one of before) if (!after.includes(one)) await ask('remove', one);
 }
 
-function goneFrom({ before }: Thing, name: string, now: ValueMap[string] | undefined): string[] {
+function goneFrom({ before }: Resource, name: string, now: ValueMap[string] | undefined): string[] {
   const former = at(before, name);
   return isMap(former)
     ? Object.keys(former).filter((key) => !isMap(now) || at(now, key) === undefined)
@@ -156,7 +156,7 @@ const volumeTypeEntity = entityType({
   }),
 });
 
-async function changeSpecs(thing: Thing, id: string): Promise<void> {
+async function changeSpecs(thing: Resource, id: string): Promise<void> {
   const { metadata: specs = {} } = thing.properties;
   if (isEqual(specs, thing.before.metadata ?? {})) return;
   const place = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
@@ -210,16 +210,16 @@ export const subnetPool = entityType({
   }),
 });
 
-const ofType = ({ properties }: Thing) =>
+const ofType = ({ properties }: Resource) =>
   `/types/${textOf(at(properties, 'volume_type') ?? '')}/encryption`;
 
-const encryption = async (thing: Thing): Promise<ValueMap | undefined> => {
+const encryption = async (thing: Resource): Promise<ValueMap | undefined> => {
   const answer = await thing.ask({ service: 'volume', method: 'GET', path: ofType(thing) });
   // One that is not encrypted has nothing to say.
   return answer === undefined || Object.keys(answer).length === 0 ? undefined : answer;
 };
 
-const told = ({ properties }: Thing) => {
+const told = ({ properties }: Resource) => {
   const { volume_type: _, ...encryption_ } = properties;
   return { encryption: encryption_ };
 };

@@ -10,9 +10,9 @@ import { inPlace, integer, needed, text } from './schema.ts';
 import {
   done,
   type Progress,
+  type Resource,
   type ResourceType,
   type Service,
-  type Thing,
   waiting,
 } from './type.ts';
 
@@ -30,7 +30,7 @@ const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {}
 const limitsOf = ({ project: _, ...limits }: ValueMap): ValueMap => limits;
 const managedIn = ({ managed }: ValueMap): string[] => (isList(managed) ? managed.map(textOf) : []);
 
-async function read(api: QuotaApi, thing: Thing, below: string): Promise<ValueMap> {
+async function read(api: QuotaApi, thing: Resource, below: string): Promise<ValueMap> {
   const path = `${api.path}/${below}`;
   const answer = await thing.ask({ service: api.service, method: 'GET', path });
   if (answer === undefined) throw gone('project');
@@ -38,7 +38,7 @@ async function read(api: QuotaApi, thing: Thing, below: string): Promise<ValueMa
 }
 
 /** `own` has the limits that differ from the defaults. */
-async function quotaOf(api: QuotaApi, thing: Thing, project: string) {
+async function quotaOf(api: QuotaApi, thing: Resource, project: string) {
   const current = await read(api, thing, project);
   const defaults = await read(api, thing, `${project}/${api.defaultsPath}`);
   const own = Object.entries(current).filter(
@@ -47,20 +47,20 @@ async function quotaOf(api: QuotaApi, thing: Thing, project: string) {
   return { current, defaults, own: Object.fromEntries(own) };
 }
 
-async function write(api: QuotaApi, thing: Thing, project: string, limits: ValueMap) {
+async function write(api: QuotaApi, thing: Resource, project: string, limits: ValueMap) {
   const place = { service: api.service, path: `${api.path}/${project}` };
   await thing.ask({ ...place, method: 'PUT', body: { [api.entity]: limits } });
 }
 
 /** The volume service refuses a limit below what is in use. */
-async function floorsOf(api: QuotaApi, thing: Thing, project: string): Promise<ValueMap> {
+async function floorsOf(api: QuotaApi, thing: Resource, project: string): Promise<ValueMap> {
   if (api.service !== 'volume') return {};
   const usage = Object.entries(await read(api, thing, `${project}?usage=true`));
   return Object.fromEntries(usage.map(([name, one]) => [name, mapIn(one).in_use ?? 0]));
 }
 
 /** Gives up these limits, in one request. */
-async function restore(api: QuotaApi, thing: Thing, project: string, names: readonly string[]) {
+async function restore(api: QuotaApi, thing: Resource, project: string, names: readonly string[]) {
   const others = thing.othersWith(project).filter(({ type }) => type === api.name);
   const managedBy = (isGoing: boolean) =>
     others.flatMap((one) => (one.isGoing === isGoing ? managedIn(one.data) : []));
@@ -84,7 +84,7 @@ async function restore(api: QuotaApi, thing: Thing, project: string, names: read
   await write(api, thing, project, Object.fromEntries(changed.map((one) => [one, allowed(one)])));
 }
 
-async function apply(api: QuotaApi, thing: Thing): Promise<Progress> {
+async function apply(api: QuotaApi, thing: Resource): Promise<Progress> {
   const project =
     thing.physicalId ?? (await idOf(thing, 'projects', thing.properties.project ?? ''));
   const limits = limitsOf(thing.properties);
@@ -114,8 +114,8 @@ function quotaType(api: QuotaApi): ResourceType {
     project: text(needed),
     ...Object.fromEntries(api.limits.map((name) => [name, limit])),
   };
-  const show = (thing: Thing) => read(api, thing, thing.physicalId ?? '');
-  const set = (thing: Thing) => apply(api, thing);
+  const show = (thing: Resource) => read(api, thing, thing.physicalId ?? '');
+  const set = (thing: Resource) => apply(api, thing);
   return {
     name: api.name,
     properties,

@@ -14,14 +14,14 @@ export type Service =
   | 'object_store';
 
 /** One resource of a stack, as its type sees it. */
-export interface Thing {
+export interface Resource {
   /** Of its row: the same at every try, another for each replacement. */
   readonly id: string;
   readonly name: string;
   readonly stack: { readonly id: string; readonly name: string; readonly projectId: string };
   readonly physicalId: string | undefined;
   /** The other resources of its name that still exist: those that it replaces, or that replaced it before a rollback. */
-  readonly predecessors: readonly Pick<Thing, 'physicalId' | 'physicalName' | 'properties'>[];
+  readonly predecessors: readonly Pick<Resource, 'physicalId' | 'physicalName' | 'properties'>[];
   /** Records the id of what a service has just created, so that it is deleted even if the rest of the action fails. */
   created(physicalId: string): void;
   /**
@@ -75,7 +75,7 @@ export interface Thing {
   dataOf(id: string): Promise<ValueMap | undefined>;
 }
 
-export interface Sibling extends Pick<Thing, 'properties' | 'data' | 'metadata'> {
+export interface Sibling extends Pick<Resource, 'properties' | 'data' | 'metadata'> {
   readonly type: string;
   /** Its deletion has begun, or has failed. */
   readonly isGoing: boolean;
@@ -206,7 +206,7 @@ export interface Expiry extends Pick<ServiceRequest, 'service' | 'path'> {
 export const done = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: true, ...more });
 export const waiting = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: false, ...more });
 
-export type Act = (thing: Thing) => Promise<Progress>;
+export type Act = (thing: Resource) => Promise<Progress>;
 
 /** User data that is destroyed together with a resource. Plans warn about every change that deletes or overwrites it. */
 export interface HeldData {
@@ -256,9 +256,9 @@ export interface ResourceType {
   /** Fails when the resource is not as it should be. Only a failure of kind `missing` or with the code `resource-in-error` justifies replacing it. */
   readonly check?: Act;
   /** Properties that others have changed, as they are now; of those alone that `update` can change back. */
-  drift?(thing: Thing): Promise<ValueMap>;
+  drift?(thing: Resource): Promise<ValueMap>;
   /** Keeps its data, and says under `kept` where; `isLast` when it goes after that. */
-  snapshot?(thing: Thing, isLast?: boolean): Promise<Progress>;
+  snapshot?(thing: Resource, isLast?: boolean): Promise<Progress>;
   /** Its properties with what was kept of it in a snapshot. */
   readonly restored?: {
     /** By a new one, rather than in place. */
@@ -268,11 +268,11 @@ export interface ResourceType {
   /** Every change of the stack makes a new one. */
   readonly isRenewed?: true;
   /** Of a stack within another: does an action to all that it has. */
-  visit?(thing: Thing, action: string): Promise<Progress>;
+  visit?(thing: Resource, action: string): Promise<Progress>;
   /** Of a stack within: what it will be, as far as properties say. */
   within?(properties: ValueMap): NestedStack;
   /** The same after an update of one that exists, where that depends on more than properties. */
-  withinAfter?(thing: Thing): Promise<NestedStack>;
+  withinAfter?(thing: Resource): Promise<NestedStack>;
   /** Fails when what it names is wrong, before anything is made. */
   examine?(properties: ValueMap, region: string): void;
   /** Pays, within a job, for what its acts will build from these properties: the members of a group. */
@@ -288,15 +288,15 @@ export interface ResourceType {
   /** Whether this change needs a new resource for what the configurations say that its properties name. */
   renews?(before: ValueMap, after: ValueMap, find: Configs['find']): Promise<boolean>;
   /** What `get_resource` stands for; the physical id unless said. */
-  reference?(thing: Thing): Value;
+  reference?(thing: Resource): Value;
   /** `path` is what will be selected of the answer. */
-  attribute?(thing: Thing, name: string, path: readonly Value[]): Promise<Value>;
+  attribute?(thing: Resource, name: string, path: readonly Value[]): Promise<Value>;
   /** Attributes that are not named above are asked for, too. */
   readonly anyAttribute?: true;
   /** It takes whatever it is given. */
   readonly anyProperty?: true;
   /** What the service shows of it. */
-  show?(thing: Thing): Promise<ValueMap | undefined>;
+  show?(thing: Resource): Promise<ValueMap | undefined>;
   /** Its signals are a guest's word on its deployment. */
   readonly isDeployment?: true;
   /** Its signals change the size of a group. */

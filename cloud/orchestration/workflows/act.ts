@@ -4,15 +4,15 @@ import { Gate, isFailure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
 import { withBudget } from '../jobs/compute.ts';
 import { driftKey, unsureIn } from '../plan/judge.ts';
+import { isForeign } from '../stack-resources/foreign.ts';
+import { LiveResource } from '../stack-resources/live-resource.ts';
+import { Lookups, withIds } from '../stack-resources/lookups.ts';
+import { askService } from '../stack-resources/requests.ts';
+import { authorOf, tokenFor } from '../stack-resources/rights.ts';
+import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
+import { typeOf } from '../stack-resources/types.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
-import { isForeign } from '../things/foreign.ts';
-import { LiveThing } from '../things/live-thing.ts';
-import { Lookups, withIds } from '../things/lookups.ts';
-import { askService } from '../things/requests.ts';
-import { authorOf, tokenFor } from '../things/rights.ts';
-import { type ThingRecord, withChange } from '../things/state.ts';
-import { typeOf } from '../things/types.ts';
 import { stack as stackType } from '../types/heat/stacks.ts';
 import type { Act, Expiry, Progress, ResourceType } from '../types/type.ts';
 import { heldBack, hookOf, isIdle, isPast, pausedReason, rested } from './hooks.ts';
@@ -26,7 +26,7 @@ export const visits: ReadonlySet<string> = new Set(['SUSPEND', 'RESUME', 'CHECK'
 export const returningKey = 'isReturning';
 
 export interface Acted {
-  readonly thing: ThingRecord;
+  readonly thing: ResourceRecord;
   /** Whether there is news: the action has ended, or its type has found something out. */
   readonly changed: boolean;
   readonly gone: boolean;
@@ -69,8 +69,8 @@ export function lookupsFor(view: StackView): Lookups {
 /** Other things of services have names that people choose, which may be those of several. */
 const isId = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
-async function act(view: StackView, thing: ThingRecord, lookups: Lookups): Promise<Acted> {
-  let live: LiveThing | undefined;
+async function act(view: StackView, thing: ResourceRecord, lookups: Lookups): Promise<Acted> {
+  let live: LiveResource | undefined;
   try {
     if (hookOf(thing) !== undefined) return { thing, changed: false, gone: false };
     if (isIdle(thing)) return { thing: rested(thing), changed: true, gone: false };
@@ -99,7 +99,7 @@ async function act(view: StackView, thing: ThingRecord, lookups: Lookups): Promi
   }
 }
 
-export const failed = (thing: ThingRecord, error: unknown): ThingRecord =>
+export const failed = (thing: ResourceRecord, error: unknown): ResourceRecord =>
   withChange(thing, {
     status: 'FAILED',
     reason: `resources.${thing.name}: ${messageOf(error)}`.slice(0, 2_000),
@@ -107,7 +107,7 @@ export const failed = (thing: ThingRecord, error: unknown): ThingRecord =>
 
 /** A file that its template was in may be gone with the revision that had it; a stack is a stack all the same. */
 export function typeOfRecord(
-  { row }: ThingRecord,
+  { row }: ResourceRecord,
   files: Readonly<Record<string, string>>,
 ): ResourceType {
   return row.action === 'DELETE' &&
@@ -120,9 +120,9 @@ export function typeOfRecord(
 /** The resource as its type sees it during the action that is under way. */
 export async function liveOf(
   view: StackView,
-  record: ThingRecord,
+  record: ResourceRecord,
   lookups: Lookups,
-): Promise<LiveThing> {
+): Promise<LiveResource> {
   const { row, state } = record;
   const type = typeOfRecord(record, view.content.files);
   const kept = at(state.progress, 'restore');
@@ -146,13 +146,13 @@ export async function liveOf(
   const before = await allNamed(applied.filter(([name]) => !unsure.includes(name)));
   const { core, stack, things: siblings, content } = view;
   const properties = await allNamed(Object.entries(wanted));
-  return new LiveThing(record, { core, stack, siblings, content }, properties, before);
+  return new LiveResource(record, { core, stack, siblings, content }, properties, before);
 }
 
 export async function run(
   view: StackView,
-  record: ThingRecord,
-  thing: LiveThing,
+  record: ResourceRecord,
+  thing: LiveResource,
 ): Promise<Progress> {
   const { row, state } = record;
   const type = typeOfRecord(record, view.content.files);
@@ -181,7 +181,7 @@ export async function run(
 }
 
 /** Without what only a new resource could change back: a check is no reason to lose the one that is there. */
-async function drifted(type: ResourceType, thing: LiveThing): Promise<ValueMap> {
+async function drifted(type: ResourceType, thing: LiveResource): Promise<ValueMap> {
   const { properties } = thing;
   const found = Object.entries((await type.drift?.(thing)) ?? {});
   return Object.fromEntries(
@@ -192,7 +192,7 @@ async function drifted(type: ResourceType, thing: LiveThing): Promise<ValueMap> 
 }
 
 /** Before it goes; nothing when that has been done. */
-async function keepLast(type: ResourceType, thing: LiveThing): Promise<Progress | undefined> {
+async function keepLast(type: ResourceType, thing: LiveResource): Promise<Progress | undefined> {
   if (at(thing.progress, 'isKept') === true) return undefined;
   try {
     const news: Progress = (await type.snapshot?.(thing, true)) ?? { done: true };
@@ -220,14 +220,14 @@ function actionOf(type: ResourceType, action: string): Act | undefined {
   return acts[action];
 }
 
-export function ended(thing: ThingRecord, progress: Progress): Acted {
+export function ended(thing: ResourceRecord, progress: Progress): Acted {
   const { undo: values, expiry } = progress;
   if (values === undefined && expiry === undefined) return advanced(thing, progress);
   const undo = values === undefined ? {} : { undo: { revision: thing.revision, values } };
   return { ...advanced(withChange(thing, {}, undo), progress), changed: true, expiry };
 }
 
-function advanced(thing: ThingRecord, progress: Progress): Acted {
+function advanced(thing: ResourceRecord, progress: Progress): Acted {
   const { state, row } = thing;
   const physical = progress.physicalId === undefined ? {} : { physical_id: progress.physicalId };
   const data = { ...state.data, ...progress.data };

@@ -4,12 +4,12 @@
  */
 import type { Tx } from '../core.ts';
 import { currentOf } from '../plan/order.ts';
+import { noState, type ResourceRecord, withChange } from '../stack-resources/state.ts';
+import { rootOf, treeBytesOf, treeSizeOf } from '../stack-resources/tree-size.ts';
 import type { StackView } from '../stacks/view.ts';
 import { tooManyResources } from '../template/definition.ts';
 import { limitExceeded } from '../template/meter.ts';
 import { isList, isMap, type Value } from '../template/value.ts';
-import { noState, type ThingRecord, withChange } from '../things/state.ts';
-import { rootOf, treeBytesOf, treeSizeOf } from '../things/tree-size.ts';
 import { failed } from './act.ts';
 import { type Decision, nothing } from './decision.ts';
 
@@ -78,7 +78,7 @@ async function sizeRefusal({ core, stack, things }: StackView, grown: readonly S
       );
 }
 
-function growthOf(before: ThingRecord | undefined, after: ThingRecord): Size {
+function growthOf(before: ResourceRecord | undefined, after: ResourceRecord): Size {
   const [was, is] = [before ? sizeOf(before) : totalOf([]), sizeOf(after)];
   return { values: is.values - was.values, bytes: is.bytes - was.bytes };
 }
@@ -89,7 +89,7 @@ const totalOf = (all: readonly Size[]): Size => ({
 });
 
 /** About as in JSON. */
-function sizeOf({ state }: ThingRecord): Size {
+function sizeOf({ state }: ResourceRecord): Size {
   let [values, bytes] = [0, 0];
   const add = (value: Value): void => {
     values += 1;

@@ -3,26 +3,26 @@
  * it has the data. A new resource is created only if none of them can be what the revision wants.
  */
 import { checkedKey, driftOf, type Judgement, judge, type Wanted } from '../plan/judge.ts';
+import { configsOf } from '../stack-resources/configs.ts';
+import { isCommitted, type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at } from '../template/value.ts';
-import { configsOf } from '../things/configs.ts';
-import { isCommitted, type ThingRecord, withChange } from '../things/state.ts';
 import { inspected } from './inspect.ts';
 
 export interface Choice {
   /** The current resource, or a replaced one that returns. */
-  readonly thing: ThingRecord;
+  readonly thing: ResourceRecord;
   readonly judged: Judgement;
 }
 
 export async function choose(
   view: StackView,
-  current: ThingRecord,
+  current: ResourceRecord,
   wanted: Omit<Wanted, 'find' | 'isUndoing'> & { readonly converges: boolean },
 ): Promise<Choice> {
   const { core, stack, content } = view;
   const isRollback = content.rollback !== undefined;
-  const judged = async (thing: ThingRecord): Promise<Choice> => ({
+  const judged = async (thing: ResourceRecord): Promise<Choice> => ({
     thing,
     judged: await judge(thing, {
       ...wanted,
@@ -41,7 +41,7 @@ export async function choose(
 }
 
 /** The best first. */
-function candidates({ stack, things }: StackView, current: ThingRecord): ThingRecord[] {
+function candidates({ stack, things }: StackView, current: ResourceRecord): ResourceRecord[] {
   const replaced = things
     .filter(({ name, isCurrent }) => name === current.name && !isCurrent)
     .filter(({ status }) => status !== 'IN_PROGRESS')
@@ -58,9 +58,9 @@ function candidates({ stack, things }: StackView, current: ThingRecord): ThingRe
  */
 async function asItIs(
   view: StackView,
-  thing: ThingRecord,
+  thing: ResourceRecord,
   { type, standsFor, converges }: Pick<Wanted, 'type' | 'standsFor'> & { converges: boolean },
-): Promise<ThingRecord> {
+): Promise<ResourceRecord> {
   const { row, state, status, action } = thing;
   if (type.visit !== undefined)
     return converges && status === 'COMPLETE'

@@ -8,12 +8,12 @@
  */
 
 import { removable, unused, unwanted } from '../plan/order.ts';
+import { removalKey } from '../stack-resources/live-resource.ts';
+import { authorOfApplied } from '../stack-resources/rights.ts';
+import { type ResourceRecord, undoOf, withChange } from '../stack-resources/state.ts';
 import { numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
-import { removalKey } from '../things/live-thing.ts';
-import { authorOfApplied } from '../things/rights.ts';
-import { type ThingRecord, undoOf, withChange } from '../things/state.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Removal } from '../types/type.ts';
 import { type Decision, nothing } from './decision.ts';
@@ -52,7 +52,7 @@ export async function cleanUp(view: StackView): Promise<Decision> {
 }
 
 /** Only exclusive links go at once: another nested stack may need their target in this very update, and a rollback can create them again. */
-function deferred(view: StackView, all: readonly ThingRecord[]): Decision {
+function deferred(view: StackView, all: readonly ResourceRecord[]): Decision {
   const { stack, things } = view;
   const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
   if (links.length > 0) return removals(view, removable(links, stack.wanted));
@@ -79,9 +79,9 @@ const hasFailedSince = (nested: StackRow, around: StackRow): boolean =>
 const failureOf = ({ parent_resource: name, failure }: StackRow): string =>
   `Resource DELETE failed: resources.${name}: ${failure?.replace(/^Resource [A-Z]+ failed: /, '')}`;
 
-const typeOf = (row: ThingRecord['row']) => resourceTypes.get(row.stands_for);
+const typeOf = (row: ResourceRecord['row']) => resourceTypes.get(row.stands_for);
 
-function removals(view: StackView, next: readonly ThingRecord[]): Decision {
+function removals(view: StackView, next: readonly ResourceRecord[]): Decision {
   const going = next.filter(isKnown);
   const { resources } = view.definition;
   const staying = view.things.filter((one) => one.isCurrent && resources.has(one.name));
@@ -96,15 +96,15 @@ function removals(view: StackView, next: readonly ThingRecord[]): Decision {
 }
 
 /** Its adoption never succeeded: what its id and data name is not the stack's to delete. */
-const isUnadopted = ({ row, state }: ThingRecord): boolean =>
+const isUnadopted = ({ row, state }: ResourceRecord): boolean =>
   row.adopted_by !== null && (state.applied === null || row.physical_id === null);
 
 /** Whoever was killed while making it has to look first what came of it. */
-const isKnown = (thing: ThingRecord): boolean =>
+const isKnown = (thing: ResourceRecord): boolean =>
   thing.status !== 'IN_PROGRESS' || thing.row.physical_id !== null || hookOf(thing) !== undefined;
 
 /** Two rows for one thing: a key pair that was created again under its name, a renamed attachment, a volume that is an `external_id` now. */
-function isTwin(one: ThingRecord, other: ThingRecord): boolean {
+function isTwin(one: ResourceRecord, other: ResourceRecord): boolean {
   const [type, otherType] = [typeOf(one.row), typeOf(other.row)];
   const isSameId = one.row.physical_id !== null && one.row.physical_id === other.row.physical_id;
   if (isSameId && type?.holds !== undefined && otherType?.holds !== undefined) return true;
@@ -113,7 +113,7 @@ function isTwin(one: ThingRecord, other: ThingRecord): boolean {
   return mayBe && (isExternal ? isSameId : isEqual(one.state.applied, other.state.applied));
 }
 
-function removalOf({ stack, content }: StackView, { row, state }: ThingRecord): Removal {
+function removalOf({ stack, content }: StackView, { row, state }: ResourceRecord): Removal {
   if (stack.action === 'DELETE' && content.isAutomatic !== true) return 'requested';
   const isUndone = Number(row.created_at_us) >= (content.rollback?.sinceUs ?? Infinity);
   // A nested stack whose creation failed may have resources that were complete, and in use.
@@ -122,7 +122,7 @@ function removalOf({ stack, content }: StackView, { row, state }: ThingRecord): 
   return isUndone || isUnfinished ? 'discarded' : 'retired';
 }
 
-const removing = (view: StackView, thing: ThingRecord): ThingRecord =>
+const removing = (view: StackView, thing: ResourceRecord): ResourceRecord =>
   withChange(
     thing,
     {

@@ -4,6 +4,19 @@ import { Failure, messageOf } from '#common';
 import { isPassing } from '../failures.ts';
 import { checkedKey, surroundingsKey, unsureKey } from '../plan/judge.ts';
 import { apart, begun, currentOf, isAllReady, reversed, startable } from '../plan/order.ts';
+import { nameKey, policyKey } from '../stack-resources/live-resource.ts';
+import { propertiesPath } from '../stack-resources/properties.ts';
+import { authorOf, authorOfApplied, exceeds } from '../stack-resources/rights.ts';
+import {
+  noState,
+  type ResourceRecord,
+  type ResourceState,
+  recordOf,
+  rowIdOf,
+  withChange,
+} from '../stack-resources/state.ts';
+import { typeOf } from '../stack-resources/types.ts';
+import { StackValues } from '../stack-resources/values.ts';
 import { unadoptable } from '../stacks/adopt.ts';
 import { keptKey, snapshotKey } from '../stacks/snapshots.ts';
 import type { StackView } from '../stacks/view.ts';
@@ -12,19 +25,6 @@ import { wordsFor } from '../template/environment.ts';
 import { Unknown } from '../template/language.ts';
 import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
-import { nameKey, policyKey } from '../things/live-thing.ts';
-import { propertiesPath } from '../things/properties.ts';
-import { authorOf, authorOfApplied, exceeds } from '../things/rights.ts';
-import {
-  noState,
-  recordOf,
-  rowIdOf,
-  type ThingRecord,
-  type ThingState,
-  withChange,
-} from '../things/state.ts';
-import { typeOf } from '../things/types.ts';
-import { StackValues } from '../things/values.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 import { returningKey, visits } from './act.ts';
@@ -77,17 +77,17 @@ export async function decide(view: StackView): Promise<Decision> {
 }
 
 /** It waits for somebody's word, which may never come. */
-const isPatient = (thing: ThingRecord) =>
+const isPatient = (thing: ResourceRecord) =>
   /::(WaitCondition|SwiftSignal)$/.test(thing.row.stands_for) || hookOf(thing) !== undefined;
 
-const aborted = (thing: ThingRecord): ThingRecord =>
+const aborted = (thing: ResourceRecord): ResourceRecord =>
   withChange(thing, { status: 'FAILED', reason: `${thing.action} aborted` });
 
 async function begin(
   view: StackView,
   values: StackValues,
   definition: ResourceDefinition,
-): Promise<ThingRecord[]> {
+): Promise<ResourceRecord[]> {
   const { name } = definition;
   const current = currentOf(view.things).get(name);
   try {
@@ -125,18 +125,23 @@ async function begin(
   }
 }
 
-const withMetadata = ({ record, metadata }: { record: ThingRecord; metadata: ValueMap[string] }) =>
-  withChange(record, {}, { metadata });
+const withMetadata = ({
+  record,
+  metadata,
+}: {
+  record: ResourceRecord;
+  metadata: ValueMap[string];
+}) => withChange(record, {}, { metadata });
 
 /** A thing that exists already: it is looked at, and never removed. */
-const lookedAt = (thing: ThingRecord, id: string): ThingRecord =>
+const lookedAt = (thing: ResourceRecord, id: string): ResourceRecord =>
   withChange(
     thing,
     { action: 'CHECK', physical_id: id, deletion_policy: 'Retain' },
     { data: { external: id } },
   );
 
-const lookedAtAgain = ({ stack, core }: StackView, thing: ThingRecord): ThingRecord =>
+const lookedAtAgain = ({ stack, core }: StackView, thing: ResourceRecord): ResourceRecord =>
   thing.status === 'COMPLETE'
     ? withChange(thing, { revision: stack.wanted })
     : withChange(thing, {
@@ -162,9 +167,9 @@ async function changed(
   view: StackView,
   type: ResourceType,
   definition: ResourceDefinition,
-  current: ThingRecord,
-  fresh: ThingRecord,
-): Promise<ThingRecord[]> {
+  current: ResourceRecord,
+  fresh: ResourceRecord,
+): Promise<ResourceRecord[]> {
   const { wanted, progress, metadata } = fresh.state;
   const { standsFor } = definition;
   const isRestored = at(progress, 'restore') !== undefined;
@@ -204,7 +209,7 @@ async function changed(
     return [withChange(thing, same, isSaid ? undefined : { metadata })];
   const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
   const isReturning = !thing.isCurrent || at(thing.state.progress, returningKey) === true;
-  const update: Partial<ThingState> = {
+  const update: Partial<ResourceState> = {
     wanted,
     metadata,
     applied: thing.state.applied ?? thing.state.wanted,
@@ -224,8 +229,8 @@ async function changed(
 function adopted(
   { stack, content }: StackView,
   type: ResourceType,
-  thing: ThingRecord,
-): ThingRecord {
+  thing: ResourceRecord,
+): ResourceRecord {
   if (stack.action !== 'ADOPT') return thing;
   const known = at(content.adopt ?? {}, thing.name);
   const why = unadoptable(type, known);
@@ -271,14 +276,14 @@ function keptOf(
 }
 
 /** What an environment protects is left as it is, and the change fails. */
-function refuseRestricted({ content }: StackView, { name }: ThingRecord, effect: string): void {
+function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effect: string): void {
   const registry = content.environment.resource_registry;
   if (!wordsFor(registry, name, 'restricted_actions').includes(effect)) return;
   const why = `${effect} is restricted for resource.`;
   throw new Failure('denied', 'action-restricted', why, { worded: true });
 }
 
-const visited = ({ stack, core, content }: StackView, thing: ThingRecord): ThingRecord => {
+const visited = ({ stack, core, content }: StackView, thing: ResourceRecord): ResourceRecord => {
   const { [keptKey]: _, ...data } = thing.state.data;
   const progress = {
     ...(content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot }),
@@ -302,7 +307,7 @@ function freshThing(
   { stack, core, content }: StackView,
   definition: ResourceDefinition,
   wanted: ValueMap,
-  more: Partial<ThingState> = {},
+  more: Partial<ResourceState> = {},
 ) {
   const { name, type, standsFor, requires, deletionPolicy } = definition;
   const now = core.nowUs();

@@ -1,12 +1,13 @@
 /** What a look at a stack has decided; `record.ts` writes it. */
+
+import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
-import type { ThingRecord } from '../things/state.ts';
 
 export interface Decision {
   /** New ones, and others with what has changed of them. */
-  readonly things: readonly ThingRecord[];
+  readonly things: readonly ResourceRecord[];
   /** Removed without anything being done to what they stand for. */
-  readonly dropped: readonly ThingRecord[];
+  readonly dropped: readonly ResourceRecord[];
   /** Nested stacks that are to delete their leftovers now. */
   readonly cleanups: readonly StackRow[];
   /** The revision can no longer be rolled back. */

@@ -4,10 +4,10 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { StackCore, Tx } from '../core.ts';
 import { isPassing } from '../failures.ts';
+import { askService } from '../stack-resources/requests.ts';
+import { tokenFor } from '../stack-resources/rights.ts';
 import { findStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
-import { askService } from '../things/requests.ts';
-import { tokenFor } from '../things/rights.ts';
 import type { Expiry, Service } from '../types/type.ts';
 
 const input = Type.Object({

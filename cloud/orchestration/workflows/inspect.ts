@@ -1,16 +1,16 @@
 /** Asks a service what state a resource is in now, before a change decides whether to keep it. */
 
 import { isFailure } from '#common';
+import { authorOfApplied } from '../stack-resources/rights.ts';
+import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
-import { authorOfApplied } from '../things/rights.ts';
-import { type ThingRecord, withChange } from '../things/state.ts';
 import { ended, failed, liveOf, lookupsFor, run } from './act.ts';
 
 /** The resource as a failed check leaves it, if it is gone, in error or changed by others; else undefined. Fails if its state cannot be read. */
 export async function inspected(
   view: StackView,
-  thing: ThingRecord,
-): Promise<ThingRecord | undefined> {
+  thing: ResourceRecord,
+): Promise<ResourceRecord | undefined> {
   const looking = withChange(
     thing,
     {

@@ -1,9 +1,10 @@
 /** A failure's reason quotes services and guests, who may quote a secret. Reasons are stored unencrypted and outlive the revision, so it is masked first. */
+
+import { secretsOf } from '../stack-resources/secrets.ts';
+import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import { masked } from '../stacks/masked.ts';
 import type { StackView } from '../stacks/view.ts';
 import { isLimit } from '../template/problem.ts';
-import { secretsOf } from '../things/secrets.ts';
-import { type ThingRecord, withChange } from '../things/state.ts';
 import type { Acted } from './act.ts';
 import type { Decision } from './decision.ts';
 
@@ -24,10 +25,10 @@ export async function maskedDecision(view: StackView, decision: Decision): Promi
   };
 }
 
-const failuresOf = (things: readonly ThingRecord[]): string[] =>
+const failuresOf = (things: readonly ResourceRecord[]): string[] =>
   things.filter(({ status }) => status === 'FAILED').map(({ row }) => row.reason);
 
-function reworded(thing: ThingRecord, shown: ReadonlyMap<string, string>): ThingRecord {
+function reworded(thing: ResourceRecord, shown: ReadonlyMap<string, string>): ResourceRecord {
   const reason = shown.get(thing.row.reason) ?? thing.row.reason;
   return reason === thing.row.reason ? thing : withChange(thing, { reason });
 }

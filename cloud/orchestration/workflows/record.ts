@@ -2,6 +2,7 @@
 
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
+import { encryptedRow, type ResourceRecord } from '../stack-resources/state.ts';
 import { canRollBack, revise, rollbackOf } from '../stacks/change.ts';
 import { contentOf, lasting } from '../stacks/content.ts';
 import { type NewStackEvent, ofStack, writeEvents } from '../stacks/events.ts';
@@ -9,14 +10,13 @@ import { endSnapshot, writeKept } from '../stacks/snapshots.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
 import { findStack, numbered, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
-import { sealedRow, type ThingRecord } from '../things/state.ts';
 import type { Acted } from './act.ts';
 import { admitted } from './admit.ts';
 import type { Decision } from './decision.ts';
 import { startExpiry } from './expire.ts';
 import { hookOf, shownOf } from './hooks.ts';
 
-const eventOf = (thing: ThingRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
+const eventOf = (thing: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
   stack_id: thing.row.stack_id,
   resource_name: thing.row.name,
   physical_id: thing.row.physical_id,
@@ -64,7 +64,7 @@ export async function record(
     await insertRows(
       tx,
       'stack_resource',
-      fresh.map((one) => sealedRow(core.sealer, one)),
+      fresh.map((one) => encryptedRow(core.sealer, one)),
     );
   const old = decision.things.filter(({ id }) => known.has(id));
   const same = old.filter((thing) => isSame(thing, before.get(thing.id)));
@@ -98,13 +98,13 @@ async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: S
   });
 }
 
-const isNews = (thing: ThingRecord, before: ThingRecord | undefined): boolean =>
+const isNews = (thing: ResourceRecord, before: ResourceRecord | undefined): boolean =>
   before === undefined ||
   ((thing.isCurrent || !before.isCurrent) &&
     (thing.status !== before.status || thing.action !== before.action));
 
 /** Found as it shall be: only the revision that says so is another. */
-function isSame(thing: ThingRecord, before: ThingRecord | undefined): boolean {
+function isSame(thing: ResourceRecord, before: ResourceRecord | undefined): boolean {
   if (before === undefined || thing.hasNewState) return false;
   const { revision: _, delegation: _delegation, ...row } = thing.row;
   return Object.entries(row).every(
@@ -116,7 +116,7 @@ function isSame(thing: ThingRecord, before: ThingRecord | undefined): boolean {
 async function saveRevision(
   tx: Tx,
   { wanted: revision }: StackRow,
-  all: readonly ThingRecord[],
+  all: readonly ResourceRecord[],
 ): Promise<void> {
   for (const [delegation, things] of Map.groupBy(all, ({ row }) => row.delegation))
     await tx
@@ -131,9 +131,9 @@ async function saveRevision(
 }
 
 /** Signals write into the state of resources that are complete: it is left alone where only the row has changed. */
-async function save(core: StackCore, tx: Tx, thing: ThingRecord): Promise<void> {
+async function save(core: StackCore, tx: Tx, thing: ResourceRecord): Promise<void> {
   const { id, state: _, ...row } = thing.row;
-  const state = thing.hasNewState ? { state: sealedRow(core.sealer, thing).state } : {};
+  const state = thing.hasNewState ? { state: encryptedRow(core.sealer, thing).state } : {};
   await updateRows(tx, 'stack_resource', { id }, { ...row, ...state, updated_at_us: core.nowUs() });
 }
 
@@ -141,7 +141,7 @@ async function save(core: StackCore, tx: Tx, thing: ThingRecord): Promise<void> 
 async function giveUpWithin(
   core: StackCore,
   tx: Tx,
-  { id, action }: Pick<ThingRecord, 'id' | 'action'>,
+  { id, action }: Pick<ResourceRecord, 'id' | 'action'>,
 ): Promise<void> {
   await tx
     .updateTable('stack_deployment')

@@ -13,7 +13,7 @@ import {
   type Schema,
   text,
 } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 const alarms = { service: 'alarming', path: '/v2/alarms' } as const;
 
@@ -58,7 +58,7 @@ interface Declared {
   readonly rule?: (own: ValueMap) => ValueMap;
 }
 
-function bodyOf({ type, properties, rule }: Declared, thing: Thing): ValueMap {
+function bodyOf({ type, properties, rule }: Declared, thing: Resource): ValueMap {
   const entries = Object.entries(thing.properties);
   const isOwn = ([name]: readonly [string, unknown]) => Object.hasOwn(properties, name);
   const own = Object.fromEntries(entries.filter(isOwn));
@@ -70,9 +70,9 @@ function bodyOf({ type, properties, rule }: Declared, thing: Thing): ValueMap {
   };
 }
 
-const pathOf = ({ physicalId = '' }: Thing) => `${alarms.path}/${physicalId}`;
+const pathOf = ({ physicalId = '' }: Resource) => `${alarms.path}/${physicalId}`;
 
-const show = async (thing: Thing): Promise<ValueMap | undefined> =>
+const show = async (thing: Resource): Promise<ValueMap | undefined> =>
   thing.physicalId === undefined
     ? undefined
     : await thing.ask({ ...alarms, method: 'GET', path: pathOf(thing) });

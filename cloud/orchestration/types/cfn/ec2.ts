@@ -18,7 +18,7 @@ import {
   text,
   unsupported,
 } from '../schema.ts';
-import { type Act, done, type ResourceType, type Thing } from '../type.ts';
+import { type Act, done, type Resource, type ResourceType } from '../type.ts';
 import { volume, volumeAttachment } from '../volume/volumes.ts';
 
 interface Renamed {
@@ -31,13 +31,13 @@ interface Renamed {
 }
 
 export function renamed({ of, told, ...declared }: Renamed): ResourceType {
-  const as = (thing: Thing): Thing =>
+  const as = (thing: Resource): Resource =>
     Object.create(thing, {
       properties: { value: told(thing.properties) },
       before: { value: told(thing.before) },
-    }) as Thing;
+    }) as Resource;
   const act = (own: Act | undefined, name: string) =>
-    own === undefined ? {} : { [name]: (thing: Thing) => own(as(thing)) };
+    own === undefined ? {} : { [name]: (thing: Resource) => own(as(thing)) };
   const { create, update, remove, suspend, resume, check, show, snapshot } = of;
   const { reclaim, holds, link } = of;
   return {
@@ -270,7 +270,7 @@ export const ec2SecurityGroup = renamed({
 
 const network = { service: 'network' } as const;
 
-async function first(thing: Thing, what: string, query: string): Promise<ValueMap | undefined> {
+async function first(thing: Resource, what: string, query: string): Promise<ValueMap | undefined> {
   const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
   const all = answer && at(answer, what);
   return isList(all) ? all.find(isMap) : undefined;
@@ -278,7 +278,7 @@ async function first(thing: Thing, what: string, query: string): Promise<ValueMa
 
 /** To a port, or to the first one of a server. */
 async function lead(
-  thing: Thing,
+  thing: Resource,
   id: string,
   { InstanceId: instance, NetworkInterfaceId: port }: ValueMap,
 ): Promise<void> {
@@ -358,14 +358,14 @@ export const ec2AddressAssociation: ResourceType = {
   },
 };
 
-async function addressOf(thing: Thing): Promise<string | undefined> {
+async function addressOf(thing: Resource): Promise<string | undefined> {
   const { AllocationId: id, EIP: ip = '' } = thing.properties;
   if (id !== undefined) return textOf(id);
   const found_ = await first(thing, 'floatingips', `floating_ip_address=${textOf(ip)}`);
   return found_ === undefined ? undefined : textOf(found_.id ?? '');
 }
 
-async function associate(thing: Thing) {
+async function associate(thing: Resource) {
   const id = await addressOf(thing);
   if (id === undefined)
     throw new Failure(

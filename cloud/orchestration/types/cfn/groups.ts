@@ -15,7 +15,7 @@ import {
   text,
   unsupported,
 } from '../schema.ts';
-import { type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { ec2Instance, given, mapsIn, noEquivalent } from './ec2.ts';
 import { launchedBy, likeServer } from './launch-configuration.ts';
 
@@ -59,7 +59,7 @@ function rollingOf(policy: Value | undefined): ValueMap | undefined {
 }
 
 /** What is looked up once for a group: its zone, and the server that its members are like. */
-async function originOf(thing: Thing): Promise<ValueMap> {
+async function originOf(thing: Resource): Promise<ValueMap> {
   const { AvailabilityZones: listed, InstanceId: server } = thing.properties;
   const answer = await thing.ask({
     service: 'compute',
@@ -76,7 +76,7 @@ async function originOf(thing: Thing): Promise<ValueMap> {
   };
 }
 
-function memberOf(group: Group, thing: Thing): ValueMap {
+function memberOf(group: Group, thing: Resource): ValueMap {
   const {
     LaunchConfigurationName: name,
     VPCZoneIdentifier: subnets,
@@ -95,7 +95,7 @@ function memberOf(group: Group, thing: Thing): ValueMap {
 }
 
 /** The same resource with the properties of an `OS::Heat::AutoScalingGroup`. */
-function asScalingGroup(group: Group, thing: Thing): Thing {
+function asScalingGroup(group: Group, thing: Resource): Resource {
   const { properties, before, data, policy } = thing;
   const own = given({
     resource: memberOf(group, thing),
@@ -107,10 +107,10 @@ function asScalingGroup(group: Group, thing: Thing): Thing {
   return Object.create(thing, {
     properties: { value: { ...group.sizes(properties), ...own } },
     before: { value: Object.keys(before).length === 0 ? {} : former },
-  }) as Thing;
+  }) as Resource;
 }
 
-async function settleGroup(group: Group, thing: Thing): Promise<Progress> {
+async function settleGroup(group: Group, thing: Resource): Promise<Progress> {
   if (thing.data.origin === undefined) return waiting({ data: { origin: await originOf(thing) } });
   const scaling = asScalingGroup(group, thing);
   const news = await autoScalingGroup.create(scaling);

@@ -4,7 +4,7 @@
  */
 import { at } from '../../template/value.ts';
 import { integer, list, map, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 export const iamUser: ResourceType = {
   name: 'AWS::IAM::User',
@@ -19,7 +19,7 @@ export const iamUser: ResourceType = {
   remove: async () => done(),
 };
 
-const hexOf = (thing: Thing, purpose: string): string =>
+const hexOf = (thing: Resource, purpose: string): string =>
   thing.secretBytes(purpose, 16).toString('hex');
 
 export const iamAccessKey: ResourceType = {

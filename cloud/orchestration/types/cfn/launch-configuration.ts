@@ -4,11 +4,11 @@ import { problem } from '../../template/problem.ts';
 import { isEqual, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { found, list, map, needed, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { blockDeviceMappings, given, mapsIn, noEquivalent } from './ec2.ts';
 
 /** The properties of an `AWS::EC2::Instance` like this server. */
-export async function likeServer(thing: Thing, id: Value): Promise<ValueMap> {
+export async function likeServer(thing: Resource, id: Value): Promise<ValueMap> {
   const path = `/servers/${encodeURIComponent(textOf(id))}`;
   const server = (await thing.ask({ service: 'compute', method: 'GET', path }))?.server;
   if (!isMap(server)) throw gone(`server ${textOf(id)}`);
@@ -54,7 +54,7 @@ export const launchConfiguration: ResourceType = {
 };
 
 /** The properties and metadata of the servers that the configuration with this reference describes. */
-export function launchedBy(thing: Thing, reference: string) {
+export function launchedBy(thing: Resource, reference: string) {
   const configuration = thing
     .othersWith(reference.replace(/@[0-9a-f]{8}$/, ''))
     .find(({ type }) => type === launchConfiguration.name);

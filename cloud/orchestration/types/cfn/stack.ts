@@ -3,9 +3,9 @@ import { problem } from '../../template/problem.ts';
 import { at, isMap, textOf } from '../../template/value.ts';
 import { settle, settled, stackActs } from '../heat/within.ts';
 import { inPlace, integer, map, needed, text } from '../schema.ts';
-import type { NestedStack, ResourceType, Thing } from '../type.ts';
+import type { NestedStack, Resource, ResourceType } from '../type.ts';
 
-async function nestedOf(thing: Thing): Promise<NestedStack> {
+async function nestedOf(thing: Resource): Promise<NestedStack> {
   const { TemplateURL: url = '', Parameters: given, TimeoutInMinutes: minutes } = thing.properties;
   return {
     template: await thing.templateAt(textOf(url)),

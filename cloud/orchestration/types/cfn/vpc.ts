@@ -4,7 +4,7 @@ import { problem } from '../../template/problem.ts';
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { found, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { given, noEquivalent } from './ec2.ts';
 import {
   actsOf,
@@ -23,7 +23,8 @@ type Id = Value | undefined;
 
 const mainOf = (vpc: Id) => ({ description: `Main route table of VPC ${textOf(vpc ?? '')}` });
 const tableOf = (vpc: Id) => ({ description: `Route table of VPC ${textOf(vpc ?? '')}` });
-const mainRouter = async (thing: Thing, vpc: Id) => (await listed(thing, 'router', mainOf(vpc)))[0];
+const mainRouter = async (thing: Resource, vpc: Id) =>
+  (await listed(thing, 'router', mainOf(vpc)))[0];
 
 const cidr = { constraints: [{ allowed_pattern: '[0-9.]+/([12]?[0-9]|3[0-2])' }] };
 const blockPrefix = 'VPC ';
@@ -62,7 +63,7 @@ function fits(block: string, { description = '' }: ValueMap): boolean {
   return range.check(address) && Number(own) >= Number(length);
 }
 
-async function routerOfSubnet(thing: Thing, { id, network_id: network }: ValueMap): Promise<Id> {
+async function routerOfSubnet(thing: Resource, { id, network_id: network }: ValueMap): Promise<Id> {
   const ports = await listed(thing, 'port', {
     network_id: textOf(network ?? ''),
     fixed_ips: `subnet_id=${textOf(id ?? '')}`,
@@ -72,7 +73,7 @@ async function routerOfSubnet(thing: Thing, { id, network_id: network }: ValueMa
 }
 
 /** From the router that has it to this one, or to none. */
-async function moveSubnet(thing: Thing, subnet: ValueMap, router: Id): Promise<void> {
+async function moveSubnet(thing: Resource, subnet: ValueMap, router: Id): Promise<void> {
   const present = await routerOfSubnet(thing, subnet);
   if (present === router) return;
   const body = given({ subnet_id: subnet.id });
@@ -109,7 +110,7 @@ const subnet: ResourceType = {
   attribute: async ({ properties }) => properties.AvailabilityZone ?? null,
 };
 
-const setGateway = (thing: Thing, router: Id, network: Id) =>
+const setGateway = (thing: Resource, router: Id, network: Id) =>
   put(thing, 'router', router, {
     router: { external_gateway_info: network === undefined ? null : { network_id: network } },
   });
@@ -169,7 +170,7 @@ const internetGateway: ResourceType = {
 };
 
 /** The main router comes first: a route table that is created meanwhile copies its gateway. */
-async function setGateways(thing: Thing, network: Id): Promise<void> {
+async function setGateways(thing: Resource, network: Id): Promise<void> {
   for (const filter of [mainOf, tableOf])
     for (const router of await listed(thing, 'router', filter(thing.properties.VpcId)))
       await setGateway(thing, router.id, network);

@@ -2,7 +2,7 @@
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { waitCondition, waitConditionHandle } from '../heat/wait-conditions.ts';
 import { inPlace, integer, needed, text } from '../schema.ts';
-import type { ResourceType, Thing } from '../type.ts';
+import type { Resource, ResourceType } from '../type.ts';
 
 const names: Readonly<Record<string, string>> = {
   Status: 'status',
@@ -39,14 +39,14 @@ export const updateHandle: ResourceType = {
 };
 
 /** In the names of the other. The handle's address ends in its token, which names the resource. */
-function asCondition(thing: Thing): Thing {
+function asCondition(thing: Resource): Resource {
   const { Handle: url = '', Timeout: timeout = null, Count: count = 1 } = thing.properties;
   const [, id = ''] = textOf(url)
     .slice(textOf(url).lastIndexOf('/') + 1)
     .split('.')
     .slice(1);
   const properties: ValueMap = { handle: id, timeout, count };
-  return Object.create(thing, { properties: { value: properties } }) as Thing;
+  return Object.create(thing, { properties: { value: properties } }) as Resource;
 }
 
 export const cfnCondition: ResourceType = {

@@ -11,16 +11,17 @@ import {
 import { driftBetween } from '../drift.ts';
 import { gone } from '../entity.ts';
 import { inPlace, list, map, needed, text } from '../schema.ts';
-import { type Act, done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { type Act, done, type Resource, type ResourceType, waiting } from '../type.ts';
 
 /** The first version that shows the UUID. */
 const compute = { service: 'compute', version: '2.41' } as const;
 
-const pathOf = ({ physicalId = '' }: Thing) => `/os-aggregates/${encodeURIComponent(physicalId)}`;
+const pathOf = ({ physicalId = '' }: Resource) =>
+  `/os-aggregates/${encodeURIComponent(physicalId)}`;
 const namesIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 const mapIn = (value: Value | undefined): ValueMap => (isMap(value) ? value : {});
 
-async function show(thing: Thing): Promise<ValueMap | undefined> {
+async function show(thing: Resource): Promise<ValueMap | undefined> {
   if (thing.physicalId === undefined) return undefined;
   const answer = await thing.ask({ ...compute, method: 'GET', path: pathOf(thing) });
   const shown = mapIn(answer?.aggregate);
@@ -28,13 +29,13 @@ async function show(thing: Thing): Promise<ValueMap | undefined> {
   return isOwn ? shown : undefined;
 }
 
-async function existing(thing: Thing): Promise<ValueMap> {
+async function existing(thing: Resource): Promise<ValueMap> {
   const shown = await show(thing);
   if (shown === undefined) throw gone('host aggregate');
   return shown;
 }
 
-async function act(thing: Thing, action: string, body: ValueMap): Promise<void> {
+async function act(thing: Resource, action: string, body: ValueMap): Promise<void> {
   await thing.ask({
     ...compute,
     method: 'POST',

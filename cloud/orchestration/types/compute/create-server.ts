@@ -3,7 +3,7 @@
  * ports are free again only when it has gone.
  */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, failed, isReady, serverOf } from './find-server.ts';
 import { spareVolumes } from './remove-server.ts';
 import { serverRequest } from './server-request.ts';
@@ -12,7 +12,7 @@ import { takeOverPorts } from './take-over-ports.ts';
 /** Before each further try. */
 const pausesMs = [1_000, 4_000, 16_000, 64_000];
 
-export async function createServer(thing: Thing): Promise<Progress> {
+export async function createServer(thing: Resource): Promise<Progress> {
   const { physicalId: id, progress } = thing;
   const tries = Number(at(progress, 'tries') ?? 0);
   if (id === undefined) return await make(thing, tries);
@@ -35,7 +35,7 @@ export async function createServer(thing: Thing): Promise<Progress> {
   });
 }
 
-async function make(thing: Thing, tries: number): Promise<Progress> {
+async function make(thing: Resource, tries: number): Promise<Progress> {
   if (!(await takeOverPorts(thing))) return waiting();
   const { body, version } = await serverRequest(thing);
   const answer = await thing.ask({

@@ -1,11 +1,14 @@
 /** A server as the compute service shows it, and what its status means. */
 import { Failure } from '#common';
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 
 export const compute = { service: 'compute' } as const;
 
-export async function serverOf(thing: Thing, id = thing.physicalId): Promise<ValueMap | undefined> {
+export async function serverOf(
+  thing: Resource,
+  id = thing.physicalId,
+): Promise<ValueMap | undefined> {
   if (id === undefined) return undefined;
   const answer = await thing.ask({
     ...compute,

@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { boolean, list, map, needed, number, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 const compute = { service: 'compute' } as const;
 
@@ -76,14 +76,14 @@ const missing = (what: string) =>
     { worded: true },
   );
 
-async function pairOf(thing: Thing): Promise<ValueMap | undefined> {
+async function pairOf(thing: Resource): Promise<ValueMap | undefined> {
   const name = encodeURIComponent(thing.physicalId ?? '');
   const answer = await thing.ask({ ...compute, method: 'GET', path: `/os-keypairs/${name}` });
   const pair = answer && at(answer, 'keypair');
   return isMap(pair) ? pair : undefined;
 }
 
-const groupOf = async (thing: Thing): Promise<ValueMap | undefined> => {
+const groupOf = async (thing: Resource): Promise<ValueMap | undefined> => {
   const answer = await thing.ask({
     ...compute,
     method: 'GET',

@@ -3,7 +3,7 @@
  * returning to the former image and user data rebuilds from that copy.
  */
 import { at, isEqual, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { done, type HeldData, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type HeldData, type Progress, type Resource, waiting } from '../type.ts';
 import { compute } from './find-server.ts';
 import { imageServer } from './server-image.ts';
 import { userData } from './server-request.ts';
@@ -29,7 +29,7 @@ export const overwrittenByRebuild: NonNullable<HeldData['overwritten']> = (
 const sourceOf = ({ image = null, user_data: text = null }: ValueMap): Value => [image, text];
 
 /** Done when the rebuild has been asked for, or none is needed. */
-export async function rebuildServer(thing: Thing): Promise<Progress> {
+export async function rebuildServer(thing: Resource): Promise<Progress> {
   const { properties, before, progress, undo, rollbackSinceMs: sinceMs } = thing;
   const changed = names.filter((name) => !isEqual(properties[name] ?? null, before[name] ?? null));
   if (progress[rebuildingKey] === true) return await rebuild(thing);
@@ -54,7 +54,7 @@ export async function rebuildServer(thing: Thing): Promise<Progress> {
   });
 }
 
-async function saveDisk(thing: Thing): Promise<Progress> {
+async function saveDisk(thing: Resource): Promise<Progress> {
   const name = `${thing.physicalName.slice(0, 230)}-before-rebuild`;
   const { data: _, ...news } = await imageServer(thing, false, name);
   const id = news.progress?.image;
@@ -62,7 +62,7 @@ async function saveDisk(thing: Thing): Promise<Progress> {
   return { ...news, expiry: { service: 'image', path: `/v2/images/${textOf(id)}`, name } };
 }
 
-async function rebuild(thing: Thing): Promise<Progress> {
+async function rebuild(thing: Resource): Promise<Progress> {
   const { properties, progress } = thing;
   const hasData = progress.isBack === true || properties.user_data_update_policy === 'REBUILD';
   const data = hasData ? await userData(thing) : {};
@@ -80,7 +80,7 @@ async function rebuild(thing: Thing): Promise<Progress> {
 }
 
 /** The copy may have expired since the failed update. */
-async function existing(thing: Thing, id: Value): Promise<Value> {
+async function existing(thing: Resource, id: Value): Promise<Value> {
   if (id === null) return null;
   const path = `/v2/images/${textOf(id)}`;
   return (await thing.ask({ service: 'image', method: 'GET', path })) === undefined ? null : id;

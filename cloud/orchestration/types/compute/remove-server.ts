@@ -1,11 +1,11 @@
 /** Deleting a server, with the ports that were created for it. */
 import { at, isList, isMap, textOf } from '../../template/value.ts';
 import { retirementQuery } from '../entity.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, isDeleted, serverOf } from './find-server.ts';
 import { removeOwnPorts } from './server-networks.ts';
 
-export async function removeServer(thing: Thing): Promise<Progress> {
+export async function removeServer(thing: Resource): Promise<Progress> {
   const { physicalId: id, progress } = thing;
   let server = await serverOf(thing);
   // A deletion that has failed leaves no task, and is asked for again.
@@ -26,7 +26,7 @@ export async function removeServer(thing: Thing): Promise<Progress> {
 
 /** A volume that existed before the server is deleted with it (`delete_on_termination`) only when the user deletes the stack. */
 export async function spareVolumes(
-  thing: Thing,
+  thing: Resource,
   serverId: string,
   properties = thing.properties,
 ): Promise<void> {

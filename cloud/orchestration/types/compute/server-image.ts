@@ -1,10 +1,10 @@
 /** What is kept of a server in a snapshot of its stack, or when it goes: an image of its root disk. */
 import { Failure } from '#common';
 import { at, textOf, type ValueMap } from '../../template/value.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 export async function imageServer(
-  thing: Thing,
+  thing: Resource,
   isLast = false,
   name = thing.physicalName,
 ): Promise<Progress> {

@@ -1,7 +1,7 @@
 /** Networks of a server: which port stands for which of them, at first and when they change. */
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 
 const compute = { service: 'compute' } as const;
 const network = { service: 'network' } as const;
@@ -17,7 +17,11 @@ const isOwn = ({ port, subnet, port_extra_properties: extra }: ValueMap): boolea
   port === undefined && (subnet !== undefined || extra !== undefined);
 
 /** As the compute service wants it. */
-export async function networkOf(thing: Thing, wanted: ValueMap, index: number): Promise<ValueMap> {
+export async function networkOf(
+  thing: Resource,
+  wanted: ValueMap,
+  index: number,
+): Promise<ValueMap> {
   const { port, fixed_ip: address, network: id, tag } = wanted;
   const tagged = tag === undefined ? {} : { tag };
   if (port !== undefined) return { port, ...tagged };
@@ -31,7 +35,7 @@ export async function networkOf(thing: Thing, wanted: ValueMap, index: number): 
   return { uuid: id, ...(address === undefined ? {} : { fixed_ip: address }), ...tagged };
 }
 
-type Named = Pick<Thing, 'physicalName'>;
+type Named = Pick<Resource, 'physicalName'>;
 
 const portName = (server: Named, index: number | string) => `${server.physicalName}-port-${index}`;
 
@@ -39,7 +43,7 @@ const portName = (server: Named, index: number | string) => `${server.physicalNa
 export const isOwnPort = (server: Named, { name = '' }: ValueMap): boolean =>
   textOf(name).startsWith(portName(server, ''));
 
-async function ownPort(thing: Thing, wanted: ValueMap, index: number): Promise<string> {
+async function ownPort(thing: Resource, wanted: ValueMap, index: number): Promise<string> {
   const { fixed_ip: address, subnet, port_extra_properties: extra } = wanted;
   const networkId = wanted.network ?? (await networkOfSubnet(thing, subnet ?? null));
   const ip = {
@@ -67,7 +71,7 @@ async function ownPort(thing: Thing, wanted: ValueMap, index: number): Promise<s
 }
 
 /** The service gives a server's groups to ports that it makes itself, and to no others. */
-async function groupsOf(thing: Thing): Promise<string[]> {
+async function groupsOf(thing: Resource): Promise<string[]> {
   const given = at(thing.properties, 'security_groups');
   const found: string[] = [];
   for (const name of (isList(given) ? given : []).map(textOf)) {
@@ -84,7 +88,7 @@ async function groupsOf(thing: Thing): Promise<string[]> {
   return found;
 }
 
-async function networkOfSubnet(thing: Thing, id: Value): Promise<Value> {
+async function networkOfSubnet(thing: Resource, id: Value): Promise<Value> {
   const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/subnets/${id}` });
   const shown = answer && at(answer, 'subnet');
   return (isMap(shown) ? at(shown, 'network_id') : undefined) ?? null;
@@ -115,7 +119,7 @@ const pluggedKey = 'plugged';
  * What fits stays, what nobody wants is taken out, then what is new is put in: one at a time, since the service does nothing else with a server
  * meanwhile. Returns progress as long as there is more to do.
  */
-export async function changeNetworks(thing: Thing): Promise<ValueMap | undefined> {
+export async function changeNetworks(thing: Resource): Promise<ValueMap | undefined> {
   const path = `/servers/${thing.physicalId}/os-interface`;
   const answer = await thing.ask({ ...compute, method: 'GET', path });
   const left = listIn(answer, 'interfaceAttachments');
@@ -162,7 +166,7 @@ export async function changeNetworks(thing: Thing): Promise<ValueMap | undefined
 }
 
 /** Whoever took it out of the server leaves it behind, where it was not the service that made it. */
-async function removeOwnPort(thing: Thing, id: string): Promise<void> {
+async function removeOwnPort(thing: Resource, id: string): Promise<void> {
   const path = `/v2.0/ports/${id}`;
   const answer = await thing.ask({ ...network, method: 'GET', path });
   const port = answer && at(answer, 'port');
@@ -173,14 +177,14 @@ async function removeOwnPort(thing: Thing, id: string): Promise<void> {
 /** In the data of a server whose networks have changed: how many it has had at most. */
 const countKey = 'networks';
 
-export const networkCount = ({ before, properties, data }: Thing): ValueMap => ({
+export const networkCount = ({ before, properties, data }: Resource): ValueMap => ({
   [countKey]: Math.max(
     ...[networksOf(before).length, networksOf(properties).length, Number(at(data, countKey) ?? 0)],
   ),
 });
 
 /** Ports that were made for it alone, by their names; one may stand for something else by now. */
-export async function removeOwnPorts(thing: Thing): Promise<void> {
+export async function removeOwnPorts(thing: Resource): Promise<void> {
   const now = networksOf(thing.properties);
   const count = Number(at(thing.data, countKey) ?? 0);
   const places = count > 0 ? Array.from({ length: count }, (_, index) => index) : [...now.keys()];

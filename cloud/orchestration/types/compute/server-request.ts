@@ -1,7 +1,7 @@
 /** A server's properties as the compute service wants them. */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { withAgents, withInitData } from '../heat/mime.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 import { networkOf } from './server-networks.ts';
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
@@ -11,7 +11,7 @@ export interface ServerRequest {
   readonly version: string;
 }
 
-export async function serverRequest(thing: Thing): Promise<ServerRequest> {
+export async function serverRequest(thing: Resource): Promise<ServerRequest> {
   const { properties } = thing;
   const given = at(properties, 'networks');
   const networks = isList(given) ? given.filter(isMap) : undefined;
@@ -68,7 +68,7 @@ export function metadataOf(properties: ValueMap): ValueMap {
 }
 
 /** Text, or the id of a configuration that the stack keeps. */
-export async function userData(thing: Thing): Promise<ValueMap> {
+export async function userData(thing: Resource): Promise<ValueMap> {
   const given = textOf(at(thing.properties, 'user_data') ?? '');
   const config = uuid.test(given) ? await thing.configs.find(given) : undefined;
   const own = textOf(config?.config ?? given);

@@ -12,9 +12,9 @@ import { unready } from '../entity.ts';
 import {
   done,
   type Progress,
+  type Resource,
   type ResourceType,
   type ServiceRequest,
-  type Thing,
   waiting,
 } from '../type.ts';
 import { createServer } from './create-server.ts';
@@ -28,7 +28,7 @@ import { metadataOf } from './server-request.ts';
 import { serverProperties } from './server-schema.ts';
 import { reclaimPorts } from './take-over-ports.ts';
 
-const act = async (thing: Thing, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
+const act = async (thing: Resource, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
   await thing.ask({
     ...compute,
     method: 'POST',
@@ -40,7 +40,7 @@ const act = async (thing: Thing, body: ValueMap, more: Partial<ServiceRequest> =
 
 /** Waits until it has one of these statuses. */
 async function until(
-  thing: Thing,
+  thing: Resource,
   statuses: readonly string[],
   more: Omit<Progress, 'done'> = {},
 ): Promise<Progress> {
@@ -53,7 +53,7 @@ async function until(
 /** What has been done of a change, in this order; each is waited for before the next. One that returns progress goes on after that. */
 const changes: readonly (readonly [
   names: readonly string[],
-  change: (thing: Thing) => Promise<unknown>,
+  change: (thing: Resource) => Promise<unknown>,
 ])[] = [
   [
     ['name'],
@@ -89,7 +89,7 @@ const changes: readonly (readonly [
   ],
 ];
 
-async function setTags(thing: Thing): Promise<void> {
+async function setTags(thing: Resource): Promise<void> {
   const tags = at(thing.properties, 'tags') ?? [];
   await thing.ask({
     ...compute,
@@ -100,7 +100,7 @@ async function setTags(thing: Thing): Promise<void> {
   });
 }
 
-async function update(thing: Thing): Promise<Progress> {
+async function update(thing: Resource): Promise<Progress> {
   const step = Number(at(thing.progress, 'step') ?? 0);
   const server = await serverOf(thing);
   if (server === undefined || isDeleted(server)) throw gone();
@@ -132,7 +132,7 @@ async function update(thing: Thing): Promise<Progress> {
 }
 
 /** A server that is off or paused fails the check at once, but is no reason for a replacement. */
-async function check(thing: Thing): Promise<Progress> {
+async function check(thing: Resource): Promise<Progress> {
   const server = await serverOf(thing);
   if (server === undefined || isDeleted(server)) throw gone();
   if (server.status === 'ERROR') throw failed(server);
@@ -151,7 +151,7 @@ function disksOf({ image, block_device_mapping: older, block_device_mapping_v2: 
 }
 
 /** By network's name and id, as upstream: an address with its port. */
-async function addresses(thing: Thing, server: ValueMap, onlyIps: boolean): Promise<Value> {
+async function addresses(thing: Resource, server: ValueMap, onlyIps: boolean): Promise<Value> {
   const shown = at(server, 'addresses');
   const answer = await thing.ask({
     ...compute,
@@ -263,7 +263,7 @@ export const server: ResourceType = {
   },
 };
 
-async function consoles(thing: Thing): Promise<Value> {
+async function consoles(thing: Resource): Promise<Value> {
   const answer = await thing.ask({
     ...compute,
     method: 'POST',

@@ -3,7 +3,7 @@
  * other ports; a rollback takes them back the same way.
  */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { compute, serverOf } from './find-server.ts';
 import { spareVolumes } from './remove-server.ts';
 import { changeNetworks, isOwnPort, networkCount, networksOf } from './server-networks.ts';
@@ -14,7 +14,7 @@ const network = { service: 'network' } as const;
 const retiredSecondsMin = 3_600;
 
 /** Whether the ports and addresses are free; those that are not have been asked for. */
-export async function takeOverPorts(thing: Thing): Promise<boolean> {
+export async function takeOverPorts(thing: Resource): Promise<boolean> {
   const { predecessors } = thing;
   if (predecessors.length === 0) return true;
   let isFree = true;
@@ -33,13 +33,13 @@ export async function takeOverPorts(thing: Thing): Promise<boolean> {
   return isFree;
 }
 
-export async function reclaimPorts(thing: Thing): Promise<Progress> {
+export async function reclaimPorts(thing: Resource): Promise<Progress> {
   if (!(await takeOverPorts(thing))) return waiting();
   const progress = await changeNetworks(thing);
   return progress === undefined ? done() : waiting({ progress, data: networkCount(thing) });
 }
 
-async function portsInTheWay(thing: Thing, wanted: ValueMap): Promise<ValueMap[]> {
+async function portsInTheWay(thing: Resource, wanted: ValueMap): Promise<ValueMap[]> {
   const get = (path: string) => thing.ask({ ...network, method: 'GET', path: `/v2.0/${path}` });
   if (wanted.port !== undefined) {
     const port = (await get(`ports/${textOf(wanted.port)}`))?.port;
@@ -61,8 +61,8 @@ async function portsInTheWay(thing: Thing, wanted: ValueMap): Promise<ValueMap[]
 }
 
 async function detach(
-  thing: Thing,
-  holder: Thing['predecessors'][number],
+  thing: Resource,
+  holder: Resource['predecessors'][number],
   portId: string,
 ): Promise<void> {
   const { physicalId: serverId = '', properties } = holder;

@@ -15,7 +15,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { integer, map, number, type Schema } from '../schema.ts';
-import { done, type NestedStack, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
 import { settle, settled } from './within.ts';
 
 export interface Pace {
@@ -58,7 +58,7 @@ export const rolling: Schema = {
 export const groupPolicies: Schema = { batch_create: map(batch), rolling_update: map(rolling) };
 
 /** Of a group whose members follow from its properties; undefined where all of them are made or changed at once. */
-export function paceOf({ policy, before }: Thing, isOther: boolean): Pace | undefined {
+export function paceOf({ policy, before }: Resource, isOther: boolean): Pace | undefined {
   const isNew = Object.keys(before).length === 0;
   return isNew || isOther
     ? paceFrom(at(policy, isNew ? 'batch_create' : 'rolling_update'))
@@ -121,7 +121,7 @@ export interface Group {
 
 /** Goes on with the batches; `last` is how the group is in the end. */
 export async function settleInBatches(
-  thing: Thing,
+  thing: Resource,
   { size, pace, by, definition }: Group,
 ): Promise<Progress & { readonly last: Stage }> {
   const { progress, nowMs } = thing;
@@ -157,7 +157,7 @@ const isOutOfRoom = /quota|OverLimit|No valid host/i;
  * Replaced members are kept until the whole update has succeeded. If that leaves no room for a batch, and no rollback depends on them, they are
  * deleted, the batch is tried again, and each later batch deletes its own.
  */
-async function settleBatch(thing: Thing, wanted: NestedStack, step: number): Promise<Progress> {
+async function settleBatch(thing: Resource, wanted: NestedStack, step: number): Promise<Progress> {
   const room = at(thing.progress, 'room');
   if (room === 'clearing') {
     const cleared = await settled(thing);

@@ -1,7 +1,7 @@
 /** Resources one after the other, and time between them. */
 import { at, isList, textOf } from '../../template/value.ts';
 import { boolean, inPlace, list, map, needed, number, oneOf } from '../schema.ts';
-import { done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { groupOf } from './stacks.ts';
 
 const chain = groupOf({
@@ -48,13 +48,13 @@ const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 const actions = ['CREATE', 'DELETE', 'SUSPEND', 'RESUME'];
 
 /** The same time at every look: some of it is chance, so that many do not go on at once. */
-function pauseMs(thing: Thing): number {
+function pauseMs(thing: Resource): number {
   const of = (name: string) => Number(at(thing.properties, name) ?? 0);
   const chance = thing.secretBytes('delay', 4).readUInt32BE(0) / 2 ** 32;
   return (of('min_wait') + chance * of('max_jitter') * of('jitter_multiplier')) * 1_000;
 }
 
-const wait = (action: string) => async (thing: Thing) => {
+const wait = (action: string) => async (thing: Resource) => {
   const physicalId = thing.physicalName;
   const applies = at(thing.properties, 'actions');
   const isMeant = isList(applies) && applies.includes(action);

@@ -7,7 +7,7 @@ import { limitExceeded, spendOn } from '../../template/meter.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { numeralTag } from '../../template/yaml.ts';
 import { anything, boolean, list, map, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { mime, mimePart, partsWithin } from './mime.ts';
 
 const types = ['String', 'Number', 'CommaDelimitedList', 'Json', 'Boolean'];
@@ -28,7 +28,7 @@ const group = text({ default: 'Heat::Ungrouped' });
 
 function configType(
   declared: Pick<ResourceType, 'name' | 'properties'>,
-  configFrom: (thing: Thing) => Value | Promise<Value>,
+  configFrom: (thing: Resource) => Value | Promise<Value>,
   otherwise = 'Heat::Ungrouped',
 ): ResourceType {
   return {

@@ -19,8 +19,8 @@ import {
   type Configs,
   done,
   type Progress,
+  type Resource,
   type ResourceType,
-  type Thing,
   waiting,
 } from '../type.ts';
 import { groupOf } from './stacks.ts';
@@ -57,7 +57,7 @@ const nothing: Config = {
   options: {},
 };
 
-async function configFor(thing: Thing, action: string): Promise<Config | undefined> {
+async function configFor(thing: Resource, action: string): Promise<Config | undefined> {
   const { config: id, name, actions: wanted } = thing.properties;
   const found = id === undefined ? nothing : await thing.configs.find(textOf(id));
   if (found === undefined)
@@ -76,9 +76,9 @@ async function configFor(thing: Thing, action: string): Promise<Config | undefin
 
 /** Where the action is one that the deployment is for: asks the guest, and waits for its word. */
 async function deploy(
-  thing: Thing,
+  thing: Resource,
   action: string,
-  filled: (config: Config, thing: Thing) => Config | Promise<Config>,
+  filled: (config: Config, thing: Resource) => Config | Promise<Config>,
 ): Promise<Progress> {
   const physicalId = thing.id;
   if (at(thing.progress, 'asked') === undefined) {
@@ -110,7 +110,7 @@ async function deploy(
   return state === undefined || state.status === 'COMPLETE' ? done({ physicalId }) : waiting();
 }
 
-async function remove(thing: Thing, filled: Parameters<typeof deploy>[2]): Promise<Progress> {
+async function remove(thing: Resource, filled: Parameters<typeof deploy>[2]): Promise<Progress> {
   const wanted = at(thing.properties, 'actions');
   // A server that has gone will not answer any more.
   const answers =
@@ -160,7 +160,7 @@ async function inputsOf(
 function deploymentType(
   name: string,
   properties: Schema,
-  filled: (config: Config, thing: Thing) => Config | Promise<Config> = (config) => config,
+  filled: (config: Config, thing: Resource) => Config | Promise<Config> = (config) => config,
 ): ResourceType {
   return {
     name,

@@ -12,7 +12,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { inPlace, integer, map, needed, number, oneOf, text } from '../schema.ts';
-import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { byAge, byPlace, paceFrom, rolling, settleInBatches } from './batches.ts';
 import { settle, stackActs } from './within.ts';
 
@@ -80,7 +80,7 @@ export const templateOf = (properties: ValueMap, { names }: Pick<Members, 'names
 });
 
 /** The members that an update leads to. Signals have changed the group's size: a new template alone does not. */
-function membersAfter(thing: Thing, known: Members | undefined): Members {
+function membersAfter(thing: Resource, known: Members | undefined): Members {
   const { properties, before } = thing;
   const original = originalsOf(thing, known);
   if (original !== undefined && thing.rollbackSinceMs !== undefined) return original;
@@ -93,14 +93,17 @@ function membersAfter(thing: Thing, known: Members | undefined): Members {
 }
 
 /** The members from before an update that is not committed, if the group returns to their definition. They still exist. */
-function originalsOf({ undo, properties }: Thing, known: Members | undefined): Members | undefined {
+function originalsOf(
+  { undo, properties }: Resource,
+  known: Members | undefined,
+): Members | undefined {
   const original = undo && membersIn(undo);
   if (original === undefined || !isEqual(undo?.resource ?? null, properties.resource ?? null))
     return undefined;
   return { names: original.names, next: Math.max(original.next, known?.next ?? 0) };
 }
 
-async function settleScaling(thing: Thing): Promise<Progress> {
+async function settleScaling(thing: Resource): Promise<Progress> {
   const { properties, before, data, progress } = thing;
   const start = at(progress, 'start');
   const known = membersIn(isMap(start) ? start : data);

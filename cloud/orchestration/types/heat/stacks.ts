@@ -25,7 +25,7 @@ import {
   type Schema,
   text,
 } from '../schema.ts';
-import type { NestedStack, Progress, ResourceType, Thing } from '../type.ts';
+import type { NestedStack, Progress, Resource, ResourceType } from '../type.ts';
 import { byPlace, groupPolicies, type Pace, paceOf, settleInBatches } from './batches.ts';
 import { settle, spendOnMembers, stackActs } from './within.ts';
 
@@ -160,7 +160,7 @@ export interface Group extends Pick<ResourceType, 'name' | 'attributes' | 'prope
 
 /** Resources that follow from properties; their attributes are maps by the names of members. */
 export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): ResourceType {
-  const settled = async (thing: Thing): Promise<Progress> => {
+  const settled = async (thing: Resource): Promise<Progress> => {
     const all = members(thing.properties);
     const pace = paceOf(thing, true);
     if (pace === undefined) return await settle(thing, templateWith(all));
@@ -221,7 +221,7 @@ function filled(value: Value, marker: string, name: string): Value {
 }
 
 /** Members are named by policies: by name, or by what they stand for. */
-async function removedOf(thing: Thing): Promise<string[]> {
+async function removedOf(thing: Resource): Promise<string[]> {
   const original = thing.rollbackSinceMs === undefined ? undefined : thing.undo?.removed;
   if (isList(original)) return original.map(textOf);
   const policies = at(thing.properties, 'removal_policies');
@@ -256,7 +256,7 @@ const memberOf =
 const groupWith = (names: readonly string[], member: (name: string) => Value): NestedStack =>
   templateWith(Object.fromEntries(names.map((name) => [name, member(name)])));
 
-async function settleGroup(thing: Thing): Promise<Progress> {
+async function settleGroup(thing: Resource): Promise<Progress> {
   const kept = at(thing.progress, 'removed');
   const removed = isList(kept) ? kept.map(textOf) : await removedOf(thing);
   const member = memberOf(thing.properties);
@@ -284,7 +284,7 @@ interface Batched {
 }
 
 /** Some may be there for the time of the change only, so that enough serve. */
-async function inBatches(thing: Thing, { names, removed, pace, member }: Batched) {
+async function inBatches(thing: Resource, { names, removed, pace, member }: Batched) {
   const size = names.length;
   const by = byPlace(memberNames({ count: size + pace.batchMax }, removed), size);
   const { last: _, ...news } = await settleInBatches(thing, {

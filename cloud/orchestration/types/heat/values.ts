@@ -22,7 +22,7 @@ import {
   oneOf,
   text,
 } from '../schema.ts';
-import { done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 
 const types = ['string', 'number', 'comma_delimited_list', 'json', 'boolean'];
 
@@ -88,7 +88,7 @@ function groupsOf(properties: ValueMap): (readonly [characters: string, min: num
   ];
 }
 
-function randomText(thing: Thing): string {
+function randomText(thing: Resource): string {
   const length = Number(at(thing.properties, 'length'));
   const bytes = thing.secretBytes('random-string', length * 8);
   let at_ = 0;
@@ -172,7 +172,7 @@ export const testResource: ResourceType = {
   attribute: async ({ properties }) => at(properties, 'value') ?? null,
 };
 
-async function pretend(thing: Thing, action: 'create' | 'update' | 'delete') {
+async function pretend(thing: Resource, action: 'create' | 'update' | 'delete') {
   const waits = at(thing.properties, 'action_wait_secs');
   const wait = Number(
     (isMap(waits) ? at(waits, action) : undefined) ?? at(thing.properties, 'wait_secs') ?? 0,

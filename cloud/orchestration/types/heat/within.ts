@@ -8,14 +8,14 @@ import {
   done,
   type NestedStack,
   type Progress,
+  type Resource,
   type ResourceType,
-  type Thing,
   waiting,
 } from '../type.ts';
 
 /** Creates or changes the stack within, and waits for it. `step` tells apart several changes of one action. */
 export async function settle(
-  thing: Thing,
+  thing: Resource,
   wanted: NestedStack | (() => NestedStack),
   step = 0,
 ): Promise<Progress> {
@@ -35,7 +35,7 @@ export function spendOnMembers(member: Value, count: number): void {
   spendOn(member, Math.max(1, count || 0));
 }
 
-export async function settled(thing: Thing): Promise<Progress> {
+export async function settled(thing: Resource): Promise<Progress> {
   const state = await thing.nested.state();
   if (state === undefined)
     throw new Failure(
@@ -51,7 +51,7 @@ export async function settled(thing: Thing): Promise<Progress> {
   return state.settled ? done({ physicalId: thing.id }) : waiting({ physicalId: thing.id });
 }
 
-async function remove(thing: Thing): Promise<Progress> {
+async function remove(thing: Resource): Promise<Progress> {
   const state = await thing.nested.state();
   if (state === undefined) return done();
   if (at(thing.progress, 'asked') === undefined) {
@@ -63,14 +63,14 @@ async function remove(thing: Thing): Promise<Progress> {
   return waiting();
 }
 
-async function visit(thing: Thing, action: string): Promise<Progress> {
+async function visit(thing: Resource, action: string): Promise<Progress> {
   if (at(thing.progress, 'asked') !== undefined) return await settled(thing);
   await thing.nested.visit(action);
   return waiting({ progress: { asked: true } });
 }
 
 /** What all such types have in common. */
-export const stackActs = (settle_: (thing: Thing) => Promise<Progress>) =>
+export const stackActs = (settle_: (thing: Resource) => Promise<Progress>) =>
   ({
     create: settle_,
     update: settle_,

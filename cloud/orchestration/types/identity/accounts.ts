@@ -3,7 +3,7 @@ import { Failure } from '#common';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
 import { boolean, inPlace, list, map, needed, text } from '../schema.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 
 const identity = { service: 'identity', change: 'PATCH' } as const;
 const domain = text({ ...inPlace, default: 'default' });
@@ -49,7 +49,7 @@ export const role = entityType({
 
 /** Roles that it is to have; those that it has no more are taken back. */
 export async function setRoles(
-  thing: Thing,
+  thing: Resource,
   kind: 'users' | 'groups',
   id: string,
   properties = thing.properties,
@@ -62,12 +62,17 @@ export async function setRoles(
 }
 
 /** Fails if a role or project does not exist. */
-export const rolePaths = (thing: Thing, kind: string, id: string, { roles: given }: ValueMap) =>
+export const rolePaths = (thing: Resource, kind: string, id: string, { roles: given }: ValueMap) =>
   Promise.all(
     (isList(given) ? given.filter(isMap) : []).map((one) => placeOf(thing, kind, id, one)),
   );
 
-async function placeOf(thing: Thing, kind: string, id: string, given: ValueMap): Promise<string> {
+async function placeOf(
+  thing: Resource,
+  kind: string,
+  id: string,
+  given: ValueMap,
+): Promise<string> {
   const { role: named = '', project: within, domain: of = 'default' } = given;
   const place =
     within === undefined
@@ -77,7 +82,7 @@ async function placeOf(thing: Thing, kind: string, id: string, given: ValueMap):
 }
 
 /** By id or name. */
-export async function idOf(thing: Thing, many: string, named: Value): Promise<string> {
+export async function idOf(thing: Resource, many: string, named: Value): Promise<string> {
   const name = encodeURIComponent(textOf(named));
   if (
     (await thing.ask({ service: 'identity', method: 'GET', path: `/${many}/${name}` })) !==
@@ -141,7 +146,7 @@ export const user = entityType({
   },
 });
 
-async function setGroups(thing: Thing, id: string): Promise<void> {
+async function setGroups(thing: Resource, id: string): Promise<void> {
   const of = async ({ groups }: ValueMap) =>
     await Promise.all((isList(groups) ? groups : []).map((one) => idOf(thing, 'groups', one)));
   const wanted = await of(thing.properties);

@@ -2,7 +2,7 @@
 import { at, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
 import { boolean, inPlace, list, map, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { idOf, rolePaths, setRoles } from './accounts.ts';
 
 const identity = { service: 'identity', change: 'PATCH' } as const;
@@ -86,7 +86,7 @@ export const endpoint = entityType({
 /** Roles of somebody who is there already. */
 function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
   const many = `${who}s` as const;
-  const holderOf = (thing: Thing, from: ValueMap) =>
+  const holderOf = (thing: Resource, from: ValueMap) =>
     idOf(thing, many, at(from, who) ?? at(thing.properties, who) ?? '');
   return {
     name,

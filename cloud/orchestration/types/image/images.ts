@@ -13,13 +13,13 @@ import {
   type Schema,
   text,
 } from '../schema.ts';
-import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 
 const image = { service: 'image' } as const;
 
 const patchType = 'application/openstack-images-v2.1-json-patch';
 
-async function imageOf(thing: Thing): Promise<ValueMap | undefined> {
+async function imageOf(thing: Resource): Promise<ValueMap | undefined> {
   if (thing.physicalId === undefined) return undefined;
   return await thing.ask({ ...image, method: 'GET', path: `/v2/images/${thing.physicalId}` });
 }
@@ -29,7 +29,7 @@ const asIs = [
   ...['os_distro', 'os_version', 'owner', 'protected', 'ramdisk_id', 'tags', 'visibility'],
 ];
 
-function bodyOf(thing: Thing, properties: ValueMap): Record<string, Value> {
+function bodyOf(thing: Resource, properties: ValueMap): Record<string, Value> {
   const { name, is_public: isPublic, extra_properties: extra } = properties;
   return {
     ...Object.fromEntries(
@@ -41,7 +41,7 @@ function bodyOf(thing: Thing, properties: ValueMap): Record<string, Value> {
   };
 }
 
-async function create(thing: Thing): Promise<Progress> {
+async function create(thing: Resource): Promise<Progress> {
   const { physicalId, properties } = thing;
   if (physicalId === undefined) {
     const body = bodyOf(thing, properties);
@@ -76,7 +76,7 @@ async function create(thing: Thing): Promise<Progress> {
 }
 
 /** What differs, one by one, as the service wants changes of images. */
-async function update(thing: Thing): Promise<Progress> {
+async function update(thing: Resource): Promise<Progress> {
   const [before, after] = [bodyOf(thing, thing.before), bodyOf(thing, thing.properties)];
   const pointer = (name: string) => `/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
   const changes = [...new Set([...Object.keys(before), ...Object.keys(after)])].flatMap((name) => {
@@ -96,7 +96,7 @@ async function update(thing: Thing): Promise<Progress> {
   return done();
 }
 
-async function remove(thing: Thing): Promise<Progress> {
+async function remove(thing: Resource): Promise<Progress> {
   const shown = await imageOf(thing);
   if (shown === undefined) return done();
   const place = { ...image, path: `/v2/images/${thing.physicalId}` };

@@ -3,11 +3,11 @@
  * it gives up the old one: whoever is killed in between finds it so and goes on.
  */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 
 const network = { service: 'network' } as const;
 
-export async function leaveSubnet(thing: Thing): Promise<void> {
+export async function leaveSubnet(thing: Resource): Promise<void> {
   const { physicalId: old, successor } = thing;
   if (old === undefined || successor === undefined) return;
   const ports = await listed(thing, 'ports', `fixed_ips=subnet_id=${old}`);
@@ -19,7 +19,7 @@ export async function leaveSubnet(thing: Thing): Promise<void> {
   }
 }
 
-async function movePort(thing: Thing, port: ValueMap, old: string, next: string): Promise<void> {
+async function movePort(thing: Resource, port: ValueMap, old: string, next: string): Promise<void> {
   const path = `/v2.0/ports/${textOf(port.id ?? '')}`;
   const put = async (ips: readonly Value[]) => {
     await thing.ask({ ...network, method: 'PUT', path, body: { port: { fixed_ips: ips } } });
@@ -47,7 +47,7 @@ function addressesOf(port: ValueMap): ValueMap[] {
   return isList(ips) ? ips.filter(isMap) : [];
 }
 
-async function listed(thing: Thing, what: string, query: string): Promise<ValueMap[]> {
+async function listed(thing: Resource, what: string, query: string): Promise<ValueMap[]> {
   const answer = await thing.ask({ ...network, method: 'GET', path: `/v2.0/${what}?${query}` });
   const all = answer && at(answer, what);
   return isList(all) ? all.filter(isMap) : [];

@@ -2,7 +2,7 @@
 import { at, isEqual, isMap, type ValueMap } from '../../template/value.ts';
 import { entityType, gone, tags, valueSpecs, whileInUse } from '../entity.ts';
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { leaveSubnet } from './leave-subnet.ts';
 
 const renamedKey = (properties: ValueMap, from: string, to: string): ValueMap => {
@@ -141,7 +141,7 @@ export const router = entityType({
   },
 });
 
-const sideOf = ({ properties }: Thing): ValueMap => {
+const sideOf = ({ properties }: Resource): ValueMap => {
   const { port, subnet: id } = properties;
   return port === undefined ? { subnet_id: id ?? null } : { port_id: port };
 };
@@ -198,7 +198,7 @@ export const routerInterface: ResourceType = {
 };
 
 /** A PUT has no key that makes it happen once: so whether it has happened is looked at. */
-async function isPlugged(thing: Thing): Promise<boolean> {
+async function isPlugged(thing: Resource): Promise<boolean> {
   const { router: id, port, subnet: within } = thing.properties;
   const answer = await thing.ask({
     service: 'network',

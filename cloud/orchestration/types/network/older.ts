@@ -2,10 +2,10 @@
 import { Failure } from '#common';
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { found, inPlace, needed, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { floatingIp } from './ports.ts';
 
-const setGateway = async (thing: Thing, info: ValueMap | null) =>
+const setGateway = async (thing: Resource, info: ValueMap | null) =>
   await thing.ask({
     service: 'network',
     method: 'PUT',
@@ -56,7 +56,7 @@ export const novaFloatingIp: ResourceType = {
   },
 };
 
-const lead = async (thing: Thing, ip: string, port: string | null) =>
+const lead = async (thing: Resource, ip: string, port: string | null) =>
   await thing.ask({
     service: 'network',
     method: 'PUT',
@@ -87,7 +87,7 @@ export const novaFloatingIpAssociation: ResourceType = {
   },
 };
 
-async function associate(thing: Thing) {
+async function associate(thing: Resource) {
   const { floating_ip: ip, server_id: server } = thing.properties;
   const answer = await thing.ask({
     service: 'network',

@@ -1,25 +1,25 @@
 /** An address belongs to one port at a time: a port takes the addresses that it names from the port that it replaces, and a rollback returns them. */
 import { at, isList, isMap, type Value, type ValueMap } from '../../template/value.ts';
-import { done, type Progress, type Thing } from '../type.ts';
+import { done, type Progress, type Resource } from '../type.ts';
 
 const mapsIn = (value: Value | undefined): ValueMap[] => (isList(value) ? value.filter(isMap) : []);
 
-async function portOf(thing: Thing, id: string | undefined): Promise<ValueMap> {
+async function portOf(thing: Resource, id: string | undefined): Promise<ValueMap> {
   if (id === undefined) return {};
   const answer = await thing.ask({ service: 'network', method: 'GET', path: `/v2.0/ports/${id}` });
   const port = answer && at(answer, 'port');
   return isMap(port) ? port : {};
 }
 
-async function setAddresses(thing: Thing, id: string | undefined, all: readonly ValueMap[]) {
+async function setAddresses(thing: Resource, id: string | undefined, all: readonly ValueMap[]) {
   const path = `/v2.0/ports/${id}`;
   await thing.ask({ service: 'network', method: 'PUT', path, body: { port: { fixed_ips: all } } });
 }
 
-const namedBy = ({ properties }: Thing): Value[] =>
+const namedBy = ({ properties }: Resource): Value[] =>
   mapsIn(properties.fixed_ips).flatMap(({ ip_address: address }) => address ?? []);
 
-export async function takeOverAddresses(thing: Thing, wanted = namedBy(thing)): Promise<void> {
+export async function takeOverAddresses(thing: Resource, wanted = namedBy(thing)): Promise<void> {
   if (wanted.length === 0) return;
   for (const { physicalId: id } of thing.predecessors) {
     const port = await portOf(thing, id);
@@ -30,7 +30,7 @@ export async function takeOverAddresses(thing: Thing, wanted = namedBy(thing)): 
   }
 }
 
-export async function reclaimAddresses(thing: Thing): Promise<Progress> {
+export async function reclaimAddresses(thing: Resource): Promise<Progress> {
   const { physicalId: id, properties } = thing;
   const own = mapsIn((await portOf(thing, id)).fixed_ips);
   const lost = namedBy(thing).filter((one) => !own.some((ip) => ip.ip_address === one));

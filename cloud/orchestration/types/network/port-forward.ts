@@ -2,7 +2,7 @@
 import { isList, isMap, textOf } from '../../template/value.ts';
 import { entityType, gone } from '../entity.ts';
 import { found, inPlace, integer, needed, oneOf, text } from '../schema.ts';
-import type { Act, ResourceType, Thing } from '../type.ts';
+import type { Act, Resource, ResourceType } from '../type.ts';
 
 const portNumber = { ...inPlace, constraints: [{ range: { min: 1, max: 65_535 } }] };
 
@@ -29,7 +29,7 @@ const byId = entityType({
 });
 
 /** A template may name the floating IP by its address. Undefined if no floating IP has it. */
-async function withId(thing: Thing): Promise<Thing | undefined> {
+async function withId(thing: Resource): Promise<Resource | undefined> {
   const named = textOf(thing.properties.floating_ip ?? '');
   if (!/^[0-9.]+$/.test(named)) return thing;
   const path = `/v2.0/floatingips?floating_ip_address=${named}`;
@@ -37,12 +37,12 @@ async function withId(thing: Thing): Promise<Thing | undefined> {
   const id = isList(all) ? all.find(isMap)?.id : undefined;
   if (id === undefined) return undefined;
   const value = { ...thing.properties, floating_ip: id };
-  return Object.create(thing, { properties: { value } }) as Thing;
+  return Object.create(thing, { properties: { value } }) as Resource;
 }
 
 const existing =
-  <T>(act: ((thing: Thing) => Promise<T>) | undefined, otherwise: T) =>
-  async (thing: Thing): Promise<T> => {
+  <T>(act: ((thing: Resource) => Promise<T>) | undefined, otherwise: T) =>
+  async (thing: Resource): Promise<T> => {
     const known = await withId(thing);
     if (known === undefined) throw gone('floating IP');
     return (await act?.(known)) ?? otherwise;

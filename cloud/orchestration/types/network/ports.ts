@@ -2,7 +2,7 @@
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { entityType, tags, valueSpecs } from '../entity.ts';
 import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 import { reclaimAddresses, takeOverAddresses } from './port-addresses.ts';
 
 const addressPair = map({ ip_address: text(needed), mac_address: text() });
@@ -100,7 +100,7 @@ const fixedIpOf = (ip: Value): Value => {
   };
 };
 
-async function portOf(thing: Thing): Promise<ValueMap> {
+async function portOf(thing: Resource): Promise<ValueMap> {
   const answer = await thing.ask({
     service: 'network',
     method: 'GET',
@@ -110,7 +110,7 @@ async function portOf(thing: Thing): Promise<ValueMap> {
   return isMap(shown) ? shown : {};
 }
 
-async function ofNetwork(thing: Thing, entity: string, id: Value): Promise<Value> {
+async function ofNetwork(thing: Resource, entity: string, id: Value): Promise<Value> {
   const answer = await thing.ask({
     service: 'network',
     method: 'GET',
@@ -135,7 +135,7 @@ const groupRule = map({
 });
 
 /** Rules that somebody else has made, and those that are missing. */
-async function sortedRules(thing: Thing, id: string) {
+async function sortedRules(thing: Resource, id: string) {
   const answer = await thing.ask({
     service: 'network',
     method: 'GET',
@@ -164,7 +164,7 @@ async function sortedRules(thing: Thing, id: string) {
 }
 
 /** The rules that it has are those of the template, beside the two that let everything out. */
-async function setRules(thing: Thing, id: string): Promise<void> {
+async function setRules(thing: Resource, id: string): Promise<void> {
   const { odd, missing } = await sortedRules(thing, id);
   for (const rule of odd)
     await thing.ask({
@@ -281,7 +281,7 @@ export const floatingIp = entityType({
   }),
 });
 
-const associate = async (thing: Thing, floatingIpId: Value, portId: Value, address?: Value) =>
+const associate = async (thing: Resource, floatingIpId: Value, portId: Value, address?: Value) =>
   await thing.ask({
     service: 'network',
     method: 'PUT',
@@ -336,7 +336,7 @@ export const floatingIpAssociation: ResourceType = {
 };
 
 /** The port that a floating address belongs to. */
-async function leadsTo(thing: Thing, ip: Value): Promise<Value> {
+async function leadsTo(thing: Resource, ip: Value): Promise<Value> {
   const answer = await thing.ask({
     service: 'network',
     method: 'GET',
@@ -347,6 +347,6 @@ async function leadsTo(thing: Thing, ip: Value): Promise<Value> {
 }
 
 /** Only where it still leads to this port: somebody may have given it to another one. */
-async function leave(thing: Thing, ip: Value, portId: Value): Promise<void> {
+async function leave(thing: Resource, ip: Value, portId: Value): Promise<void> {
   if (portId !== null && (await leadsTo(thing, ip)) === portId) await associate(thing, ip, null);
 }

@@ -1,10 +1,10 @@
 /** Routes of a router beside those that follow from its networks. */
 import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { found, inPlace, list, map, needed, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 const change = async (
-  thing: Thing,
+  thing: Resource,
   verb: 'add_extraroutes' | 'remove_extraroutes',
   router: ValueMap[string] | undefined,
   routes: readonly ValueMap[],
@@ -25,7 +25,7 @@ const routesOf = (properties: ValueMap): ValueMap[] => {
 
 /** A router that has gone has no routes. */
 async function leave(
-  thing: Thing,
+  thing: Resource,
   router: ValueMap[string] | undefined,
   routes: readonly ValueMap[],
 ): Promise<void> {

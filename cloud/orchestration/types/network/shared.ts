@@ -13,7 +13,7 @@ import {
   oneOf,
   text,
 } from '../schema.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 import { net } from './networks.ts';
 
 const outside: Readonly<Record<string, string>> = {
@@ -119,7 +119,7 @@ export const trunk = entityType({
   after: changeSubPorts,
 });
 
-async function changeSubPorts(thing: Thing, id: string): Promise<void> {
+async function changeSubPorts(thing: Resource, id: string): Promise<void> {
   if (thing.physicalId === undefined) return;
   const [before, after] = [subPortsOf(thing.before), subPortsOf(thing.properties)];
   const lacks = (all: readonly ValueMap[]) => (one: ValueMap) =>
@@ -147,7 +147,7 @@ async function changeSubPorts(thing: Thing, id: string): Promise<void> {
   );
 }
 
-async function subPortsThere(thing: Thing, id: string) {
+async function subPortsThere(thing: Resource, id: string) {
   const path = `/v2.0/trunks/${id}/get_subports`;
   const answer = await thing.ask({ service: 'network', method: 'GET', path });
   const all = answer && at(answer, 'sub_ports');

@@ -3,7 +3,7 @@ import { isMap, textOf, type Value, type ValueMap } from '../../template/value.t
 import { mapsIn } from '../cfn/ec2.ts';
 import { gone } from '../entity.ts';
 import { boolean, list, map, needed, oneOf, text } from '../schema.ts';
-import { type Act, done, type ResourceType, type Thing } from '../type.ts';
+import { type Act, done, type Resource, type ResourceType } from '../type.ts';
 import { adoptContainer, claim, release, sharersOf } from './ownership.ts';
 import { askSwift, type Headers, headersIn, showContainer } from './swift.ts';
 
@@ -29,7 +29,7 @@ function headerProblem(headers: Headers): string | undefined {
   return undefined;
 }
 
-const shownOf = (thing: Thing) => showContainer(thing, thing.physicalId ?? '');
+const shownOf = (thing: Resource) => showContainer(thing, thing.physicalId ?? '');
 
 const common = {
   adopt: adoptContainer,
@@ -139,7 +139,7 @@ function bucketHeaders(properties: ValueMap, projectId: string): Headers {
 }
 
 /** S3 clients insist on a DNS label. The end of a physical name is what makes it unique. */
-const bucketName = ({ physicalName }: Thing): string =>
+const bucketName = ({ physicalName }: Resource): string =>
   physicalName
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')

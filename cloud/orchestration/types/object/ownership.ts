@@ -8,7 +8,7 @@
 import { Failure } from '#common';
 import { textOf } from '../../template/value.ts';
 import { gone, whileInUse } from '../entity.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 import {
   askSwift,
   type Headers,
@@ -19,10 +19,10 @@ import {
 } from './swift.ts';
 
 const markPrefix = 'x-container-meta-pileus-stack-';
-const markOf = ({ stack }: Thing): string => `${markPrefix}${stack.id}`;
+const markOf = ({ stack }: Resource): string => `${markPrefix}${stack.id}`;
 
 /** The stack's other resources for the same container. */
-export const sharersOf = (thing: Thing, container: string) =>
+export const sharersOf = (thing: Resource, container: string) =>
   thing.othersWith(container).filter(({ type }) => /^(OS::Swift|AWS::S3)::/.test(type));
 
 /** An empty value removes a header. */
@@ -30,14 +30,18 @@ const valuesIn = (headers: Headers, names: readonly string[]): Headers =>
   Object.fromEntries(names.map((name) => [name, headers[name] ?? '']));
 
 /** What the resources of this stack have overwritten on the container; the oldest value counts. */
-const overwritten = (thing: Thing, container: string): Headers =>
+const overwritten = (thing: Resource, container: string): Headers =>
   Object.assign(
     {},
     ...[thing, ...sharersOf(thing, container)].map(({ data }) => headersIn(data.overwritten)),
   );
 
 /** Creates the container or uses the existing one, and gives it these headers. */
-export async function claim(thing: Thing, container: string, wanted: Headers): Promise<Progress> {
+export async function claim(
+  thing: Resource,
+  container: string,
+  wanted: Headers,
+): Promise<Progress> {
   const mark = markOf(thing);
   const present = (await showContainer(thing, container))?.headers;
   const former = overwritten(thing, container);
@@ -55,7 +59,7 @@ export async function claim(thing: Thing, container: string, wanted: Headers): P
 }
 
 /** The mark of the stack that abandoned the container passes to this one. One that is adopted by its name alone is only used. */
-export async function adoptContainer(thing: Thing): Promise<Progress> {
+export async function adoptContainer(thing: Resource): Promise<Progress> {
   const container = thing.physicalId ?? '';
   const present = (await showContainer(thing, container))?.headers;
   if (present === undefined) throw gone('container');
@@ -74,7 +78,7 @@ export interface Release {
   readonly remedy: string;
 }
 
-export async function release(thing: Thing, { purges, remedy }: Release): Promise<Progress> {
+export async function release(thing: Resource, { purges, remedy }: Release): Promise<Progress> {
   const container = thing.physicalId;
   const shown = container === undefined ? undefined : await showContainer(thing, container);
   const mark = markOf(thing);

@@ -4,7 +4,7 @@ import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { integer, needed, number, text } from '../schema.ts';
-import { done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { claim, release } from './ownership.ts';
 import {
   accountOf,
@@ -66,7 +66,7 @@ export const swiftSignalHandle: ResourceType = {
   },
 };
 
-async function containerOf(thing: Thing): Promise<string> {
+async function containerOf(thing: Resource): Promise<string> {
   const url = textOf(thing.properties.handle ?? '');
   const [, container, id = ''] = /\/(signals-([^/]+))\/signal\?/.exec(url) ?? [];
   if (container !== undefined && (await thing.dataOf(id))?.endpoint === url) return container;
@@ -74,7 +74,7 @@ async function containerOf(thing: Thing): Promise<string> {
 }
 
 /** The bodies by version id, oldest first. Those in the resource's data are not read again. */
-async function bodiesOf(thing: Thing): Promise<Record<string, string>> {
+async function bodiesOf(thing: Resource): Promise<Record<string, string>> {
   const container = await containerOf(thing);
   const listed = await listVersions(thing, container, signalsMax + 1);
   const versions = listed.filter(({ name }) => name === object).reverse();

@@ -1,7 +1,7 @@
 /** Requests to the stack's own account in the object store. */
 import { Failure } from '#common';
 import { isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import type { ServiceRequest, Thing } from '../type.ts';
+import type { Resource, ServiceRequest } from '../type.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 
@@ -27,11 +27,11 @@ export const headersIn = (value: Value | undefined): Headers =>
     Object.entries(isMap(value) ? value : {}).map(([name, one]) => [name, textOf(one)]),
   );
 
-export const accountOf = ({ stack }: Thing): string => `AUTH_${stack.projectId}`;
+export const accountOf = ({ stack }: Resource): string => `AUTH_${stack.projectId}`;
 
 /** Undefined when a GET or DELETE finds nothing. */
 export async function askSwift(
-  thing: Thing,
+  thing: Resource,
   { container, object, query, ...request }: SwiftRequest,
 ): Promise<SwiftAnswer | undefined> {
   // Such a name would address the account, or an object. Adopted resources can have any.
@@ -49,12 +49,12 @@ export async function askSwift(
   };
 }
 
-export const showContainer = (thing: Thing, container: string) =>
+export const showContainer = (thing: Resource, container: string) =>
   askSwift(thing, { method: 'GET', container, query: 'limit=0' });
 
 /** The first objects with their older versions and delete markers, the newest version of each first. */
 export async function listVersions(
-  thing: Thing,
+  thing: Resource,
   container: string,
   limit: number,
 ): Promise<ValueMap[]> {
@@ -71,7 +71,7 @@ const purgedAtOnce = 16;
 const purgedPerStep = 256;
 
 /** Deletes the next few objects, and tells how many there were. */
-export async function purgeSome(thing: Thing, container: string, { headers }: SwiftAnswer) {
+export async function purgeSome(thing: Resource, container: string, { headers }: SwiftAnswer) {
   // Otherwise each deletion would move an object out of, or into, the archive container.
   if ('x-versions-location' in headers || 'x-history-location' in headers)
     await askSwift(thing, { method: 'POST', container, headers: { 'x-versions-location': '' } });

@@ -1,7 +1,7 @@
 /** The key manager names containers and orders by their URLs. Deleting either leaves its secrets. */
 import { textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 export const service = 'key_manager';
 
@@ -9,7 +9,7 @@ export const pathOf = (collection: string, reference: Value | undefined): string
   `/v1/${collection}/${encodeURIComponent(textOf(reference ?? '').replace(/^.*\//s, ''))}`;
 
 export async function get(
-  thing: Thing,
+  thing: Resource,
   what: 'container' | 'order',
   reference: Value | undefined = thing.physicalId,
 ): Promise<ValueMap> {

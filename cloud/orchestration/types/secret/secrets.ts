@@ -2,15 +2,15 @@
 import { at, textOf, type ValueMap } from '../../template/value.ts';
 import { gone } from '../entity.ts';
 import { integer, oneOf, text } from '../schema.ts';
-import { done, type ResourceType, type Thing } from '../type.ts';
+import { done, type Resource, type ResourceType } from '../type.ts';
 
 const keys = { service: 'key_manager' } as const;
 
 /** The service calls a secret by its address. */
-const pathOf = ({ physicalId = '' }: Thing): string =>
+const pathOf = ({ physicalId = '' }: Resource): string =>
   `/v1/secrets/${physicalId.slice(physicalId.lastIndexOf('/') + 1)}`;
 
-const secretOf = async (thing: Thing): Promise<ValueMap | undefined> =>
+const secretOf = async (thing: Resource): Promise<ValueMap | undefined> =>
   thing.physicalId === undefined
     ? undefined
     : await thing.ask({ ...keys, method: 'GET', path: pathOf(thing) });

@@ -2,7 +2,7 @@
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { gone, idOf } from '../entity.ts';
 import { found, inPlace, list, map, needed, text } from '../schema.ts';
-import { type Act, done, type ResourceType, type Thing, waiting } from '../type.ts';
+import { type Act, done, type Resource, type ResourceType, waiting } from '../type.ts';
 
 const service = 'volume';
 const pathOf = (id: Value | undefined) => `/qos-specs/${encodeURIComponent(textOf(id ?? ''))}`;
@@ -12,7 +12,7 @@ const specsOf = ({ specs }: ValueMap): Record<string, string> =>
     Object.entries(isMap(specs) ? specs : {}).map(([key, value]) => [key, textOf(value)]),
   );
 
-async function show(thing: Thing): Promise<ValueMap | undefined> {
+async function show(thing: Resource): Promise<ValueMap | undefined> {
   const answer = await thing.ask({ service, method: 'GET', path: pathOf(thing.physicalId) });
   return isMap(answer?.qos_specs) ? answer.qos_specs : undefined;
 }
@@ -57,15 +57,15 @@ export const qosSpecs: ResourceType = {
 
 const idsIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
-const ask = (thing: Thing, below: string) =>
+const ask = (thing: Resource, below: string) =>
   thing.ask({ service, method: 'GET', path: `${pathOf(thing.properties.qos_specs)}/${below}` });
 
-async function associated(thing: Thing): Promise<string[]> {
+async function associated(thing: Resource): Promise<string[]> {
   const all = (await ask(thing, 'associations'))?.qos_associations;
   return isList(all) ? all.filter(isMap).map(({ id = '' }) => textOf(id)) : [];
 }
 
-async function disassociate(thing: Thing, types: readonly string[]): Promise<void> {
+async function disassociate(thing: Resource, types: readonly string[]): Promise<void> {
   const present = await associated(thing);
   const others = thing.othersWith(thing.physicalId ?? '').filter(({ isGoing }) => !isGoing);
   const kept = others.flatMap(({ data }) => idsIn(data.types));

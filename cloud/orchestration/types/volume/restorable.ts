@@ -1,11 +1,11 @@
 /** Deleted volumes that can still be restored keep their volume type in use. */
 import { at, isList, isMap, type Value } from '../../template/value.ts';
-import type { Thing } from '../type.ts';
+import type { Resource } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as const;
 
 /** Whether such volumes, and no others of the project, have this type. */
-export async function hasOnlyRestorable(thing: Thing, typeId: string): Promise<boolean> {
+export async function hasOnlyRestorable(thing: Resource, typeId: string): Promise<boolean> {
   const isUsed = async (query: string): Promise<boolean> => {
     for (let marker = ''; ; ) {
       const answer = await thing.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });

@@ -1,11 +1,11 @@
 /** What is kept of a volume in a snapshot of its stack, or when it goes: a backup. */
 import { Failure } from '#common';
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { done, type Progress, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, waiting } from '../type.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.59' } as const;
 
-export async function backUpVolume(thing: Thing): Promise<Progress> {
+export async function backUpVolume(thing: Resource): Promise<Progress> {
   const { physicalId, physicalName: name, progress } = thing;
   if (physicalId === undefined) return done();
   const known = at(progress, 'backup');

@@ -12,13 +12,13 @@ import {
 import { driftBetween, givenOf } from '../drift.ts';
 import { retirementQuery, unready } from '../entity.ts';
 import { boolean, found, inPlace, integer, map, needed, text } from '../schema.ts';
-import { done, type Progress, type ResourceType, type Thing, waiting } from '../type.ts';
+import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { backUpVolume, restoredVolume } from './volume-backup.ts';
 
 const volumes = { service: 'volume', version: 'volume 3.59' } as const;
 
 async function volumeOf(
-  thing: Thing,
+  thing: Resource,
   id: Value = thing.physicalId ?? null,
 ): Promise<ValueMap | undefined> {
   if (id === null) return undefined;
@@ -27,7 +27,7 @@ async function volumeOf(
   return isMap(volume) ? volume : undefined;
 }
 
-async function until(thing: Thing, wanted: readonly string[], id?: string): Promise<Progress> {
+async function until(thing: Resource, wanted: readonly string[], id?: string): Promise<Progress> {
   const volume = await volumeOf(thing, id ?? thing.physicalId ?? null);
   const status = textOf((volume && at(volume, 'status')) ?? 'gone');
   const more = id === undefined ? {} : { physicalId: id };
@@ -54,7 +54,7 @@ function metadataOf(properties: ValueMap): ValueMap {
   );
 }
 
-async function create(thing: Thing): Promise<Progress> {
+async function create(thing: Resource): Promise<Progress> {
   if (thing.physicalId !== undefined) return await until(thing, settled);
   const { properties } = thing;
   const {
@@ -98,7 +98,7 @@ const shrinking = (fromGib: number, toGib: number): string | undefined =>
     : undefined;
 
 /** By the size that it really has. A rollback leaves a volume that has grown as large as it is. */
-async function mustGrow(thing: Thing): Promise<boolean> {
+async function mustGrow(thing: Resource): Promise<boolean> {
   const sizeGib = Number((await volumeOf(thing))?.size);
   const wantedGib = Number(thing.properties.size ?? sizeGib);
   const why = thing.rollbackSinceMs === undefined ? shrinking(sizeGib, wantedGib) : undefined;
@@ -106,7 +106,7 @@ async function mustGrow(thing: Thing): Promise<boolean> {
   throw new Failure('invalid', 'not-supported', `NotSupported: ${why}`, { worded: true });
 }
 
-async function update(thing: Thing): Promise<Progress> {
+async function update(thing: Resource): Promise<Progress> {
   const { properties, before, physicalId: id } = thing;
   const changed = (name: string) =>
     !isEqual(at(properties, name) ?? null, at(before, name) ?? null);
@@ -286,13 +286,13 @@ export const volume: ResourceType = {
   },
 };
 
-async function isAttached(thing: Thing, volumeId: Value, serverId: Value): Promise<boolean> {
+async function isAttached(thing: Resource, volumeId: Value, serverId: Value): Promise<boolean> {
   const shown = await volumeOf(thing, volumeId);
   const attachments = shown && at(shown, 'attachments');
   return isList(attachments) && attachments.some((one) => isMap(one) && one.server_id === serverId);
 }
 
-async function attach(thing: Thing): Promise<Progress> {
+async function attach(thing: Resource): Promise<Progress> {
   const { instance_uuid: server = null, volume_id: id = null, mountpoint } = thing.properties;
   const shown = await volumeOf(thing, id);
   if (await isAttached(thing, id, server))
@@ -323,7 +323,7 @@ async function attach(thing: Thing): Promise<Progress> {
   return waiting({ progress: { asked: true } });
 }
 
-async function detach(thing: Thing, from: ValueMap): Promise<boolean> {
+async function detach(thing: Resource, from: ValueMap): Promise<boolean> {
   const { instance_uuid: server = null, volume_id: id = null } = from;
   if (!(await isAttached(thing, id, server))) return true;
   if (at(thing.progress, 'left') === undefined)

@@ -3,7 +3,7 @@
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
 import type { StackCore } from '../core.ts';
 import { metadataAddress } from '../deployments/address.ts';
-import { deploymentsFor } from '../deployments/of-thing.ts';
+import { deploymentsFor } from '../deployments/of-resource.ts';
 import { compute } from '../jobs/compute.ts';
 import type { Job } from '../jobs/job.ts';
 import type { Content } from '../stacks/content.ts';
@@ -16,23 +16,23 @@ import type {
   Deployments,
   NestedStacks,
   Removal,
+  Resource,
   ServiceRequest,
   Sibling,
   Signalling,
-  Thing,
 } from '../types/type.ts';
 import { configsOf } from './configs.ts';
 import { askAsAdopted } from './foreign.ts';
 import { askService } from './requests.ts';
 import { limited, tokenFor } from './rights.ts';
-import { type ThingRecord, undoOf } from './state.ts';
+import { type ResourceRecord, undoOf } from './state.ts';
 import type { StackValues } from './values.ts';
 
 export interface Surroundings {
   readonly core: StackCore;
   readonly stack: StackRow;
   readonly content: Content;
-  readonly siblings: readonly ThingRecord[];
+  readonly siblings: readonly ResourceRecord[];
   /** While a template's functions are evaluated; without it, the resource acts for its own author. */
   readonly evaluation?: Evaluation;
 }
@@ -43,10 +43,10 @@ export interface Evaluation {
   within(nested: StackView): StackValues;
 }
 
-export class LiveThing implements Thing {
+export class LiveResource implements Resource {
   readonly id: string;
   readonly name: string;
-  readonly stack: Thing['stack'];
+  readonly stack: Resource['stack'];
   readonly physicalId: string | undefined;
   readonly properties: ValueMap;
   readonly before: ValueMap;
@@ -57,13 +57,13 @@ export class LiveThing implements Thing {
   readonly nowMs: number;
   /** What `created` was told. */
   createdId: string | undefined;
-  private readonly record: ThingRecord;
+  private readonly record: ResourceRecord;
   private readonly around: Surroundings;
   private within: NestedStacks | undefined;
 
   /** `properties` with ids in the place of names. */
   constructor(
-    record: ThingRecord,
+    record: ResourceRecord,
     around: Surroundings,
     properties: ValueMap,
     before: ValueMap = {},
@@ -159,12 +159,12 @@ export class LiveThing implements Thing {
     return undoOf(this.around.stack, this.record);
   }
 
-  get predecessors(): Thing['predecessors'] {
+  get predecessors(): Resource['predecessors'] {
     const { row } = this.record;
     return this.around.siblings
       .filter((one) => one.name === this.name && one.id !== this.id)
       .filter((one) => one.row.stands_for === row.stands_for)
-      .map((one) => new LiveThing(one, this.around, one.state.applied ?? one.state.wanted));
+      .map((one) => new LiveResource(one, this.around, one.state.applied ?? one.state.wanted));
   }
 
   get successor(): string | undefined {

@@ -10,7 +10,7 @@ import type { StackRow } from '../tables.ts';
 import { type Masking, textsIn } from '../template/mask.ts';
 import { at } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
-import { openThing } from './state.ts';
+import { openResource } from './state.ts';
 
 export interface Secrets extends Masking {
   /** Of hidden parameters. */
@@ -100,7 +100,7 @@ async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
       rows.map((row) => {
         const key = resourceTypes.get(row.stands_for)?.secret?.data;
         if (key === undefined) return [];
-        return textsIn(at(openThing(core.sealer, row).state.data, key) ?? null);
+        return textsIn(at(openResource(core.sealer, row).state.data, key) ?? null);
       }),
     );
   }

@@ -8,7 +8,7 @@ import { Failure } from '#common';
 import type { Delegations, StackCore } from '../core.ts';
 import type { Content } from '../stacks/content.ts';
 import type { StackRow } from '../tables.ts';
-import type { ThingRecord } from './state.ts';
+import type { ResourceRecord } from './state.ts';
 
 type Core = Pick<StackCore, 'delegations'>;
 
@@ -44,7 +44,7 @@ export const authorOf = (of: { readonly stack: StackRow; readonly content: Conte
   of.content.author ?? of.stack.inherited_author ?? of.stack.delegation;
 
 /** The author of the properties that a resource has, which an unfinished update has not changed. */
-export const authorOfApplied = ({ row, state }: ThingRecord): string =>
+export const authorOfApplied = ({ row, state }: ResourceRecord): string =>
   state.appliedBy ?? row.delegation;
 
 export async function tokenFor(

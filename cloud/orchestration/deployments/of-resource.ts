@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
+import { configRow } from '../stack-resources/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
-import { configRow } from '../things/configs.ts';
 import type { Deployments } from '../types/type.ts';
 import { noSignal, withValues } from './inputs.ts';
-import { findDeployment, openDeployment, sealDeployment } from './rows.ts';
+import { encryptDeployment, findDeployment, openDeployment } from './rows.ts';
 
 export interface DeploymentOwner {
   readonly id: string;
@@ -42,7 +42,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
         action,
         status: waits ? 'IN_PROGRESS' : 'COMPLETE',
         reason: waits ? 'Deploy data available' : 'Not waiting for outputs signal',
-        content: sealDeployment(core, id, { inputs, outputs: null }),
+        content: encryptDeployment(core, id, { inputs, outputs: null }),
         created_at_us: core.nowUs(),
         updated_at_us: known === undefined ? null : core.nowUs(),
       };

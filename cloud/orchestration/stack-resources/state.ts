@@ -1,12 +1,12 @@
 /** A resource's row with its decrypted state. */
 import { createHash } from 'node:crypto';
-import type { Sealing } from '../core.ts';
+import type { Cipher } from '../core.ts';
 import type { Standing } from '../plan/order.ts';
 import type { ResourceRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 
-export interface ThingState {
+export interface ResourceState {
   /** Properties as the template gives them: those that it has, and those that the action under way gives it. */
   readonly applied: ValueMap | null;
   readonly wanted: ValueMap;
@@ -21,14 +21,14 @@ export interface ThingState {
   readonly undo?: { readonly revision: number; readonly values: ValueMap } | undefined;
 }
 
-export interface ThingRecord extends Standing {
+export interface ResourceRecord extends Standing {
   readonly row: ResourceRow;
-  readonly state: ThingState;
+  readonly state: ResourceState;
   /** Whether its state is other than what was read. */
   readonly hasNewState: boolean;
 }
 
-export const noState: ThingState = {
+export const noState: ResourceState = {
   applied: null,
   wanted: {},
   data: {},
@@ -36,15 +36,15 @@ export const noState: ThingState = {
   metadata: {},
 };
 
-export function openThing(sealer: Sealing, row: ResourceRow): ThingRecord {
-  return recordOf(row, parseJson<ThingState>(sealer.open(row.id, row.state)));
+export function openResource(sealer: Cipher, row: ResourceRow): ResourceRecord {
+  return recordOf(row, parseJson<ResourceState>(sealer.open(row.id, row.state)));
 }
 
 export const recordOf = (
   row: ResourceRow,
-  state: ThingState,
+  state: ResourceState,
   hasNewState = false,
-): ThingRecord => ({
+): ResourceRecord => ({
   row,
   state,
   hasNewState,
@@ -57,17 +57,17 @@ export const recordOf = (
   requires: JSON.parse(row.requires_json) as string[],
 });
 
-export const sealedRow = (sealer: Sealing, { row, state }: ThingRecord): ResourceRow => ({
+export const encryptedRow = (sealer: Cipher, { row, state }: ResourceRecord): ResourceRow => ({
   ...row,
   state: sealer.seal(row.id, JSON.stringify(state)),
 });
 
 /** The same with some of it changed. */
 export const withChange = (
-  record: ThingRecord,
+  record: ResourceRecord,
   row: Partial<ResourceRow>,
-  state?: Partial<ThingState>,
-): ThingRecord =>
+  state?: Partial<ResourceState>,
+): ResourceRecord =>
   recordOf(
     { ...record.row, ...row },
     { ...record.state, ...state },
@@ -81,11 +81,11 @@ export function rowIdOf(stackId: string, name: string, revision: number): string
 }
 
 /** Whether it existed when its stack last committed to a revision. */
-export function isCommitted({ id, committed, wanted }: StackRow, thing: ThingRecord): boolean {
+export function isCommitted({ id, committed, wanted }: StackRow, thing: ResourceRecord): boolean {
   for (let revision = committed + 1; revision <= wanted; revision++)
     if (rowIdOf(id, thing.name, revision) === thing.id) return false;
   return true;
 }
 
-export const undoOf = ({ committed }: StackRow, { state }: ThingRecord): ValueMap | undefined =>
+export const undoOf = ({ committed }: StackRow, { state }: ResourceRecord): ValueMap | undefined =>
   state.undo !== undefined && state.undo.revision > committed ? state.undo.values : undefined;

@@ -12,14 +12,14 @@ import { findStack, numbered, viewOf, wantedOf } from '../stacks/view.ts';
 import { isLimit } from '../template/problem.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
-import { removalKey, type Surroundings } from './live-thing.ts';
+import { removalKey, type Surroundings } from './live-resource.ts';
 import { authorOf, weaker } from './rights.ts';
-import type { ThingRecord } from './state.ts';
+import type { ResourceRecord } from './state.ts';
 import { StackValues } from './values.ts';
 
 export function nestedStacks(
   around: Surroundings,
-  record: ThingRecord,
+  record: ResourceRecord,
   name: string,
 ): NestedStacks {
   const { core, stack, evaluation } = around;
@@ -138,7 +138,7 @@ export function nestedStacks(
     },
     references: async (only) => {
       const { view, values: all } = await values();
-      const isMade = ({ action, status }: ThingRecord) =>
+      const isMade = ({ action, status }: ResourceRecord) =>
         action !== 'CREATE' || status === 'COMPLETE';
       const names = view.things
         .filter((one) => view.definition.resources.has(one.name))
@@ -170,7 +170,7 @@ const plain = (content: Content): Value => JSON.parse(JSON.stringify(content)) a
 
 async function begin(
   { core, stack }: Surroundings,
-  { id, name: resource }: ThingRecord,
+  { id, name: resource }: ResourceRecord,
   name: string,
   { timeoutMins }: NestedStack,
   content: Content,

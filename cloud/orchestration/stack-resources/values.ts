@@ -11,20 +11,20 @@ import { isLimit, type Path, problem } from '../template/problem.ts';
 import { isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { ResourceType } from '../types/type.ts';
-import { LiveThing } from './live-thing.ts';
+import { LiveResource } from './live-resource.ts';
 import { authorOf, tokenFor } from './rights.ts';
-import type { ThingRecord } from './state.ts';
+import type { ResourceRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
 export interface Live {
-  readonly thing: LiveThing;
+  readonly thing: LiveResource;
   readonly type: ResourceType;
 }
 
 export class StackValues {
   protected readonly view: StackView;
   protected readonly token: () => Promise<string>;
-  private readonly current: ReadonlyMap<string, ThingRecord>;
+  private readonly current: ReadonlyMap<string, ResourceRecord>;
   private readonly attributes = new Map<string, Promise<Value>>();
   private readonly lives = new Map<string, Live>();
 
@@ -107,7 +107,7 @@ export class StackValues {
       { type: record.row.type, standsFor: record.row.stands_for },
       this.view.content.files,
     );
-    return { type, thing: new LiveThing(record, around, properties) };
+    return { type, thing: new LiveResource(record, around, properties) };
   }
 
   protected within(nested: StackView): StackValues {
@@ -134,7 +134,7 @@ export class StackValues {
 
 async function one(
   type: ResourceType,
-  thing: LiveThing,
+  thing: LiveResource,
   name: string,
   rest: readonly Value[],
 ): Promise<Value> {
@@ -148,7 +148,7 @@ async function one(
 }
 
 /** Those that cannot be had are null: the others are no worse for it. */
-export async function allOf(type: ResourceType, thing: LiveThing): Promise<ValueMap> {
+export async function allOf(type: ResourceType, thing: LiveResource): Promise<ValueMap> {
   const shown = await type.show?.(thing);
   if (isMap(shown)) return shown;
   const entries = Object.keys(type.attributes).map(async (name): Promise<[string, Value]> => {
