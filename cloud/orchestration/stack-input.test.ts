@@ -1,7 +1,7 @@
 /** What requests bring: understood or refused by name, while stacks of an earlier edition keep working. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { roomOf } from '#cloud/state';
+import { roomOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { collectLocalFiles } from './stacks/local-files.ts';
 import type { StackTables } from './tables.ts';
@@ -222,6 +222,23 @@ outputs: {o: {value: {str_replace: {template: a, params: {a: b}, description: c}
     expect((await ask('GET', `${list}?limit=9&page=1&_=2&version=3&sort_keys=age`)).status).toBe(
       200,
     );
+});
+
+test('a deleted stack is shown for deletedKeepDays', async () => {
+  const path = await create('expiring', { template: head });
+  const shownAfter = async (days: number) => {
+    const deleted = { deleted_at_us: (Date.now() - days * 86_400_000) * 1_000 };
+    await updateRows(
+      cloud.state.db.$extendTables<StackTables>(),
+      'stack',
+      { name: 'expiring' },
+      deleted,
+    );
+    const listed = await ask('GET', '/stacks?show_deleted=true&name=expiring');
+    return [(await ask('GET', path)).status, listed.body.stacks.length];
+  };
+  expect(await shownAfter(13)).toEqual([200, 1]);
+  expect(await shownAfter(15)).toEqual([404, 0]);
 });
 
 test('environment files are merged by their strategies', async () => {

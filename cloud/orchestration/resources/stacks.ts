@@ -27,7 +27,7 @@ import { forAnswer } from '../jobs/compute.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { createStack } from '../stacks/change.ts';
 import { fetched } from '../stacks/fetched.ts';
-import { lookUp, projectOf } from '../stacks/find.ts';
+import { expiredUs, lookUp, projectOf } from '../stacks/find.ts';
 import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
@@ -105,7 +105,7 @@ function select(
   const { query } = request;
   refuseMisspeltFilters(query, [...Object.keys(fields), ...otherParameters]);
   const all = core.db.selectFrom('stack').selectAll();
-  const where = [];
+  const where = [sql<boolean>`(deleted_at_us is null or deleted_at_us > ${expiredUs(core)})`];
   if (!isAsked(request, 'show_deleted')) where.push(sql<boolean>`deleted_at_us is null`);
   if (!isAsked(request, 'show_nested')) where.push(sql<boolean>`parent_id is null`);
   const fits = filterOf(query);

@@ -5,12 +5,21 @@ import { notFound } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
 import { findStack, numbered, type StackView, viewOf, type WantedStack, wantedOf } from './view.ts';
 
-/** By `/stacks/NAME/ID`; one that was deleted is there too, for a while. */
+/** Stacks deleted up to this time are no longer shown. */
+export const expiredUs = (core: StackCore): number =>
+  core.nowUs() - core.settings.deletedKeepDays * 86_400e6;
+
+/** By `/stacks/NAME/ID`, including recently deleted stacks. */
 export async function stackOf(core: StackCore, request: Request): Promise<StackRow> {
   const name = parameter(request, 'stack_name');
   const id = parameter(request, 'stack_id');
   const stack = await findStack(core, id);
-  if (stack === undefined || stack.project_id !== projectOf(request) || stack.name !== name)
+  if (
+    stack === undefined ||
+    stack.project_id !== projectOf(request) ||
+    stack.name !== name ||
+    (stack.deleted_at_us ?? Number.POSITIVE_INFINITY) <= expiredUs(core)
+  )
     throw notFound('Stack', `${name}/${id}`);
   return stack;
 }
