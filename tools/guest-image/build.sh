@@ -10,7 +10,7 @@
 # 4. Set every time stamp to SOURCE_DATE_EPOCH, so that the same packages give the same bytes.
 # 5. Compress it into OUT.qcow2, which appears under its name only when it is whole.
 #
-# Needs: Debian 12 or newer on x86-64, root, and qemu-img (package qemu-utils), mke2fs, tune2fs and debugfs
+# Needs: Debian 12 or newer, or Ubuntu, on x86-64, root, and qemu-img (package qemu-utils), mke2fs, tune2fs and debugfs
 # (e2fsprogs).
 # Environment: SOURCE_DATE_EPOCH (default: the last commit of this folder), GUEST_IMAGE_CACHE (default: .cache
 # beside this file; remove it to fetch newer packages), IMAGE_MIB (default 64: the virtual size; the file
@@ -50,9 +50,20 @@ trap 'rm -rf "$WORK"' EXIT
 
 wanted_packages() { sed 's/#.*//' "$HERE/packages.list"; }
 
+# Of the names on each line of packages.list, the first that this release has.
+resolve_packages() {
+  local known names name
+  known=$(apt-cache show --no-all-versions $(wanted_packages) 2>/dev/null | sed -n 's/^Package: //p')
+  wanted_packages | grep . | while read -r names; do
+    for name in $names; do ! grep -qxF "$name" <<<"$known" || break; done
+    echo "$name"
+  done
+}
+
+# Debian's cloud kernel, or Ubuntu's kernel for virtual machines, whose modules are a package of their own.
 find_kernel_package() {
-  apt-cache depends linux-image-cloud-amd64 2>/dev/null |
-    sed -n 's/.*Depends: \(linux-image-[0-9].*-cloud-amd64\)$/\1/p' | head -n 1
+  { apt-cache depends linux-image-cloud-amd64 linux-image-virtual 2>/dev/null || true; } |
+    sed -n 's/.*Depends: \(linux-image-[0-9].*\)$/\1/p' | sed -n '1{s/^linux-image-\(.*-generic\)$/& linux-modules-\1/;p}'
 }
 
 # The tree is unpacked once; its stamp is the list it was made from.
@@ -65,14 +76,16 @@ fetch_packages() {
     apt-get -qq update
     kernel=$(find_kernel_package)
   fi
-  [ -n "$kernel" ] || die "apt knows no linux-image-cloud-amd64"
+  [ -n "$kernel" ] || die "apt has neither linux-image-cloud-amd64 nor linux-image-virtual: build the image on Debian or Ubuntu"
   step "downloading $kernel and $(wanted_packages | grep -c .) packages"
   rm -rf "$tree" "$debs"
-  mkdir -p "$tree" "$debs"
+  mkdir -p "$tree"/usr/{bin,sbin,lib,lib64} "$debs"
+  # Newer releases keep everything below /usr.
+  ln -s usr/{bin,sbin,lib,lib64} "$tree/"
   # An old package list names versions that the archive no longer has; a new list is the cure.
-  download() { (cd "$debs" && apt-get -qq -o APT::Sandbox::User=root download "$kernel" $(wanted_packages)); }
+  download() { (cd "$debs" && apt-get -qq -o APT::Sandbox::User=root download $kernel $(resolve_packages)); }
   download || { apt-get -qq update && kernel=$(find_kernel_package) && download; } || die "the download failed"
-  for deb in "$debs"/*.deb; do dpkg-deb -x "$deb" "$tree"; done
+  for deb in "$debs"/*.deb; do dpkg-deb --fsys-tarfile "$deb" | tar x --keep-directory-symlink -C "$tree"; done
   for deb in "$debs"/*.deb; do dpkg-deb -f "$deb" Package Version | paste -sd' '; done |
     sed 's/Package: //; s/Version: //' | sort >"$tree/versions"
   rm -rf "$debs"
@@ -88,8 +101,15 @@ copy_modules() {
   shift 2
   mkdir -p "$target"
   for name in $(module_names "$@"); do
-    file=$(find "$MODULES" -name "$name.ko" | head -n 1)
-    [ -n "$file" ] || die "the kernel has no module $name"
+    file=$(find "$MODULES" -name "$name.ko*" | head -n 1)
+    case $file in
+      # scsi_common, for one, is not in every kernel version.
+      '') grep -q "/$name\.ko$" "$MODULES/modules.builtin" || step "the kernel has no module $name"; continue ;;
+      *.xz) "$TREE/bin/busybox" xzcat "$file" ;;
+      *.zst) zstd -qdc "$file" ;;
+      *) cat "$file" ;;
+    esac >"$WORK/module"
+    file=$WORK/module
     for need in $(tr '\0' '\n' <"$file" | sed -n 's/^depends=//p' | tr ',' ' '); do
       case $loaded in *" $need "*) ;; *) die "module $name needs $need before it in $*" ;; esac
     done
@@ -115,7 +135,7 @@ make_initramfs() {
 # Programs that need shared libraries bring exactly the ones the loader asks for.
 copy_programs() { # ROOT PROGRAM...
   local root=$1 program library
-  local loader=$TREE/lib64/ld-linux-x86-64.so.2
+  local loader=$TREE/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2
   local path=$TREE/lib/x86_64-linux-gnu:$TREE/usr/lib/x86_64-linux-gnu
   shift
   mkdir -p "$root/lib64" "$root/lib/x86_64-linux-gnu"
@@ -179,11 +199,12 @@ write_boot_sector() { # IMAGE
 # 1 TiB online; more would not fit into one transaction of the small journal.
 make_image() { # ROOT IMAGE
   truncate -s "${IMAGE_MIB}M" "$2"
-  mke2fs -q -t ext4 -b 4096 -I 256 -m 0 -L pileus-root -U $ROOT_UUID -O ^has_journal,^64bit,^metadata_csum \
+  mke2fs -q -t ext4 -b 4096 -I 256 -m 0 -L pileus-root -U $ROOT_UUID -O ^has_journal,^64bit,^metadata_csum,^metadata_csum_seed \
     -E "hash_seed=$ROOT_UUID,resize=268435456,root_owner=0:0,nodiscard" -d "$1" "$2"
   # In a mount namespace of its own: no other process sees the mount, and it ends with this command.
-  unshare -m --propagation private bash -c 'set -e; mount -o loop "$0" /mnt; "$1" --install /mnt/boot/extlinux' \
-    "$2" "$TREE/usr/bin/extlinux" >"$WORK/extlinux.log" 2>&1 || {
+  unshare -m --propagation private bash -c 'set -e; mount -o loop "$0" /mnt; "$@" --install /mnt/boot/extlinux' \
+    "$2" "$TREE/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2" --library-path "$TREE/lib/x86_64-linux-gnu" \
+    "$TREE/usr/bin/extlinux" >"$WORK/extlinux.log" 2>&1 || {
     # The last thing it does is to write the boot sector through the device, which newer kernels refuse while that is mounted.
     grep -q 'Device or resource busy$' "$WORK/extlinux.log" || { cat "$WORK/extlinux.log" >&2; die "extlinux failed"; }
     write_boot_sector "$2"
