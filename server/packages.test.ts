@@ -21,7 +21,7 @@ test('who waits for packages is told which, and for how long', async () => {
   vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
   const installed = installPackages(['ovn-central', 'ovn-host']);
   expect(comingPackages(performance.now() + 180_000)).toBe(
-    'Debian packages are being installed, for 3 min now: ovn-central ovn-host',
+    'installing packages (3 min so far): ovn-central ovn-host',
   );
   fs.writeFileSync(goOn, '');
   await installed;

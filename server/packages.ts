@@ -1,41 +1,37 @@
-/** Debian packages that a command needs: installed when this is root on Debian, otherwise the exact command to run is said. */
+/** Installs missing system packages when running as root on Debian or Ubuntu. Otherwise the error says what to install. */
 import { execFile, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { Failure } from '#common/failure';
+import { distribution } from '#common/system/distribution';
 
-/** What the parts of the product call at run time. */
-export const packagesFor = {
-  images: ['qemu-utils'],
-  servers: ['qemu-system-x86', 'qemu-utils'],
-  guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
-  demo: ['python3-openstackclient', 'openssh-client'],
-  networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
-} as const;
+export const packagesFor = distribution.packages;
 
-/** A program that came as a Debian package leaves the others to whoever installed it. The launcher says so. */
-const leavesPackages = (): boolean => process.env.PILEUS_INSTALLS === 'no';
+/** The launcher sets the variable for our Debian package, whose dependencies are the administrator's choice. */
+const leavesPackages = (): boolean =>
+  process.env.PILEUS_INSTALLS === 'no' || distribution.installer !== 'apt';
 
 export const mayInstall = (): boolean => process.getuid?.() === 0 && !leavesPackages();
 
-function installed(name: string): boolean {
+export function isInstalled(name: string): boolean {
   const answer = spawnSync('dpkg-query', ['--status', name], { encoding: 'utf8' });
   return answer.stdout?.includes('\nStatus: install ok installed\n') === true;
 }
 
 /** Makes sure the packages are there; fails with the command to run when it may not install them itself. */
 export function ensurePackages(names: readonly string[], why: string): void {
-  if (spawnSync('dpkg-query', ['--version']).error !== undefined) return;
-  const missing = names.filter((name) => !installed(name));
+  if (distribution.installer !== 'apt') return;
+  const missing = names.filter((name) => !isInstalled(name));
   if (missing.length === 0) return;
-  const command = installCommand(missing);
+  const command = distribution.install(missing);
   if (!mayInstall()) {
     throw new Failure(
       'missing',
       'packages-missing',
-      `${why} needs Debian packages; as root run: ${command}`,
+      `Packages for ${why} are missing; as root: ${command}`,
     );
   }
-  process.stderr.write(`pileus: installing Debian packages for ${why}: ${missing.join(' ')}\n`);
+  process.stderr.write(`pileus: installing packages for ${why}: ${missing.join(' ')}\n`);
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
   const run = (args: readonly string[]) =>
     spawnSync('apt-get', ['-qq', ...args], { env, stdio: ['ignore', 2, 2] }).status === 0;
@@ -47,22 +43,26 @@ export function ensurePackages(names: readonly string[], why: string): void {
     'DPkg::Lock::Timeout=600',
     ...missing,
   ];
-  if (run(wanted)) return;
-  if (!run(['update']) || !run(wanted)) {
+  if (!run(wanted) && !(run(['update']) && run(wanted))) {
     throw new Failure(
       'unreachable',
       'packages-failed',
-      `Could not install Debian packages; try: ${command}`,
+      `Could not install packages; try: ${command}`,
     );
   }
+  const units = unitsOf(missing);
+  if (units.length > 0)
+    spawnSync('systemctl', ['disable', '--now', ...units], { stdio: ['ignore', 2, 2] });
 }
+
+/** These packages start services of their own names, which the cloud does not use: it runs its own daemons. */
+const unitsOf = (packages: readonly string[]): string[] =>
+  fs.existsSync('/run/systemd/system')
+    ? packages.filter((name) => /^(ovn|openvswitch)-/.test(name))
+    : [];
 
 const execFileAsync = promisify(execFile);
 const installMsMax = 600_000;
-
-/** What to run to have them. */
-export const installCommand = (names: readonly string[]): string =>
-  `apt-get install -y --no-install-recommends ${names.join(' ')}`;
 
 /** apt waits for the lock of its packages, and not for that of its lists: a second `update` at the same time would fail. */
 let lastInstall: Promise<unknown> = Promise.resolve();
@@ -74,10 +74,10 @@ export function comingPackages(nowMs = performance.now()): string | undefined {
   if (coming === undefined) return undefined;
   const seconds = Math.round((nowMs - coming.sinceMs) / 1000);
   const time = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
-  return `Debian packages are being installed, for ${time} now: ${coming.names.join(' ')}`;
+  return `installing packages (${time} so far): ${coming.names.join(' ')}`;
 }
 
-/** The same beside a running cloud, as root. The packages' own services stay off: nothing of the host's is touched. */
+/** Installs in the background of a running cloud. Services of packages that were installed before are left alone. */
 export async function installPackages(
   names: readonly string[],
   signal?: AbortSignal,
@@ -86,7 +86,7 @@ export async function installPackages(
     throw new Failure(
       'missing',
       'packages-missing',
-      `Debian packages are missing; as root run: ${installCommand(names)}`,
+      `Required packages are missing; as root: ${distribution.install(names)}`,
     );
   const mine = { names, sinceMs: performance.now() };
   coming = mine;
@@ -101,7 +101,8 @@ export async function installPackages(
 }
 
 async function install(names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive', RUNLEVEL: '1' };
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  const units = unitsOf(names).filter((name) => !isInstalled(name));
   const options = { env, timeout: installMsMax, ...(signal === undefined ? {} : { signal }) };
   const lock = ['-o', 'DPkg::Lock::Timeout=300'];
   const wanted = ['-qq', 'install', '-y', '--no-install-recommends', ...lock, ...names];
@@ -117,9 +118,10 @@ async function install(names: readonly string[], signal: AbortSignal | undefined
       throw new Failure(
         'unreachable',
         'packages-failed',
-        `Could not install Debian packages (${lines.split('\n').at(-1)}); run: ${installCommand(names)}`,
+        `Could not install packages (${lines.split('\n').at(-1)}); run: ${distribution.install(names)}`,
         { cause: error },
       );
     }
   }
+  if (units.length > 0) await execFileAsync('systemctl', ['disable', '--now', ...units], options);
 }

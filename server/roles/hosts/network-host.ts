@@ -1,14 +1,13 @@
-/** What a machine needs to carry networks: root, and Debian's packages of Open vSwitch and OVN. */
-import { spawnSync } from 'node:child_process';
+/** What a machine needs to carry networks: root, and Open vSwitch and OVN. */
+
 import * as fs from 'node:fs';
 import { Failure, systemCodeOf } from '#common';
+import { findProgram, installAdvice } from '#common/system/distribution';
 import { self } from '../../command-name.ts';
-import { installCommand, installPackages, packagesFor } from '../../packages.ts';
+import { installPackages, packagesFor } from '../../packages.ts';
 
 /** Of the folder of all sockets, whose own names have up to 20 more characters; a socket's path may have 107. */
 const folderLengthMax = 85;
-
-const advice = installCommand(packagesFor.networks);
 
 /** Not the folder of whoever reads it: what root has written there its owner could not use any more. */
 export const needsRoot = {
@@ -69,21 +68,19 @@ export async function prepareNetworkHost(folder: string): Promise<void> {
     throw new Failure('denied', 'network-needs-root', `Networks are not here: ${bar.reason}`, {
       facts: { advice: bar.advice },
     });
-  if (installed()) return;
+  if (hasNetworkPrograms()) return;
   await installPackages(packagesFor.networks).catch((error: unknown) => {
     throw new Failure(
       'missing',
       'network-packages',
       'Open vSwitch and OVN are not installed and could not be',
       {
-        facts: { advice: `run: ${advice}` },
+        facts: { advice: installAdvice('networks') },
         cause: error,
       },
     );
   });
 }
 
-const installed = () =>
-  ['/usr/sbin/ovs-vswitchd', '/usr/bin/ovn-northd', '/usr/bin/ovn-controller'].every(
-    (program) => spawnSync('test', ['-x', program]).status === 0,
-  );
+export const hasNetworkPrograms = (): boolean =>
+  ['ovs-vswitchd', 'ovn-northd', 'ovn-controller'].every((name) => findProgram(name) !== undefined);

@@ -10,7 +10,8 @@ import type { Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { Failure } from '#common';
-import { installPackages } from '../../packages.ts';
+import { distribution } from '#common/system/distribution';
+import { installPackages, isInstalled, packagesFor } from '../../packages.ts';
 
 export const guestName = 'pileus-guest';
 
@@ -29,10 +30,10 @@ const cache =
     ? shipped
     : join(process.env.PILEUS_CACHE, 'guest-image');
 const file = join(cache, fileName);
-const packages = ['qemu-utils', 'e2fsprogs', 'util-linux'];
 
 export const isGuestBuilt = (): boolean => fs.existsSync(file);
-export const canBuildGuest = (): boolean => process.getuid?.() === 0 && process.arch === 'x64';
+export const canBuildGuest = (): boolean =>
+  process.getuid?.() === 0 && process.arch === 'x64' && distribution.installer === 'apt';
 
 const buildTimeoutMs = 900_000;
 const linesMax = 40;
@@ -94,7 +95,10 @@ export async function registerGuest(parts: {
 }
 
 /** How it can be had where it cannot be built here. */
-export const guestAdvice = `as root run: ${folder}/build.sh ${file}; the next start takes it`;
+export const guestAdvice =
+  distribution.installer !== 'apt'
+    ? `upload another image, or run tools/guest-image/build.sh on Debian and copy the result to ${file}`
+    : `as root run: ${folder}/build.sh ${file}; the next start takes it`;
 
 async function build(signal: AbortSignal): Promise<undefined> {
   if (isGuestBuilt() && (isFresh() || !canBuildGuest())) return undefined;
@@ -102,14 +106,14 @@ async function build(signal: AbortSignal): Promise<undefined> {
     throw new Failure(
       'denied',
       'guest-image-unbuilt',
-      `The guest image is built by root on x86-64; ${guestAdvice}`,
+      `Building the guest image requires root on Debian or Ubuntu (x86-64); ${guestAdvice}`,
     );
   fs.mkdirSync(cache, { recursive: true });
-  const missing = await run('dpkg-query', ['--status', ...packages], signal).then(
-    () => false,
-    () => true,
+  // The build does not start the emulator.
+  const missing = packagesFor.guest.filter(
+    (name) => !name.startsWith('qemu-system') && !isInstalled(name),
   );
-  if (missing) await installPackages(packages, signal);
+  if (missing.length > 0) await installPackages(missing, signal);
   await run(join(folder, 'build.sh'), [file], signal);
   return undefined;
 }

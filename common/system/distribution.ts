@@ -1,0 +1,138 @@
+/** What differs between Linux distributions: package names, program paths and the commands that messages recommend. */
+import * as fs from 'node:fs';
+import { ifThere } from '../if-there.ts';
+
+export type Feature = 'images' | 'servers' | 'guest' | 'demo' | 'networks' | 'namespaces';
+
+export interface Family {
+  /** `apt`: Pileus installs missing packages and builds its guest image. `manual`: it only says what to install. */
+  readonly installer: 'apt' | 'manual';
+  readonly packages: Readonly<Record<Feature, readonly string[]>>;
+  /** The system emulator: a name on `systemPath`, or an absolute path. */
+  readonly qemu: string;
+  /** A command for root, or an instruction where the package manager is unknown. */
+  install(packages: readonly string[]): string;
+  trustCa(file: string): string;
+}
+
+export interface Distribution extends Family {
+  readonly name: string;
+  readonly isTested: boolean;
+}
+
+const debian: Family = {
+  installer: 'apt',
+  packages: {
+    images: ['qemu-utils'],
+    servers: ['qemu-system-x86', 'qemu-utils'],
+    guest: ['qemu-system-x86', 'qemu-utils', 'e2fsprogs', 'util-linux'],
+    demo: ['python3-openstackclient', 'openssh-client'],
+    networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
+    namespaces: ['iproute2'],
+  },
+  qemu: 'qemu-system-x86_64',
+  install: (packages) => `apt-get install -y --no-install-recommends ${packages.join(' ')}`,
+  trustCa: (file) =>
+    `cp ${file} /usr/local/share/ca-certificates/pileus.crt && update-ca-certificates`,
+};
+
+/** Its kernel modules are compressed with zstd. */
+const ubuntu: Family = {
+  ...debian,
+  packages: { ...debian.packages, guest: [...debian.packages.guest, 'zstd'] },
+};
+
+const fedora: Family = {
+  installer: 'manual',
+  packages: {
+    images: ['qemu-img'],
+    servers: ['qemu-kvm', 'qemu-img'],
+    guest: [],
+    demo: ['python3-openstackclient', 'openssh-clients'],
+    networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
+    namespaces: ['iproute'],
+  },
+  qemu: 'qemu-system-x86_64',
+  install: (packages) => `dnf install -y ${packages.join(' ')}`,
+  trustCa: (file) => `cp ${file} /etc/pki/ca-trust/source/anchors/pileus.crt && update-ca-trust`,
+};
+
+/** Open vSwitch and OVN come from a separate repository, with their versions in the package names. */
+const enterpriseLinux = (enableRepository: string): Family => ({
+  ...fedora,
+  packages: {
+    ...fedora.packages,
+    networks: [
+      'openvswitch3.3',
+      'ovn24.03-central',
+      'ovn24.03-host',
+      'iproute',
+      'ethtool',
+      'nftables',
+    ],
+  },
+  qemu: '/usr/libexec/qemu-kvm',
+  install: (packages) =>
+    packages.some((name) => name.startsWith('ovn'))
+      ? `${enableRepository} && ${fedora.install(packages)}`
+      : fedora.install(packages),
+});
+
+const unknown: Family = {
+  installer: 'manual',
+  packages: {
+    images: ['qemu-img'],
+    servers: ['qemu-system-x86_64', 'qemu-img'],
+    guest: [],
+    demo: ['openstack', 'ssh'],
+    networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
+    namespaces: ['ip'],
+  },
+  qemu: 'qemu-system-x86_64',
+  install: (programs) => `install the packages that provide ${programs.join(', ')}`,
+  trustCa: (file) => `add ${file} to the system's CA certificates`,
+};
+
+/** By `ID` and `ID_LIKE` of os-release(5). A derivative names its ancestors too, so the most specific comes first. */
+const families: readonly (readonly [string, Family])[] = [
+  ['ubuntu', ubuntu],
+  ['debian', debian],
+  ['centos', enterpriseLinux('dnf install -y centos-release-nfv-openvswitch')],
+  [
+    'rhel',
+    enterpriseLinux('subscription-manager repos --enable fast-datapath-for-rhel-9-x86_64-rpms'),
+  ],
+  ['fedora', fedora],
+];
+
+export function distributionOf(osRelease: string): Distribution {
+  const field = (key: string): string =>
+    new RegExp(`^${key}=["']?([^"'\\r\\n]*)`, 'm').exec(osRelease)?.[1] ?? '';
+  // RHEL 10 calls itself like CentOS, but has repositories of its own.
+  const ids = field('ID') === 'rhel' ? ['rhel'] : [field('ID'), ...field('ID_LIKE').split(' ')];
+  return {
+    ...(families.find(([id]) => ids.includes(id))?.[1] ?? unknown),
+    name: field('PRETTY_NAME') || field('ID') || 'an unidentified system',
+    isTested: field('ID') === 'debian' && ['12', '13'].includes(field('VERSION_ID')),
+  };
+}
+
+const read = (path: string) => ifThere(() => fs.readFileSync(path, 'utf8'));
+
+export const distribution = distributionOf(
+  read('/etc/os-release') ?? read('/usr/lib/os-release') ?? '',
+);
+
+/** The remedy for a feature whose programs are missing. */
+export const installAdvice = (feature: Feature): string =>
+  `as root: ${distribution.install(distribution.packages[feature])}`;
+
+/** Where daemons and guests are started from, whatever the caller's PATH. */
+export const systemPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+export function findProgram(program: string, path = systemPath): string | undefined {
+  const candidates = program.startsWith('/')
+    ? [program]
+    : path.split(':').map((folder) => `${folder}/${program}`);
+  return candidates.find((candidate) => fs.existsSync(candidate));
+}
