@@ -1,7 +1,7 @@
 /** Networks: everything between servers and the world, over Neutron's 2.0 API, rendered into OVN. */
 export type { HostPlan } from './host/backend.ts';
 export { ensureNamespace } from './host/commands.ts';
-export { datapath } from './host/datapath.ts';
+export { firewallProblems } from './host/firewall/diagnosis.ts';
 export type {
   HostNetwork,
   HostNetworkStatus,
@@ -14,6 +14,7 @@ export type { MetadataAsker, MetadataHandler } from './host/metadata.ts';
 export { physicalNetworksOf } from './host/physical.ts';
 export { type NetworkHost, type NetworkHostParts, openNetworkHost } from './host/serve-host.ts';
 export type { Uplink } from './host/switch.ts';
+export { tearDownNetworks } from './host/teardown.ts';
 export { networkMigrations } from './migrations.ts';
 export {
   type ConnectOptions,

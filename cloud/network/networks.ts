@@ -35,6 +35,7 @@ export interface Networks {
   readonly hosts: {
     get(name: string): HostNetwork | undefined;
     names(): readonly string[];
+    datapaths: Backend['datapaths'];
     /** Hosts in other processes are to come: this machine gets an address for them. */
     expectOthers(uplink: Uplink): Promise<void>;
     /** One came within reach; returns how it leaves. */
@@ -79,6 +80,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     hosts: {
       get: (name) => backend?.host(name),
       names: () => backend?.hostNames ?? [],
+      datapaths: async () => (await backend?.datapaths()) ?? {},
       expectOthers: async (uplink) => await backend?.expectOthers(uplink),
       join: (host) => backend?.join(new RemoteHost(host)) ?? (() => undefined),
       southAs: async (chassis) => {

@@ -24,6 +24,13 @@ export const networkSettings = declareSettings({
     about:
       '`auto` starts Open vSwitch and OVN as soon as something needs them, when this is root; `none` serves the API alone.',
   },
+  datapath: {
+    type: 'choice',
+    default: 'auto',
+    choices: ['auto', 'userspace'],
+    about:
+      'Open vSwitch datapath. `auto` uses the kernel module if it can be loaded, otherwise the slower userspace datapath. A change takes effect after `pileus down --all`.',
+  },
   externalRange: {
     type: 'text',
     default: '172.24.4.0/24',

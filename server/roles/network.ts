@@ -5,7 +5,6 @@ import { promisify } from 'node:util';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import {
   createNetworks,
-  datapath,
   ensureNamespace,
   firstFreeRange,
   type Networks,
@@ -115,9 +114,9 @@ async function connect(
       tag: playedTag(tag, at),
       physical,
       ...(at === 0 ? { external, guestPorts } : {}),
-      ...(datapath() === 'netdev' || !alone || others
-        ? { namespace: `pn-${playedTag(tag, at)}`, ownNamespace: true }
-        : {}),
+      namespace: `pn-${playedTag(tag, at)}`,
+      ownNamespace: true,
+      userspace: context.settings.network.datapath === 'userspace',
       ...(alone
         ? others
           ? { uplink: uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelCard) }

@@ -21,7 +21,9 @@ import { followed } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { type Drift, Reconciler } from '../ovn/reconciler.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
+import { mapOf } from '../ovsdb/values.ts';
 import { Central } from './central.ts';
+import { expectedDatapath } from './datapath.ts';
 import { type Crossing, outsidersOf } from './flows/outside.ts';
 import { guardedMacs } from './flows/router-guard.ts';
 import { type HostEnd, LocalHost } from './host-end.ts';
@@ -133,14 +135,7 @@ export class Backend {
 
   /** Hosts in other processes are to come: those here get an address for them. */
   async expectOthers(uplink: Uplink): Promise<void> {
-    const [here] = this.local;
-    if (here !== undefined && !here.hasNamespace)
-      throw new Failure(
-        'conflict',
-        'restart-needed',
-        "The kernel's Open vSwitch is in use by this machine alone; stop the cloud, start it, and add the host then",
-      );
-    await here?.join(uplink);
+    await this.local[0]?.join(uplink);
   }
 
   /** A host in another process came within reach, or came back; returns how it leaves. */
@@ -339,6 +334,19 @@ export class Backend {
         this.options.log.debug({ host: name }, `no counts of a host: ${messageOf(error)}`);
       }
     return found;
+  }
+
+  /** By host name. A local switch that has not started yet is listed with the datapath that it will get. */
+  async datapaths(): Promise<Record<string, 'kernel' | 'userspace'>> {
+    const types = new Map<string, unknown>();
+    for (const { hostname, userspace } of this.options.hosts)
+      types.set(hostname, userspace === true ? 'netdev' : await expectedDatapath());
+    for (const row of this.southbound?.rows('Chassis').values() ?? [])
+      if (this.ends.has(String(row.hostname)))
+        types.set(String(row.hostname), mapOf(row.other_config)['datapath-type']);
+    return Object.fromEntries(
+      [...types].map(([host, type]) => [host, type === 'netdev' ? 'userspace' : 'kernel']),
+    );
   }
 
   get hostNames(): readonly string[] {

@@ -2,12 +2,10 @@
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { Failure, ifThere } from '#common';
+import { systemPath } from '#common/system/distribution';
 
 const timeoutMs = 20_000;
 const outputBytesMax = 4 * 1024 * 1024;
-
-/** These tools are in the system's folders, whatever the caller's environment says. */
-const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface RunOptions {
   readonly namespace?: string | undefined;
@@ -25,7 +23,7 @@ export function run(
       ? [program, args]
       : ['ip', ['netns', 'exec', namespace, program, ...args]];
   return new Promise((resolve, reject) => {
-    const environment = { PATH: path, LC_ALL: 'C', ...options.env };
+    const environment = { PATH: systemPath, LC_ALL: 'C', ...options.env };
     execFile(
       file,
       [...all],
@@ -60,6 +58,9 @@ export async function succeeds(
     () => false,
   );
 }
+
+export const hasDevice = (device: string, namespace?: string): Promise<boolean> =>
+  succeeds('ip', ['link', 'show', 'dev', device], { namespace });
 
 /** What the kernel says of a file that is a namespace: `nsfs`. */
 const namespaceType = 0x6e_73_66_73;

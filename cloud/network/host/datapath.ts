@@ -1,8 +1,31 @@
+/** Chooses between Open vSwitch's kernel datapath (`system`) and its userspace datapath (`netdev`). */
 import * as fs from 'node:fs';
+import { hasDevice, run, succeeds } from './commands.ts';
 
-/** The kernel's datapath where its module is and nobody uses it; the one in userspace otherwise. */
-export function datapath(): 'system' | 'netdev' {
-  const present = fs.existsSync('/sys/module/openvswitch');
-  const taken = fs.existsSync('/sys/class/net/ovs-system');
-  return present && !taken ? 'system' : 'netdev';
+export type Datapath = 'system' | 'netdev';
+
+/** The best datapath with the modules that are loaded. Each network namespace has its own, so other users of the module do not matter. */
+export const datapath = (): Datapath =>
+  fs.existsSync('/sys/module/openvswitch') ? 'system' : 'netdev';
+
+let isLoadable: Promise<boolean> | undefined;
+
+/** The datapath that a new switch would get. Loads no module. */
+export async function expectedDatapath(): Promise<Datapath> {
+  isLoadable ??= succeeds('modprobe', ['--dry-run', 'openvswitch']);
+  return (await isLoadable) ? 'system' : datapath();
+}
+
+/** A bridge that exists keeps its datapath, because the taps of running guests were opened for it. */
+export async function chooseDatapath(
+  bridge: string,
+  { namespace, userspace }: { namespace?: string | undefined; userspace?: boolean },
+): Promise<Datapath> {
+  if (await hasDevice(bridge, namespace)) {
+    const details = await run('ip', ['-details', 'link', 'show', 'dev', bridge], { namespace });
+    return /\bopenvswitch\b/.test(details) ? 'system' : 'netdev';
+  }
+  if (userspace === true) return 'netdev';
+  await succeeds('modprobe', ['openvswitch']);
+  return datapath();
 }

@@ -138,11 +138,6 @@ export class LocalHost implements HostEnd {
     return [{ ensure: () => this.host.revive() }, this];
   }
 
-  /** Whether its devices are apart from the machine's. */
-  get hasNamespace(): boolean {
-    return this.host.options.ownNamespace === true;
-  }
-
   /** Other hosts come: from now on it has an address for them. */
   join(uplink: Uplink): Promise<void> {
     return this.host.join(uplink);

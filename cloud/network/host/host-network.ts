@@ -1,6 +1,5 @@
 /** A host's networking as the compute service uses it: taps for guests, plugged and found again. */
-import { run, succeeds } from './commands.ts';
-import { datapath } from './datapath.ts';
+import { hasDevice, run } from './commands.ts';
 import { tapOf } from './names.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 
@@ -55,7 +54,7 @@ export async function plugPort(
   const tap = tapOf(port.id);
   const { namespace } = host.options;
   await dropOthers(host, port.id, owner.uid);
-  if (!(await succeeds('ip', ['link', 'show', 'dev', tap], { namespace }))) {
+  if (!(await hasDevice(tap, namespace))) {
     const whose = [
       ...(owner.uid === undefined ? [] : ['user', String(owner.uid)]),
       ...(owner.gid === undefined ? [] : ['group', String(owner.gid)]),
@@ -66,7 +65,7 @@ export async function plugPort(
   await attach(host, tap, port);
   return {
     tap,
-    vnetHeader: datapath() === 'system',
+    vnetHeader: host.datapath === 'system',
     mtu: port.mtu,
     enter: namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`, '--'],
   };
@@ -113,8 +112,7 @@ export async function unplugPort(host: HostSwitch, portId: string): Promise<void
   const tap = tapOf(portId);
   const { namespace } = host.options;
   await detach(host, tap);
-  if (await succeeds('ip', ['link', 'show', 'dev', tap], { namespace }))
-    await run('ip', ['link', 'delete', tap], { namespace });
+  if (await hasDevice(tap, namespace)) await run('ip', ['link', 'delete', tap], { namespace });
 }
 
 export async function pluggedPorts(host: HostSwitch): Promise<PluggedPort[]> {

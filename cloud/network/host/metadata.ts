@@ -4,13 +4,13 @@
  * no proxy process, and who asks is known by the network and the source address, which port security keeps true.
  */
 import { spawn } from 'node:child_process';
+import * as fs from 'node:fs';
 import * as http from 'node:http';
 import type { Server, Socket } from 'node:net';
-import { type Clock, Failure, type Logger, messageOf, Shares } from '#common';
+import { type Clock, Failure, ifThere, type Logger, messageOf, Shares } from '#common';
 import { cidrOf } from '../addresses/ip.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
-import { ensureNamespace, run, succeeds } from './commands.ts';
-import { datapath } from './datapath.ts';
+import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
 import { attach, detach } from './host-network.ts';
 import { metadataNamespace, metadataWire } from './names.ts';
 import type { HostSwitch } from './switch.ts';
@@ -61,7 +61,11 @@ export class MetadataPlaces {
   /** Makes these places and no others; may be repeated. */
   async ensure(places: readonly MetadataPlace[]): Promise<void> {
     const wanted = new Set(places.map((place) => place.network.id));
-    if (!this.swept) await this.sweep(new Set([...wanted].map((id) => this.namespaceOf(id))));
+    if (!this.swept)
+      await removeMetadataNamespaces(
+        this.parts.host,
+        [...wanted].map((id) => this.namespaceOf(id)),
+      );
     this.swept = true;
     for (const id of this.open.keys()) if (!wanted.has(id)) await this.remove(id);
     for (const place of places) {
@@ -91,7 +95,7 @@ export class MetadataPlaces {
     const { outer, inner } = metadataWire(port.id);
     const inside = { namespace };
     await ensureNamespace(namespace);
-    if (!(await succeeds('ip', ['link', 'show', 'dev', inner], inside))) {
+    if (!(await hasDevice(inner, namespace))) {
       await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
       // Made where the host's devices are, its other end handed to the namespace.
       await host.tool(
@@ -116,7 +120,7 @@ export class MetadataPlaces {
     );
     await run('ip', ['link', 'set', 'lo', 'up'], inside);
     await run('ip', ['link', 'set', inner, 'up'], inside);
-    if (datapath() === 'netdev') await run('ethtool', ['-K', inner, 'tx', 'off'], inside);
+    if (host.datapath === 'netdev') await run('ethtool', ['-K', inner, 'tx', 'off'], inside);
     await run('ip', ['address', 'replace', `${address}/32`, 'dev', inner], inside);
     for (const fixed of port.fixed_ips) {
       const subnet = subnets.find((one) => one.id === fixed.subnet_id);
@@ -174,22 +178,7 @@ export class MetadataPlaces {
     this.open.delete(networkId);
     held?.server.close();
     held?.server.closeAllConnections();
-    await this.clear(this.namespaceOf(networkId));
-  }
-
-  private async clear(namespace: string): Promise<void> {
-    const links = await run('ip', ['-o', 'link', 'show', 'type', 'veth'], { namespace }).catch(
-      () => '',
-    );
-    for (const [, id] of links.matchAll(/pmi([0-9a-f-]{11})/g)) {
-      const outer = `pmo${id}`;
-      // A switch that has ended already lets go of the port when the link below is deleted.
-      await detach(this.parts.host, outer).catch(() => undefined);
-      await succeeds('ip', ['link', 'delete', outer], {
-        namespace: this.parts.host.options.namespace,
-      });
-    }
-    await succeeds('ip', ['netns', 'delete', namespace]);
+    await removeNamespace(this.parts.host, this.namespaceOf(networkId));
   }
 
   /** Everything away, also what an earlier process left. */
@@ -199,18 +188,31 @@ export class MetadataPlaces {
       server.closeAllConnections();
     }
     this.open.clear();
-    await this.sweep(new Set());
+    await removeMetadataNamespaces(this.parts.host);
   }
+}
 
-  /** Namespaces of this host for networks that have no guests here any more. */
-  private async sweep(keep: ReadonlySet<string>): Promise<void> {
-    const prefix = `pm-${this.parts.host.options.tag}-`;
-    const listed = await run('ip', ['netns', 'list']).catch(() => '');
-    for (const line of listed.split('\n')) {
-      const [namespace = ''] = line.split(' ');
-      if (namespace.startsWith(prefix) && !keep.has(namespace)) await this.clear(namespace);
-    }
+async function removeNamespace(host: HostSwitch, namespace: string): Promise<void> {
+  // A namespace that is gone has no links.
+  const links = await run('ip', ['-o', 'link', 'show', 'type', 'veth'], { namespace }).catch(
+    () => '',
+  );
+  for (const [, id] of links.matchAll(/pmi([0-9a-f-]{11})/g)) {
+    const outer = `pmo${id}`;
+    // If the switch has stopped, deleting the link is enough.
+    await detach(host, outer).catch(() => undefined);
+    await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
   }
+  await succeeds('ip', ['netns', 'delete', namespace]);
+}
+
+export async function removeMetadataNamespaces(
+  host: HostSwitch,
+  keep: readonly string[] = [],
+): Promise<void> {
+  for (const namespace of ifThere(() => fs.readdirSync('/run/netns')) ?? [])
+    if (namespace.startsWith(`pm-${host.options.tag}-`) && !keep.includes(namespace))
+      await removeNamespace(host, namespace);
 }
 
 export function serverForGuests(listener: http.RequestListener): http.Server {

@@ -5,7 +5,6 @@
  */
 import type { Model } from '../ovn/model.ts';
 import { overlayName } from '../ovn/naming.ts';
-import { datapath } from './datapath.ts';
 import type { HostSwitch } from './switch.ts';
 
 export interface Overlay {
@@ -50,7 +49,7 @@ export async function ensureOverlays(
         'set',
         'Bridge',
         bridge,
-        `datapath_type=${datapath()}`,
+        `datapath_type=${host.datapath}`,
       ],
       ...peers.flatMap((peer, at) => tunnel(bridge, `${bridge}${at}`, overlay, peer)),
     );

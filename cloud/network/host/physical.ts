@@ -4,8 +4,6 @@
  * see one MAC in several places.
  */
 import { createHash } from 'node:crypto';
-import { succeeds } from './commands.ts';
-import { datapath } from './datapath.ts';
 import type { HostSwitch } from './switch.ts';
 import { ensureWire, type Wire } from './wires.ts';
 
@@ -66,7 +64,7 @@ export async function ensurePhysical(host: HostSwitch): Promise<void> {
         'set',
         'Bridge',
         bridge,
-        `datapath_type=${datapath()}`,
+        `datapath_type=${host.datapath}`,
       ],
       ['--may-exist', 'add-port', bridge, wire.device],
     );
@@ -81,9 +79,3 @@ export const physicalMacs = (host: HostSwitch): string =>
     .join(',');
 
 const macOf = (text: string) => `02:${markOf(text, 10).replace(/..(?!$)/g, '$&:')}`;
-
-/** The bridges stay: they are the machine's. */
-export async function cutPhysical(host: HostSwitch): Promise<void> {
-  for (const { name } of host.options.physical ?? [])
-    await succeeds('ip', ['link', 'delete', nameOf(host, 'po', name)]);
-}

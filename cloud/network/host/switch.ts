@@ -1,22 +1,17 @@
 /** One host's Open vSwitch and its OVN controller, with daemons, database and devices of its own. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '#common';
+import { type Clock, Failure } from '#common';
 import { ensureAll } from './central.ts';
-import { ensureNamespace, run, succeeds } from './commands.ts';
+import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
 import { Daemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
-import { datapath } from './datapath.ts';
-import { guardLeg, type LegGuard, openLeg } from './leg-guard.ts';
+import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
+import { allowBridged } from './firewall/forwarding.ts';
+import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
-import {
-  cutPhysical,
-  ensurePhysical,
-  type PhysicalNetwork,
-  physicalBridges,
-  physicalMacs,
-} from './physical.ts';
-import { addCard, cutWire, ensureWire } from './wires.ts';
+import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
+import { addCard, cutWires, ensureWire } from './wires.ts';
 
 export interface SwitchOptions {
   readonly folder: string;
@@ -29,8 +24,8 @@ export interface SwitchOptions {
   readonly clock: Clock;
   readonly namespace?: string | undefined;
   /**
-   * The namespace is this host's own: made and removed with it, its leg in the external network a wire to the machine. The
-   * userspace datapath has a device of a fixed name, so there can be one in a namespace only.
+   * The namespace is created and deleted with this switch, and a veth pair connects the machine to the external network. Both datapaths have a
+   * device with a fixed name, so a namespace can hold only one switch.
    */
   readonly ownNamespace?: boolean;
   /** The address and device by which other hosts are reached; without one there are no others. */
@@ -40,7 +35,9 @@ export interface SwitchOptions {
   /** Physical networks that this host is in, beside the external one. */
   readonly physical?: readonly PhysicalNetwork[];
   /** What guests may reach of the machine by it. */
-  readonly guestPorts?: LegGuard['ports'];
+  readonly guestPorts?: GuestPorts;
+  /** Use the userspace datapath even if the kernel has its own. */
+  readonly userspace?: boolean;
 }
 
 export interface Uplink {
@@ -74,6 +71,8 @@ export class HostSwitch {
   /** The processes of the switch that all is set up in; undefined until it is for the first time. */
   private setUpIn: string | undefined;
   private setUps = 0;
+  private chosenDatapath: Datapath | undefined;
+  private readonly filter: InputFilter;
   /** The machine's leg as it was last made. */
   private leggedAs: string | undefined;
 
@@ -81,6 +80,7 @@ export class HostSwitch {
     this.options = options;
     this.uplink = options.uplink;
     this.names = deviceNames(options.tag);
+    this.filter = new InputFilter(this.leg.device, options.guestPorts ?? [], this.leg);
     const { folder, clock, namespace } = options;
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     const database = `unix:${this.socket}`;
@@ -114,6 +114,13 @@ export class HostSwitch {
     ];
   }
 
+  /** Chosen by the first `ensure`. */
+  get datapath(): Datapath {
+    if (this.chosenDatapath !== undefined) return this.chosenDatapath;
+    const message = `Open vSwitch on host ${this.options.hostname} has not started yet: try again shortly`;
+    throw new Failure('unreachable', 'switch-not-started', message);
+  }
+
   get socket(): string {
     return join(this.options.folder, 'db.sock');
   }
@@ -133,6 +140,10 @@ export class HostSwitch {
     const { folder } = this.options;
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
     await this.makeNamespace();
+    if (this.chosenDatapath === undefined) {
+      const former = await this.moveIntoNamespace();
+      this.chosenDatapath = former ?? (await chooseDatapath(this.names.integration, this.options));
+    }
     const [switchDatabase, vswitchd, controller] = this.daemons;
     if (switchDatabase?.pid === undefined)
       await prepareDatabase({
@@ -147,7 +158,7 @@ export class HostSwitch {
     else if (this.setUpIn === undefined) {
       await this.keepTrackerAlive();
       await ensurePhysical(this);
-      await this.addUplink(datapath());
+      await this.addUplink();
     } else if (this.setUpIn !== running || this.leggedAs !== this.legAddress) await this.setUp();
     this.setUpIn = running;
     started.push(...(await ensureAll(controller === undefined ? [] : [controller])));
@@ -167,10 +178,9 @@ export class HostSwitch {
     // Once, and first: a leg that changes meanwhile differs from this one at the next look.
     const { names, legAddress } = this;
     this.told = new Map();
-    const kind = datapath();
     const bridge = (name: string, ...more: readonly string[]) => [
       ...['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name],
-      ...[`datapath_type=${kind}`, ...more],
+      ...[`datapath_type=${this.datapath}`, ...more],
     ];
     // Apart, since only a second command waits for the switch.
     await this.configure(['--no-wait', 'init']);
@@ -183,7 +193,7 @@ export class HostSwitch {
     await this.keepTrackerAlive();
     await ensurePhysical(this);
     await this.tell();
-    await this.addUplink(kind);
+    await this.addUplink();
     await this.changeLeg(legAddress);
     this.setUps++;
   }
@@ -194,7 +204,7 @@ export class HostSwitch {
    * next change of its settings, hence one that is another for every process of it.
    */
   private async keepTrackerAlive(): Promise<void> {
-    if (datapath() !== 'netdev') return;
+    if (this.datapath !== 'netdev') return;
     const { folder } = this.options;
     const feature = ['dpif/set-dp-features', this.names.integration, 'ct_zero_snat', 'false'];
     await run('ovs-appctl', ['-t', join(folder, 'vswitchd.ctl'), ...feature]);
@@ -235,7 +245,7 @@ export class HostSwitch {
       ['ovn-encap-type', 'geneve'],
       ['ovn-encap-ip', this.uplink?.address ?? '127.0.0.1'],
       ['ovn-bridge', this.names.integration],
-      ['ovn-bridge-datapath-type', datapath()],
+      ['ovn-bridge-datapath-type', this.datapath],
       ['ovn-monitor-all', 'true'],
       ['ovn-bridge-mappings', bridges.map((pair) => pair.join(':')).join(',')],
       ...(macs === '' ? [] : [['ovn-chassis-mac-mappings', macs] as const]),
@@ -251,18 +261,19 @@ export class HostSwitch {
   }
 
   /** In the userspace datapath the tunnel's address must stand on a bridge that holds the device. */
-  private async addUplink(kind: string): Promise<void> {
+  private async addUplink(): Promise<void> {
     const { uplink } = this;
     if (uplink === undefined) return;
     if (uplink.bridge !== undefined) {
       await ensureWire({ ...this.wire(uplink.bridge), device: uplink.device });
       await this.keepCard();
     }
-    if (kind !== 'netdev') {
-      if (uplink.bridge !== undefined) await this.addressOn(uplink, uplink.device);
-      return;
-    }
     const bridge = this.names.uplink;
+    if (this.datapath === 'system') {
+      // Left in the database if the switch ran in userspace before.
+      await this.configure(['--if-exists', 'del-br', bridge]);
+      return await this.addressOn(uplink, uplink.device);
+    }
     await this.configure(
       ['--may-exist', 'add-br', bridge, '--', 'set', 'Bridge', bridge, 'datapath_type=netdev'],
       ['--may-exist', 'add-port', bridge, uplink.device],
@@ -302,12 +313,44 @@ export class HostSwitch {
     if (await ensureNamespace(namespace)) await this.tool('ip', 'link', 'set', 'lo', 'up');
   }
 
+  /**
+   * Earlier releases ran the kernel datapath in the machine's namespace. Stops such a switch and moves its devices here; an open tap survives that.
+   * Returns the datapath that suits all of its guests.
+   */
+  private async moveIntoNamespace(): Promise<Datapath | undefined> {
+    const { namespace, ownNamespace } = this.options;
+    const [database, vswitchd] = this.daemons.map(({ pid }) => pid);
+    if (ownNamespace !== true || namespace === undefined || !database || !vswitchd)
+      return undefined;
+    const inode = (pid: number | 'self') => fs.statSync(`/proc/${pid}/ns/net`).ino;
+    if (inode(vswitchd) !== inode('self')) return undefined;
+    const devices = await this.configure([
+      '--bare',
+      '--columns=name',
+      'find',
+      'Interface',
+      'type=""',
+    ]);
+    await this.stopDaemons();
+    for (const device of devices.match(/\S+/g) ?? [])
+      if (await hasDevice(device))
+        await run('ip', ['link', 'set', device, 'netns', namespace, 'up']);
+    return datapath();
+  }
+
+  /** Restores the firewall rules that another program has removed; returns their number. */
+  async restoreFirewall(): Promise<number> {
+    const attachments = [this.uplink, ...(this.options.physical ?? [])];
+    const bridges = attachments.flatMap((attachment) => attachment?.bridge ?? []);
+    return Number(await this.filter.restore()) + (await allowBridged(bridges));
+  }
+
   /** From the external bridge out of this host's namespace to the machine. */
   private async addWire(address: string): Promise<void> {
     const { external: outer } = this.names;
     const { namespace = '' } = this.options;
     const inner = outer.replace('px-', 'pw-');
-    if (!(await succeeds('ip', ['link', 'show', 'dev', outer])))
+    if (!(await hasDevice(outer)))
       await run('ip', [
         'link',
         'add',
@@ -320,7 +363,7 @@ export class HostSwitch {
         'netns',
         namespace,
       ]);
-    await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
+    if (this.datapath === 'netdev') await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
     await run('ip', ['address', 'replace', address, 'dev', outer]);
     await run('ip', ['link', 'set', outer, 'up']);
     await this.tool('ip', 'link', 'set', inner, 'up');
@@ -348,7 +391,7 @@ export class HostSwitch {
   private async dropAddressesBut(kept: string | undefined): Promise<void> {
     const { device, namespace } = this.leg;
     // A host that never had a leg has no wire either.
-    if (!(await succeeds('ip', ['link', 'show', 'dev', device], { namespace }))) return;
+    if (!(await hasDevice(device, namespace))) return;
     const show = ['-br', '-4', 'address', 'show', 'dev', device];
     const [, , ...addresses] = (await run('ip', show, { namespace })).trim().split(/\s+/);
     for (const address of addresses)
@@ -359,13 +402,13 @@ export class HostSwitch {
   /** The bridge's own device, or a wire from it, is the machine's leg in the external network; nothing leads on from there. */
   private async addLeg(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
-    const { ownNamespace, guestPorts = [] } = this.options;
-    if (address !== undefined) await guardLeg({ ...this.leg, ports: guestPorts });
+    const { ownNamespace } = this.options;
+    if (address !== undefined) await this.filter.apply();
     if (ownNamespace === true && address !== undefined) return await this.addWire(address);
     await this.tool('ip', 'link', 'set', bridge, 'up');
     if (address === undefined) return;
     await this.tool('ip', 'address', 'replace', address, 'dev', bridge);
-    if (datapath() === 'netdev')
+    if (this.datapath === 'netdev')
       await succeeds('ethtool', ['-K', bridge, 'tx', 'off'], { namespace: this.options.namespace });
   }
 
@@ -379,20 +422,23 @@ export class HostSwitch {
     return interfaces.split('\n').some((line) => /^"?tap[^,]*,"?up/.test(line));
   }
 
-  async stop(): Promise<void> {
+  private async stopDaemons(): Promise<void> {
     const [switchDatabase, vswitchd, controller] = this.daemons;
     await controller?.stop();
     const control = join(this.options.folder, 'vswitchd.ctl');
     // Leaves no device behind.
     await vswitchd?.stop(() => succeeds('ovs-appctl', ['-t', control, 'exit', '--cleanup']));
     await switchDatabase?.stop();
-    const { namespace, ownNamespace } = this.options;
-    if ((this.legAddress ?? this.leggedAs) !== undefined) await openLeg(this.leg);
-    // Wires go with their namespace, but some time later: the bridges are to be seen empty.
-    await cutPhysical(this);
+  }
+
+  async stop(): Promise<void> {
+    const { tag, namespace, ownNamespace } = this.options;
+    await this.stopDaemons();
+    await this.filter.remove();
+    // The kernel deletes a namespace's veth pairs only some time after the namespace.
+    await cutWires(tag);
     if (ownNamespace !== true || namespace === undefined) return;
     await succeeds('ip', ['link', 'delete', this.names.external]);
-    if (this.uplink?.bridge !== undefined) await cutWire(this.wire(this.uplink.bridge));
     await succeeds('ip', ['netns', 'delete', namespace]);
   }
 }

@@ -7,7 +7,6 @@
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { run } from './commands.ts';
-import { datapath } from './datapath.ts';
 import type { HostSwitch } from './switch.ts';
 
 const lookMs = 10_000;
@@ -42,7 +41,7 @@ export class TunnelAddress {
     if (uplink === undefined || nowMs - this.lookedAtMs < lookMs) return;
     this.lookedAtMs = nowMs;
     await this.host.keepCard();
-    const isOwnSwitch = datapath() === 'netdev';
+    const isOwnSwitch = this.host.datapath === 'netdev';
     const device = isOwnSwitch ? this.host.names.uplink : uplink.device;
     if (isOwnSwitch) await this.announce(device, uplink.address, nowMs);
     await this.listen(device, peers);

@@ -1,8 +1,8 @@
 /**
- * What others' hands take out of a host's switch is put back: its bridges, what OVN's controller was told, the ports of guests and of metadata
+ * What others' hands take out of a host's switch is put back: its firewall rules, its bridges, what OVN's controller was told, the ports of guests and of metadata
  * addresses. Daemons that end are started again elsewhere; this is for what they hold.
  */
-import { succeeds } from './commands.ts';
+import { hasDevice } from './commands.ts';
 import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 
@@ -23,6 +23,7 @@ export class SwitchUpkeep {
   /** How many things it put back. */
   async look(): Promise<number> {
     if (this.looks++ % looksBetween !== 0) return 0;
+    const rules = await this.host.restoreFirewall();
     // What is there by now: the rest may come while the switch answers.
     const { told } = this.host;
     const attached = [...this.host.attached];
@@ -33,11 +34,11 @@ export class SwitchUpkeep {
     const lost = [...told].filter(([name, value]) => present.told[name] !== value);
     const bridges = this.host.bridges.filter((bridge) => !present.bridges.has(bridge));
     if (lost.length + bridges.length > 0) await this.host.setUp();
-    let mended = lost.length + bridges.length;
+    let mended = rules + lost.length + bridges.length;
     for (const [device, port] of attached) {
       // Unplugged since this look began.
       if (present.ports.get(device)?.id === port.id || !this.host.attached.has(device)) continue;
-      if (await succeeds('ip', ['link', 'show', 'dev', device], { namespace })) {
+      if (await hasDevice(device, namespace)) {
         await attach(this.host, device, port);
         mended++;
       } else this.host.attached.delete(device);

@@ -1,9 +1,11 @@
 /** Wires from a host's switch into bridges of the machine, to which other hosts on it are wired too, and a network card may be. */
 import * as fs from 'node:fs';
+import { basename } from 'node:path';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure } from '#common';
-import { run, succeeds } from './commands.ts';
+import { Failure, ifThere } from '#common';
+import { hasDevice, run, succeeds } from './commands.ts';
+import { allowBridged, revokeBridged } from './firewall/forwarding.ts';
 
 export interface Wire {
   /** Of the machine; made when it is not there. */
@@ -16,10 +18,9 @@ export interface Wire {
 
 /** May be repeated. */
 export async function ensureWire({ bridge, outer, device, namespace }: Wire): Promise<void> {
-  if (!(await succeeds('ip', ['link', 'show', 'dev', bridge])))
-    await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
+  if (!(await hasDevice(bridge))) await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   await run('ip', ['link', 'set', bridge, 'up']);
-  if (!(await succeeds('ip', ['link', 'show', 'dev', outer]))) {
+  if (!(await hasDevice(outer))) {
     const inner = [
       'peer',
       'name',
@@ -31,6 +32,7 @@ export async function ensureWire({ bridge, outer, device, namespace }: Wire): Pr
   await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
   await succeeds('ethtool', ['-K', device, 'tx', 'off'], { namespace });
   await run('ip', ['link', 'set', outer, 'master', bridge, 'up']);
+  await allowBridged([bridge]);
 }
 
 const Shown = Type.Array(
@@ -42,7 +44,7 @@ const Shown = Type.Array(
 
 /** A network card of the machine, which leads out of it by that bridge; may be repeated. In a bridge, a card's own addresses would answer nobody. */
 export async function addCard(bridge: string, card: string): Promise<void> {
-  if (!(await succeeds('ip', ['link', 'show', 'dev', card])))
+  if (!(await hasDevice(card)))
     throw new Failure(
       'missing',
       'no-such-card',
@@ -61,10 +63,30 @@ export async function addCard(bridge: string, card: string): Promise<void> {
   await run('ip', ['link', 'set', card, 'master', bridge, 'up']);
 }
 
-/** The bridge goes with its last wire. */
-export async function cutWire({ bridge, outer }: Pick<Wire, 'bridge' | 'outer'>): Promise<void> {
-  await succeeds('ip', ['link', 'delete', outer]);
-  const held = `/sys/class/net/${bridge}/brif`;
-  if (fs.existsSync(held) && fs.readdirSync(held).length === 0)
-    await succeeds('ip', ['link', 'delete', bridge]);
+const devices = '/sys/class/net';
+
+/** The outer ends of all veth pairs on this machine that lead from a switch into a tunnel or provider bridge. */
+export function listWires(): { outer: string; tag: string; bridge: string | undefined }[] {
+  return fs.readdirSync(devices).flatMap((outer) => {
+    const [, tag] = /^(?:pl-|po[0-9a-f]{4})(.+)/.exec(outer) ?? [];
+    if (tag === undefined) return [];
+    return {
+      outer,
+      tag,
+      bridge: ifThere(() => basename(fs.readlinkSync(`${devices}/${outer}/master`))),
+    };
+  });
+}
+
+/** Deletes a host's veth pairs. An empty tunnel bridge goes with them; provider bridges are the operator's and stay. */
+export async function cutWires(hostTag: string): Promise<void> {
+  for (const { outer, tag, bridge } of listWires()) {
+    if (tag !== hostTag.slice(0, 9)) continue;
+    await succeeds('ip', ['link', 'delete', outer]);
+    if (bridge === undefined || listWires().some((wire) => wire.bridge === bridge)) continue;
+    await revokeBridged(bridge);
+    const ports = ifThere(() => fs.readdirSync(`${devices}/${bridge}/brif`));
+    if (outer.startsWith('pl-') && ports?.length === 0)
+      await succeeds('ip', ['link', 'delete', bridge]);
+  }
 }
