@@ -1,4 +1,6 @@
 /** What `pileus up` prints for a person. */
+
+import { distribution } from '#common/system/distribution';
 import type { CloudInfo, CloudStatus, Lack } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { catalogAt } from '#server/roles/endpoints';
@@ -56,6 +58,11 @@ export function renderWelcome(
     ...(isStorage ? [] : [firstInCloud(lacks)]),
     '',
     ...(notes.length === 0 ? [] : [...notes, '']),
+    ...(isStorage || distribution.isTested
+      ? []
+      : [
+          `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`,
+        ]),
     ...(lacks.length === 0 ? [] : [...renderLacks(lacks), '']),
     ...(isStorage
       ? [
@@ -106,8 +113,8 @@ function trust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [
     `TLS: clients must trust the CA in ${ca}. The configuration below tells them to;`,
-    '  for the whole machine (Debian, as root):',
-    `  cp ${ca} /usr/local/share/ca-certificates/pileus.crt && update-ca-certificates`,
+    '  for the whole machine (as root):',
+    `  ${distribution.trustCa(ca)}`,
     '',
   ];
 }

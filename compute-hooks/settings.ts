@@ -25,6 +25,13 @@ export const computeSettings = declareSettings({
     about:
       'Compute hosts that this machine plays, each with guests, a switch and a network namespace of its own; two are for trying out moves.',
   },
+  qemuProgram: {
+    type: 'text',
+    default: '',
+    pattern: /^(|\/.+)$/,
+    example: '/opt/qemu/bin/qemu-system-x86_64',
+    about: "Absolute path of QEMU's system emulator. Empty selects the distribution's.",
+  },
   accelerator: {
     type: 'choice',
     default: 'auto',

@@ -178,6 +178,10 @@ export interface CloudStatus {
   readonly ring: RingProgress;
   /** Whose rows are being spread over another number of shards. */
   readonly containers: readonly ShardState[];
+  /** By compute host: `kvm`, `tcg` (emulation), or `none` without QEMU. */
+  readonly accelerators: Readonly<Record<string, string>>;
+  /** The Open vSwitch datapath, by compute host. */
+  readonly datapaths: Readonly<Record<string, 'kernel' | 'userspace'>>;
   readonly lacks: readonly Lack[];
   /** Each that failed or waits is among `problems` too. */
   readonly services: readonly ServiceLine[];

@@ -98,6 +98,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       copies,
       ring: parts.ring(),
       containers,
+      accelerators: control.accelerators,
+      datapaths: control.datapaths,
       lacks: control.lacks,
       services: control.services,
       endpoints: parts.endpoints,

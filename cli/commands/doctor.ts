@@ -20,7 +20,9 @@ export function doctorCommand(): Command {
     .action(async (options: DoctorOptions) => {
       const folder = folderOf(options);
       const { findings } = await import('../doctor/findings.ts');
-      const found = await findings(folder);
+      const found = await findings(folder, (line) =>
+        process.stderr.write(`warning: ${printable(line)}\n`),
+      );
       print(options.json === true ? found : renderFindings(printable(found)));
       if (options.bundle !== undefined) {
         const { writeBundle } = await import('../doctor/bundle.ts');

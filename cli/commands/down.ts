@@ -1,42 +1,111 @@
-/** `pileus down`: stops the cloud that runs on a data folder, and waits until it has. */
+/** `pileus down`: stops the cloud of a data folder and waits until it has exited. */
+import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { Failure } from '#common/failure';
-import { findRunning, guestsFolders, releaseRunning } from '#membership/data-folder';
-import { type DataOptions, dataOption, folderOf, print } from './options.ts';
+import { Failure, isFailure } from '#common/failure';
+import {
+  type DataFolder,
+  findRunning,
+  guestsFolders,
+  releaseRunning,
+} from '#membership/data-folder';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import { type DataOptions, dataOption, folderOf, integerArgument, print } from './options.ts';
 
 const waitMsMax = 60_000;
 
+interface DownOptions extends DataOptions {
+  readonly all?: boolean;
+  readonly timeout?: number;
+}
+
 export function downCommand(): Command {
   return new Command('down')
-    .description('stop the cloud; its data stays')
+    .description('stop the cloud and keep its data; servers keep running unless --all is given')
     .addOption(dataOption())
-    .action(async (options: DataOptions) => {
+    .option('--all', "also shut down this machine's servers and stop Open vSwitch and OVN")
+    .option(
+      '--timeout <seconds>',
+      'with --all: how long servers may take to shut down before they are powered off (default 60)',
+      integerArgument(0, 3600),
+    )
+    .action(async (options: DownOptions) => {
       const folder = folderOf(options);
-      const pid = findRunning(folder);
-      if (pid === undefined) {
-        print(`No cloud runs on ${folder.root}.`);
-        return;
-      }
-      process.kill(pid, 'SIGTERM');
-      const startedMs = performance.now();
-      while (findRunning(folder) !== undefined) {
-        if (performance.now() - startedMs > waitMsMax) {
-          const facts = { pid, log: folder.path('log', 'pileus.log') };
-          throw new Failure('busy', 'still-stopping', 'The cloud has not stopped within a minute', {
-            facts,
-          });
-        }
-        await sleep(50);
-      }
-      releaseRunning(folder);
-      print('Stopped.');
-      // Loaded here: the rest of the command needs nothing of it.
-      const { runningGuests } = await import('#compute-hooks');
-      const guests = guestsFolders(folder).flatMap(runningGuests).length;
+      if (options.all === true) return await stopAll(folder, (options.timeout ?? 60) * 1000);
+      if (options.timeout !== undefined)
+        throw new Failure(
+          'invalid',
+          'timeout-without-all',
+          '--timeout applies to the shutdown of servers: add --all',
+        );
+      await stopCloud(folder);
+      const guests = await countGuests(folder);
       if (guests > 0)
         print(
-          `${guests} ${guests === 1 ? 'server goes' : 'servers go'} on running: the disks stand still until the next \`up\`, for an hour at most. To end them, stop them before.`,
+          `${counted(guests, 'server')} still running, with disk I/O paused until the next \`up\` (one hour at most). To stop everything: ${self} down --all --data ${folder.root}`,
         );
     });
+}
+
+const counted = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+async function countGuests(folder: DataFolder): Promise<number> {
+  const folders = fs.existsSync(folder.root) ? guestsFolders(folder) : [];
+  if (folders.length === 0) return 0;
+  const { runningGuests } = await import('#compute-hooks');
+  return folders.flatMap(runningGuests).length;
+}
+
+async function stopCloud(folder: DataFolder): Promise<void> {
+  const pid = findRunning(folder);
+  if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
+  process.kill(pid, 'SIGTERM');
+  const startedMs = performance.now();
+  while (findRunning(folder) !== undefined) {
+    if (performance.now() - startedMs > waitMsMax) {
+      const facts = { pid, log: folder.path('log', 'pileus.log') };
+      throw new Failure(
+        'busy',
+        'still-stopping',
+        'The cloud has not stopped within a minute: check its log',
+        { facts },
+      );
+    }
+    await sleep(50);
+  }
+  releaseRunning(folder);
+  print('Stopped.');
+}
+
+/** Guests go first: they need the cloud's volumes to shut down cleanly. */
+async function stopAll(folder: DataFolder, graceMs: number): Promise<void> {
+  const guests = await countGuests(folder);
+  if (guests > 0 && findRunning(folder) !== undefined) {
+    print(`Shutting down ${counted(guests, 'server')}.`);
+    try {
+      await call(folder, 'stop-guests', { graceMs });
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      throw new Failure(
+        error.kind,
+        'servers-not-stopped',
+        `The servers could not be shut down (${error.sentence}). Stop them with \`openstack server stop\`, or power them off with \`down\` followed by \`down --all\``,
+        { cause: error },
+      );
+    }
+  }
+  await stopCloud(folder);
+  const { systemClock, systemRandom } = await import('#common');
+  const left = await countGuests(folder);
+  if (left > 0) {
+    const { powerOffGuests } = await import('#compute-hooks');
+    for (const path of guestsFolders(folder)) await powerOffGuests(path, systemClock);
+    print(`Powered off ${counted(left, 'server')}.`);
+  }
+  if (!fs.existsSync(folder.path('run', 'net'))) return;
+  const { tearDownNetworks } = await import('#cloud/network');
+  const daemons = await tearDownNetworks(folder.path('run', 'net'), systemClock, systemRandom);
+  if (daemons > 0) print(`Stopped ${counted(daemons, 'network daemon')}.`);
 }

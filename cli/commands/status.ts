@@ -28,7 +28,7 @@ export function renderStatus(status: CloudStatus): string {
   for (const problem of status.problems) lines.push(`  ! ${problem}`);
   for (const mended of status.mended) lines.push(`  mended: ${mended}`);
   // An older release, which may still be running, does not list them.
-  lines.push(...(status.processes ?? []).map(renderProcess));
+  lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));
   lines.push('', 'device  zone  state      used        free        rows      blobs  quarantined');
   for (const device of status.devices) {
     const cells = [
@@ -58,6 +58,13 @@ export function renderStatus(status: CloudStatus): string {
   for (const [name, url] of Object.entries(status.endpoints))
     lines.push(`${name.padEnd(14)} ${url}`);
   return lines.join('\n');
+}
+
+function renderHosts({ accelerators = {}, datapaths = {} }: CloudStatus): string[] {
+  return Object.entries(accelerators).map(([host, accelerator]) => {
+    const emulation = accelerator === 'tcg' ? ' (emulation)' : '';
+    return `host ${host}: accelerator ${accelerator}${emulation}, datapath ${datapaths[host] ?? 'none'}`;
+  });
 }
 
 function renderProcess({ name, state, pid, restarts, lastEnd }: ProcessLine): string {

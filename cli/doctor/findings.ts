@@ -12,6 +12,7 @@ import { renderBytes } from '#server/progress';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start-check';
 import { documentFindings } from './documents.ts';
+import { firewallFindings, hostNameFindings, speedWarnings } from './host.ts';
 
 export interface Finding {
   readonly what: string;
@@ -24,7 +25,10 @@ export interface Finding {
 const memoryBytesMin = 300 * 1024 * 1024;
 const freeBytesWanted = 2 * 1024 * 1024 * 1024;
 
-export async function findings(folder: DataFolder): Promise<Finding[]> {
+type Warn = (warning: string) => void;
+
+/** `warn` receives what works, but not as well as it could. */
+export async function findings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   const machine = await machineFindings(folder);
   const isRunning = findRunning(folder) !== undefined;
   // An API node of a prepared cluster has a settings file instead of `pileus.json`.
@@ -35,7 +39,17 @@ export async function findings(folder: DataFolder): Promise<Finding[]> {
   const own = isApiNode ? [] : folderFindings(folder);
   // Nothing can run on a folder that is not right.
   if (own.length > 0) return [...machine, ...own];
-  return [...machine, ...(isRunning ? await runningFindings(folder) : await startFindings(folder))];
+  const cloud = isRunning ? await runningFindings(folder, warn) : await startFindings(folder);
+  return [...machine, ...(isApiNode ? [] : await hostFindings(folder)), ...cloud];
+}
+
+async function hostFindings(folder: DataFolder): Promise<Finding[]> {
+  const { host = 'localhost', only } = findCluster(folder) ?? {};
+  const hasNetworks = only !== 'storage' && readSettings(folder).network.backend === 'auto';
+  return [
+    ...(await hostNameFindings(host)),
+    ...(hasNetworks ? await firewallFindings('gateway') : []),
+  ];
 }
 
 async function machineFindings(folder: DataFolder): Promise<Finding[]> {
@@ -105,16 +119,18 @@ function lastFailure(path: string): string | undefined {
   return lines.findLast((line) => line.startsWith('pileus: '))?.slice('pileus: '.length);
 }
 
-async function runningFindings(folder: DataFolder): Promise<Finding[]> {
+async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   let status: CloudStatus;
   try {
     status = (await call(folder, 'status')) as CloudStatus;
   } catch (error) {
+    if (isFailure(error) && error.code === 'compute-host') return await firewallFindings('compute');
     const log = folder.path('log', 'pileus.log');
     return [
       { what: `The cloud runs and does not answer: ${sentenceOf(error)}`, do: `tail ${log}` },
     ];
   }
+  for (const warning of [...speedWarnings(status), ...status.notes]) warn?.(warning);
   const found = status.problems.map(findingOf);
   for (const { what, reason, advice, coming } of status.lacks)
     if (!coming) found.push({ what: `Not here: ${what}, ${reason}`, do: advice });

@@ -226,21 +226,25 @@ async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
   if (facts.problem !== undefined && !same) core.log.warn({ host: host.name }, facts.problem);
 }
 
-export interface UnlimitedHost {
+export interface HostSummary {
   readonly name: string;
-  readonly reason: string;
+  readonly accelerator: string;
+  /** Why its guests can use more than their flavors allow. */
+  readonly unlimited: string | null;
 }
 
-/** Hosts whose guests may take more than their flavors say. */
-export async function unlimitedHosts({ db }: State): Promise<UnlimitedHost[]> {
+export async function hostSummaries({ db }: State): Promise<HostSummary[]> {
   const hosts = await db
     .$extendTables<ComputeTables>()
     .selectFrom('compute_host')
     .select(['name', 'facts_json'])
     .orderBy('name')
     .execute();
-  return hosts.flatMap(({ name, facts_json }) => {
-    const { unlimited } = JSON.parse(facts_json) as { readonly unlimited?: string | null };
-    return typeof unlimited === 'string' ? [{ name, reason: unlimited }] : [];
+  return hosts.map(({ name, facts_json }) => {
+    const { cpu, unlimited = null } = JSON.parse(facts_json) as {
+      cpu: { accelerator: string };
+      unlimited?: string | null;
+    };
+    return { name, accelerator: cpu.accelerator, unlimited };
   });
 }

@@ -42,7 +42,7 @@ export async function openCompute(
   parts: ComputeParts,
   context: RoleContext,
   opened: Undo,
-): Promise<Compute> {
+): Promise<Compute & { readonly localHypervisors: readonly Hypervisor[] }> {
   const { state, operations, quotas, identity, gateway } = parts;
   const { settings, random } = context;
   const { networks } = parts;
@@ -86,7 +86,7 @@ export async function openCompute(
     projects: { exists: (id) => identity.hasProject(id) },
   });
   opened.add(() => compute.close());
-  return compute;
+  return { ...compute, localHypervisors: hosts.map(({ hypervisor }) => hypervisor) };
 }
 
 export async function openHypervisor(
@@ -100,6 +100,7 @@ export async function openHypervisor(
     folder,
     accelerator,
     cpu: context.settings.compute,
+    program: context.settings.compute.qemuProgram,
     consoleBytesMax: consoleLogMib * 2 ** 20,
     net: systemNet,
     clock: systemClock,

@@ -66,7 +66,7 @@ export interface ControlPlane extends IdentitySource {
 }
 
 /** The control plane's part of `status`. */
-export interface ControlStatus {
+export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
   /** These make the cloud unhealthy. */
   readonly faults: readonly string[];
   /** These make it degraded. */
@@ -88,6 +88,8 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     problems: parts.flatMap((part) => part.problems ?? []),
     mended: parts.flatMap((part) => part.mended ?? []),
     notes: parts.flatMap((part) => part.notes ?? []),
+    accelerators: Object.assign({}, ...parts.map((part) => part.accelerators)),
+    datapaths: Object.assign({}, ...parts.map((part) => part.datapaths)),
     lacks: parts.flatMap((part) => part.lacks ?? []),
     services: parts.flatMap((part) => part.services ?? []),
     processes: parts.flatMap((part) => part.processes ?? []),

@@ -4,8 +4,9 @@ import { systemClock } from '#common';
 import { serversNow } from '#compute-hooks';
 import { openCompute } from '../roles/compute.ts';
 import { prepareHost } from '../roles/hosts/host-packages.ts';
-import { lacksOf, notesOf } from '../roles/hosts/server-requirements.ts';
+import { hostStatus, lacksOf } from '../roles/hosts/server-requirements.ts';
 import { serviceCalls } from '../roles/hosts/service-calls.ts';
+import { guestCalls } from '../roles/hosts/stop-guests.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'compute'> = async (parts) => {
@@ -37,6 +38,7 @@ export const open: OpenService<'compute'> = async (parts) => {
     apis: { '/compute': compute.service, '/placement': compute.placement },
     doors: { '/compute-console': compute.consoles.serve },
     upgrades: { '/compute-console': compute.consoles.upgrade },
+    calls: guestCalls(compute.localHypervisors),
     listen: {
       beforeApi: async () =>
         networks.metadata.serve((request, response, who) => {
@@ -45,7 +47,7 @@ export const open: OpenService<'compute'> = async (parts) => {
     },
     status: async () => ({
       lacks: await lacksOf({ settings, networks, images: images.local, operations }),
-      notes: await notesOf(controller.state),
+      ...(await hostStatus(controller.state)),
     }),
     startWork: async () => {
       await compute.reconcile();

@@ -34,6 +34,7 @@ export const open: OpenService<'network'> = async (parts) => {
           ? ['networks are needed and not connected']
           : [],
       problems: networkProblems(networks),
+      datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
       mended: networkMends(networks),
     }),
   };

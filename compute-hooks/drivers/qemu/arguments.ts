@@ -43,7 +43,7 @@ const productOf = (id: string) =>
 /** "q35" is another machine in each version of QEMU: memory from a running guest fits the one that it began with only. */
 function machineOf({ places = {} }: GuestSpec): string {
   const { machine = '' } = places;
-  return /^pc-q35-[0-9.]{1,16}$/.test(machine) ? machine : 'q35';
+  return /^pc-q35-[a-z0-9.-]{1,32}$/.test(machine) ? machine : 'q35';
 }
 
 /** Free slots on the bus for what is plugged in later. */

@@ -5,10 +5,13 @@
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '#common';
+import { type Clock, ifThere } from '#common';
 import type { Accelerator } from './arguments.ts';
 
+const kvmDevice = '/dev/kvm';
 const probeMs = 3_000;
+const retryMs = 30_000;
+const attemptsMax = 5;
 /** What the sector writes to the exit device; QEMU ends with twice that and one. */
 const answer = 0x2a;
 
@@ -20,24 +23,52 @@ function bootSector(): Buffer {
   return sector;
 }
 
-/** Tried once per boot of the machine; the answer is kept in `folder`. */
+/** Why guests cannot use KVM, as far as the device shows. Started by root, they run as users of their own with the device's group. */
+export function kvmProblem(device = kvmDevice): string | undefined {
+  const stat = fs.statSync(device, { throwIfNoEntry: false });
+  if (stat === undefined)
+    return `${device} does not exist; enable virtualization in the firmware, or nested virtualization for a virtual machine`;
+  if (process.getuid?.() === 0 && (stat.mode & 0o060) !== 0o060)
+    return `only root can open ${device}; run: chgrp kvm ${device} && chmod g+rw ${device}`;
+  return undefined;
+}
+
+/** Returns the accelerator for the next guest. A failed probe is repeated a few times, since a machine that has just booted may only be slow. */
+export function acceleratorProbe(
+  program: string,
+  folder: string,
+  clock: Clock,
+  device = kvmDevice,
+): () => Promise<Accelerator> {
+  let result = Promise.resolve<Accelerator>('tcg');
+  let attempts = 0;
+  let nextAtMs = Number.NEGATIVE_INFINITY;
+  return () => {
+    if (
+      attempts < attemptsMax &&
+      clock.monotonicMs() >= nextAtMs &&
+      kvmProblem(device) === undefined
+    ) {
+      attempts++;
+      nextAtMs = clock.monotonicMs() + retryMs;
+      result = findAccelerator(program, folder, clock);
+    }
+    return result;
+  };
+}
+
+/** Only a success is stored in `folder`, and it holds until the machine reboots. */
 export async function findAccelerator(
   program: string,
   folder: string,
   clock: Clock,
 ): Promise<Accelerator> {
-  if (!fs.existsSync('/dev/kvm')) return 'tcg';
-  const kept = join(folder, 'accelerator.json');
-  const boot = bootId();
-  try {
-    const known = JSON.parse(fs.readFileSync(kept, 'utf8')) as { boot?: string; works?: string };
-    if (known.boot === boot && (known.works === 'kvm' || known.works === 'tcg')) return known.works;
-  } catch {
-    // Never tried here, or not readable: it is tried now.
-  }
-  const works = (await boots(program, folder, clock)) ? 'kvm' : 'tcg';
-  fs.writeFileSync(kept, JSON.stringify({ boot, works }));
-  return works;
+  const file = join(folder, 'accelerator.json');
+  const success = JSON.stringify({ boot: bootId(), works: 'kvm' });
+  if (ifThere(() => fs.readFileSync(file, 'utf8')) === success) return 'kvm';
+  if (!(await boots(program, folder, clock))) return 'tcg';
+  fs.writeFileSync(file, success);
+  return 'kvm';
 }
 
 function bootId(): string {
@@ -51,7 +82,7 @@ async function boots(program: string, folder: string, clock: Clock): Promise<boo
   const child = spawn(
     program,
     [
-      ...['-machine', 'pc,accel=kvm', '-m', '16M', '-nodefaults', '-display', 'none'],
+      ...['-machine', 'q35,accel=kvm', '-m', '16M', '-nodefaults', '-display', 'none'],
       ...['-device', 'isa-debug-exit,iobase=0xf4,iosize=0x04'],
       ...['-drive', `file=${image},format=raw,if=ide`],
     ],

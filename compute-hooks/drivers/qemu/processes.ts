@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, Failure, ifThere, systemCodeOf } from '#common';
 import { files } from './arguments.ts';
+import { dropLimits } from './control-groups.ts';
 
 const endMs = 10_000;
 
@@ -18,6 +19,12 @@ export function runningGuests(folder: string): number[] {
     const pid = Number(written);
     return written !== undefined && isRunning(pid, id) ? [pid] : [];
   });
+}
+
+/** For guests that no running cloud manages. */
+export async function powerOffGuests(folder: string, clock: Clock): Promise<void> {
+  for (const pid of runningGuests(folder)) await endProcess(pid, clock);
+  for (const id of guestsIn(folder)) await dropLimits(id, clock);
 }
 
 /** Whether the process of this number is still the guest's: numbers are given out anew. */

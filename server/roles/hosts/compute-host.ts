@@ -12,12 +12,21 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
-import { createLogger, listenPrivately, messageOf, systemClock, Undo, WorkHealth } from '#common';
+import {
+  createLogger,
+  Failure,
+  listenPrivately,
+  messageOf,
+  systemClock,
+  Undo,
+  WorkHealth,
+} from '#common';
 import { hypervisorCalls } from '#compute-hooks';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Outage } from '#membership/outage';
 import { workCalls } from '#membership/peer-work';
 import { type CallHandler, nodeServerName, serveCalls } from '#wire';
+import { serveControl } from '../../control/server.ts';
 import { firstSignal } from '../../first-signal.ts';
 import type { HostConfig } from '../../hosts/host-config.ts';
 import { alpn, metadataPath } from '../../hosts/protocols.ts';
@@ -26,6 +35,7 @@ import { tellReady } from '../../start-steps.ts';
 import { openHypervisor } from '../compute.ts';
 import { guestSockets, letGuestsIn } from './guest-sockets.ts';
 import { prepareNetworkHost } from './network-host.ts';
+import { stopGuests } from './stop-guests.ts';
 
 const againMs = 1_000;
 
@@ -91,6 +101,19 @@ class ComputeRole {
     await this.relay(central, () => this.to(alpn.ovn), opened);
     const network = this.openNetwork(central);
     opened.add(() => network.close());
+    const control = await serveControl(
+      join(this.run, 'control.sock'),
+      async (name, { graceMs }) => {
+        if (name === 'stop-guests') return await stopGuests(hypervisor, Number(graceMs));
+        throw new Failure(
+          'missing',
+          'compute-host',
+          `${config.data} belongs to the compute host ${config.name}: run this command on the controller`,
+        );
+      },
+      log,
+    );
+    opened.add(() => control.close());
     const calls: Readonly<Record<string, CallHandler>> = {
       hello: async () => ({ nbdSocketPath }),
       ...hypervisorCalls(hypervisor),
@@ -118,6 +141,7 @@ class ComputeRole {
       hostname: config.name,
       namespace: `pn-${tag}`,
       ownNamespace: true,
+      userspace: config.settings.network.datapath === 'userspace',
       uplink: {
         ...uplinkOf(config.tunnel.address, '', tunnelCard),
         bridge: config.tunnel.bridge,

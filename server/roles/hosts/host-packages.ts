@@ -24,7 +24,7 @@ export const hostPackagesWorkflow: Workflow = declareWorkflow({
 
 /** Called at every start; does nothing when they are there. */
 export async function prepareHost(operations: Operations, settings: Settings): Promise<void> {
-  if (!mayInstall() || !lacksHypervisor(settings)) return;
+  if (!mayInstall() || !lacksHypervisor(settings) || settings.compute.qemuProgram !== '') return;
   const last = await operations.findLatest(packagesResource);
   if (last !== undefined && !hasEnded(last)) return;
   await operations.start({ workflow: 'host.packages', input: {}, resource: packagesResource });

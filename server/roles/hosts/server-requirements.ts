@@ -1,13 +1,13 @@
 /** What this machine lacks to run servers, before anybody has to find out by a server that fails. */
-import * as fs from 'node:fs';
-import { delimiter, join } from 'node:path';
+
 import type { LocalImages } from '#cloud/image';
 import type { Networks } from '#cloud/network';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
-import { unlimitedHosts } from '#compute-hooks';
+import { distribution, findProgram, installAdvice } from '#common/system/distribution';
+import { hostSummaries } from '#compute-hooks';
 import type { Lack } from '../../cloud-types.ts';
-import { installCommand, mayInstall, packagesFor } from '../../packages.ts';
+import { mayInstall } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import {
   canBuildGuest,
@@ -17,10 +17,8 @@ import {
   guestResource,
   isGuestBuilt,
 } from '../images/guest-image.ts';
-import { networkBar } from './network-host.ts';
-
-const isOnPath = (program: string): boolean =>
-  (process.env.PATH ?? '').split(delimiter).some((folder) => fs.existsSync(join(folder, program)));
+import type { ControlStatus } from '../plane-interfaces.ts';
+import { hasNetworkPrograms, networkBar } from './network-host.ts';
 
 export interface LackParts {
   readonly settings: Pick<Settings, 'compute' | 'network' | 'image'>;
@@ -39,7 +37,15 @@ export async function lacksOf({
   networks,
 }: LackParts): Promise<Lack[]> {
   const lacks: Lack[] = [];
-  if (lacksHypervisor(settings))
+  const { qemuProgram } = settings.compute;
+  if (lacksHypervisor(settings) && qemuProgram !== '')
+    lacks.push({
+      what: 'servers',
+      reason: `${qemuProgram} does not exist`,
+      advice: 'correct the setting compute.qemuProgram',
+      coming: false,
+    });
+  else if (lacksHypervisor(settings))
     lacks.push({
       what: 'servers',
       ...preparation({
@@ -47,17 +53,26 @@ export async function lacksOf({
         verb: 'installed',
         last: mayInstall() ? await operations.findLatest(packagesResource) : undefined,
         possible: mayInstall(),
-        byHand: `as root: ${installCommand(packagesFor.servers)}`,
+        byHand: installAdvice('servers'),
       }),
     });
   const bar = settings.network.backend === 'auto' ? networkBar() : undefined;
   if (bar !== undefined) lacks.push({ what: 'networks', ...bar, coming: false });
+  else if (settings.network.backend === 'auto' && !mayInstall() && !hasNetworkPrograms())
+    lacks.push({
+      what: 'networks',
+      reason: 'Open vSwitch and OVN are not installed',
+      advice: installAdvice('networks'),
+      coming: false,
+    });
   else lacks.push(...refusedNetworks(networks));
   if (settings.image.guest && !isGuestBuilt() && (await images.find(guestId))?.status !== 'active')
     lacks.push({
       what: `image ${guestName}`,
       ...preparation({
-        reason: canBuildGuest() ? 'it is not built yet' : 'it is built by root on x86-64',
+        reason: canBuildGuest()
+          ? 'it is not built yet'
+          : 'building it requires root on Debian or Ubuntu (x86-64)',
         verb: 'built',
         last: canBuildGuest() ? await operations.findLatest(guestResource) : undefined,
         possible: canBuildGuest(),
@@ -75,12 +90,20 @@ export function refusedNetworks(networks: LackParts['networks']): Lack[] {
   return [{ what: 'networks', reason, advice, coming: false }];
 }
 
-/** What works, and is otherwise than its users may expect. */
-export const notesOf = async (state: State): Promise<string[]> =>
-  (await unlimitedHosts(state)).map(
-    ({ name, reason }) =>
-      `servers on ${name} have no limits of processor time and memory: ${reason}`,
-  );
+/** The accelerator of each compute host, and notes on what limits its servers. */
+export async function hostStatus(state: State): Promise<Partial<ControlStatus>> {
+  const hosts = await hostSummaries(state);
+  const notes = hosts
+    .filter(({ unlimited }) => unlimited !== null)
+    .map(
+      ({ name, unlimited }) =>
+        `servers on ${name} have no limits of processor time and memory: ${unlimited}`,
+    );
+  return {
+    notes,
+    accelerators: Object.fromEntries(hosts.map(({ name, accelerator }) => [name, accelerator])),
+  };
+}
 
 interface Preparation {
   readonly reason: string;
@@ -109,4 +132,5 @@ export function preparation({
 }
 
 export const lacksHypervisor = ({ compute }: LackParts['settings']): boolean =>
-  compute.hypervisor === 'qemu' && !isOnPath('qemu-system-x86_64');
+  compute.hypervisor === 'qemu' &&
+  findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;

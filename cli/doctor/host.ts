@@ -1,0 +1,65 @@
+/** Conditions of the host that the cloud cannot change by itself. */
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import { firewallProblems } from '#cloud/network';
+import { isFailure, systemCodeOf } from '#common';
+import { kvmProblem } from '#compute-hooks';
+import type { CloudStatus } from '#server/cloud-types';
+import { networkBar } from '#server/roles/hosts/network-host';
+import type { Finding } from './findings.ts';
+
+export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Finding[]> {
+  if (networkBar() !== undefined) return [];
+  try {
+    return (await firewallProblems())
+      .filter(({ gatewayOnly }) => role === 'gateway' || !gatewayOnly)
+      .map(({ cause, remedy }) => ({ what: cause, do: remedy }));
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    return [
+      { what: `The firewall could not be checked: ${error.sentence}`, do: 'nft list ruleset' },
+    ];
+  }
+}
+
+const addressesOf = async (name: string): Promise<string[]> =>
+  (await lookup(name, { all: true })).map(({ address }) => address);
+
+/** Debian's installer maps the machine's name to 127.0.1.1 in /etc/hosts. */
+export async function hostNameFindings(host: string, resolve = addressesOf): Promise<Finding[]> {
+  if (isIP(host) !== 0 || /(^|\.)localhost\.?$/i.test(host)) return [];
+  const remedy = `map ${host} to this machine's network address in /etc/hosts or DNS, then restart the cloud`;
+  try {
+    const addresses = await resolve(host);
+    if (!addresses.every((address) => /^(127\.|::1$)/.test(address))) return [];
+    const what = `The cloud's host name ${host} resolves to the loopback address ${addresses[0]}, which other machines and servers cannot reach`;
+    return [{ what, do: remedy }];
+  } catch (error) {
+    const code = systemCodeOf(error);
+    if (code === undefined) throw error;
+    return [{ what: `The cloud's host name ${host} does not resolve (${code})`, do: remedy }];
+  }
+}
+
+/** Hosts that work, but slowly. A running cloud of an older release reports neither field. */
+export function speedWarnings({
+  accelerators = {},
+  datapaths = {},
+}: Partial<CloudStatus>): string[] {
+  const hostsWith = (value: string, byHost: Readonly<Record<string, string>>): string =>
+    Object.keys(byHost)
+      .filter((host) => byHost[host] === value)
+      .join(', ');
+  const emulating = hostsWith('tcg', accelerators);
+  const inUserspace = hostsWith('userspace', datapaths);
+  const warnings: string[] = [];
+  if (emulating !== '') {
+    const cause = kvmProblem() ?? 'check /dev/kvm and the setting compute.accelerator there';
+    warnings.push(`servers on ${emulating} are emulated, which is much slower than KVM: ${cause}`);
+  }
+  if (inUserspace !== '')
+    warnings.push(
+      `Open vSwitch on ${inUserspace} uses the slower userspace datapath: check \`modprobe openvswitch\` and the setting network.datapath`,
+    );
+  return warnings;
+}
