@@ -1,11 +1,14 @@
 /** An empty Debian system in a folder, with nothing of this project's: where installing is tried as on a new machine. */
+import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Ran, type RunOptions, root, run, runOk } from '../support/cloud.ts';
 
 /** Made once for each list of packages: downloading and unpacking takes a minute or more. */
-const emptyRoot = (packages: readonly string[]) =>
-  join(root, '.cache', `${['debian-12', ...packages].join('+')}.tar`);
+function emptyRoot(release: string, packages: readonly string[]): string {
+  const digest = hash('sha256', packages.join()).slice(0, 12);
+  return join(root, '.cache', `debian-${release}-${digest}.tar`);
+}
 
 export class DebianRoot {
   readonly folder: string;
@@ -15,8 +18,12 @@ export class DebianRoot {
   }
 
   /** `packages`: beside what every Debian has. */
-  static async make(folder: string, packages: readonly string[] = []): Promise<DebianRoot> {
-    const archive = emptyRoot(packages);
+  static async make(
+    folder: string,
+    packages: readonly string[] = [],
+    release = 'bookworm',
+  ): Promise<DebianRoot> {
+    const archive = emptyRoot(release, packages);
     if (!fs.existsSync(archive)) {
       const draft = `${archive}.new`;
       fs.mkdirSync(join(archive, '..'), { recursive: true });
@@ -28,7 +35,7 @@ export class DebianRoot {
         ...(packages.length === 0 ? [] : [`--include=${packages.join(',')}`]),
       ];
       const mirror = 'http://deb.debian.org/debian';
-      await runOk('mmdebstrap', [...options, 'bookworm', draft, mirror], { timeoutMs: 1_800_000 });
+      await runOk('mmdebstrap', [...options, release, draft, mirror], { timeoutMs: 1_800_000 });
       fs.renameSync(draft, archive);
     }
     fs.mkdirSync(folder, { recursive: true });

@@ -8,21 +8,14 @@ import {
   type CloudInfo,
   freePortBase,
   launcher,
-  root,
   run,
   runOk,
   scratchFolder,
 } from '../support/cloud.ts';
 import { until } from '../support/until.ts';
 import { AdminClient } from './admin-client.ts';
+import { readme, tour } from './readme-tour.ts';
 import { releasedProgram, releases } from './upgrade/released.ts';
-
-const readme = fs.readFileSync(join(root, 'README.md'), 'utf8');
-const tour = [...readme.slice(readme.indexOf('The examples below')).matchAll(/```sh\n(.*?)```/gs)]
-  .flatMap(([, block = '']) => block.split('\n'))
-  // The tests have installed the clients.
-  .filter((line) => !line.startsWith('apt-get'))
-  .join('\n');
 
 async function guestImageOf(info: CloudInfo): Promise<void> {
   const admin = await AdminClient.open(info);

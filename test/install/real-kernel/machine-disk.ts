@@ -1,0 +1,59 @@
+/** Builds the disk of a Debian 13 server with our package. Packages are installed in a chroot, because emulation is many times slower. */
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { runOk } from '../../support/cloud.ts';
+import { DebianRoot } from '../debian-root.ts';
+
+export const machineName = 'cloud.example.org';
+export const machineAddress = '192.0.2.2';
+export const clientAddress = '192.0.2.1';
+
+export const machinePackages = [
+  ...['linux-image-cloud-amd64', 'zstd', 'systemd-sysv', 'dbus', 'udev', 'adduser', 'procps'],
+  ...['iptables', 'iputils-ping', 'openssh-server', 'qemu-system-x86', 'qemu-utils', 'e2fsprogs'],
+  ...['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
+];
+
+const files = {
+  'etc/hostname': 'cloud\n',
+  // As Debian's installer writes it on a machine with DHCP.
+  'etc/hosts': `127.0.0.1 localhost\n127.0.1.1 ${machineName} cloud\n::1 localhost ip6-localhost ip6-loopback\n`,
+  'etc/resolv.conf': '',
+  'etc/systemd/network/uplink.network': `[Match]\nName=eth0\n[Network]\nAddress=${machineAddress}/24\nLinkLocalAddressing=no\n`,
+  'etc/systemd/system/docker-firewall.service': `[Unit]
+Description=What Docker does to the firewall
+Before=pileus.service ssh.service
+[Service]
+Type=oneshot
+ExecStart=modprobe br_netfilter
+ExecStart=sysctl net.ipv4.ip_forward=1
+ExecStart=iptables -P FORWARD DROP
+[Install]
+WantedBy=multi-user.target
+`,
+};
+
+/** Writes `disk`, `vmlinuz`, `initrd.img` and root's SSH `key` into `folder`. */
+export async function buildMachineDisk(folder: string, deb: string): Promise<void> {
+  const debian = await DebianRoot.make(join(folder, 'root'), machinePackages, 'trixie');
+  await runOk('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'key')]);
+  const key = fs.readFileSync(join(folder, 'key.pub'), 'utf8');
+  for (const [path, text] of Object.entries({ ...files, 'root/.ssh/authorized_keys': key })) {
+    fs.mkdirSync(dirname(debian.path(path)), { recursive: true });
+    fs.writeFileSync(debian.path(path), text);
+  }
+  fs.copyFileSync(deb, debian.path('tmp/pileus.deb'));
+  const patience = { timeoutMs: 900_000 };
+  const install = `dpkg --install /tmp/pileus.deb
+    PILEUS_JOIN=now pileus --version
+    systemctl enable systemd-networkd docker-firewall
+    systemctl mask timers.target e2scrub_reap.service`;
+  const path = 'PATH=/usr/sbin:/usr/bin';
+  const installed = await debian.run('env', ['-i', path, 'sh', '-ec', install], patience);
+  if (installed.code !== 0) throw new Error(`The package did not install: ${installed.stderr}`);
+  for (const name of ['vmlinuz', 'initrd.img'])
+    fs.copyFileSync(debian.path(name), join(folder, name));
+  const disk = join(folder, 'disk');
+  await runOk('mke2fs', ['-q', '-t', 'ext4', '-d', debian.folder, disk, '32G'], patience);
+  fs.rmSync(debian.folder, { recursive: true });
+}

@@ -1,0 +1,134 @@
+/**
+ * The Debian package on a Debian 13 server under QEMU: its own kernel and modules, systemd, cgroups v2, Docker's firewall settings, the installer's
+ * /etc/hosts, and Debian's own Open vSwitch and OVN services running. Each test continues from the state that the previous one leaves.
+ */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { CloudStatus } from '#server/cloud-types';
+import type { Finding } from '../../../cli/doctor/findings.ts';
+import { root, scratchFolder } from '../../support/cloud.ts';
+import { builtPackage } from '../built-package.ts';
+import { readme, tour } from '../readme-tour.ts';
+import { Machine } from './machine.ts';
+import { buildMachineDisk, clientAddress, machineName } from './machine-disk.ts';
+
+vi.setConfig({ testTimeout: 3_600_000, hookTimeout: 3_600_000 });
+
+const folder = scratchFolder('kernel');
+const machine = new Machine(folder);
+const eventually = <T>(ask: () => Promise<T>) =>
+  expect.poll(ask, { interval: 5_000, timeout: 900_000 });
+let cwd = '';
+
+beforeAll(async () => {
+  await buildMachineDisk(folder, await builtPackage());
+  await machine.boot();
+});
+afterAll(async () => {
+  await machine.destroy();
+  fs.rmSync(folder, { recursive: true, force: true });
+});
+
+async function asUser(script: string): Promise<string> {
+  const env = { PATH: `${cwd}/bin:${process.env.PATH}`, AWS_EC2_METADATA_DISABLED: 'true' };
+  return (await machine.onClient(`. data/openrc\n${script}`, { cwd, env })).trim();
+}
+
+const inGuest = (command: string): Promise<string> =>
+  asUser(`IN_GUEST='${command}' ssh -i key root@$(cat address)`);
+
+/** A fresh working folder, whose `./pileus` runs on the machine and whose `ssh` connects from there. */
+async function prepareUser(): Promise<void> {
+  cwd = fs.mkdtempSync(join(folder, 'user-'));
+  const ssh = `/usr/bin/ssh -n -F ${machine.sshConfig}`;
+  // ConnectionAttempts does not apply behind a jump host.
+  const waitForGuest = `${ssh} machine "until (: </dev/tcp/\${target#*@}/22) 2>/dev/null; do sleep 2; done"`;
+  const files = {
+    'README.md': readme,
+    'data/openrc': await machine.runOk('cat /var/lib/pileus/openrc'),
+    pileus: `#!/bin/sh\nexec ${ssh} machine pileus "$@"\n`,
+    'bin/ssh': `#!/bin/sh\nfor target; do :; done\n${waitForGuest}\nexec ${ssh} -J machine "$@" "\${IN_GUEST:-echo guest 42}"\n`,
+  };
+  for (const name of ['bin', 'data']) fs.mkdirSync(join(cwd, name));
+  for (const [name, text] of Object.entries(files))
+    fs.writeFileSync(join(cwd, name), text, { mode: 0o755 });
+}
+
+async function runTour(): Promise<void> {
+  // The machine's clock falls behind, and S3 signatures expire.
+  await machine.runOk(`date -s @${Math.floor(Date.now() / 1000)}`);
+  const printed = await asUser(`${tour}\necho $address >address`);
+  expect(printed).toContain(readme);
+  expect(printed).toContain('export-size: 1073741824');
+  expect(printed).toContain('guest 42');
+  await eventually(() => inGuest('ls /dev/vd?')).toContain('/dev/vdb');
+
+  const status = JSON.parse(await machine.runOk('pileus status --json')) as CloudStatus;
+  expect(Object.values(status.datapaths)).toEqual(['kernel']);
+  expect(Object.values(status.accelerators)).toEqual(['tcg']);
+  const datapath = await machine.runOk('ip netns exec $(basename /run/netns/pn-*) ovs-dpctl show');
+  expect(datapath).toMatch(/^system@ovs-system:.*lookups: hit:[1-9].*: tap/s);
+  expect(await machine.runOk('cat /sys/fs/cgroup/pileus-guests/*/cgroup.procs')).toMatch(/^\d+$/);
+}
+
+async function doctor(): Promise<{ found: Finding[]; warnings: string }> {
+  const { stdout, stderr } = await machine.run('pileus doctor --json');
+  return { found: JSON.parse(stdout), warnings: stderr };
+}
+
+test("the service starts, and the README's tour runs on the kernel datapath", async () => {
+  // With a provider network, for the test of bridges below.
+  await machine.runOk(`echo 'network: {physicalNetworks: "physnet1:br-data"}' >/var/lib/pileus/settings.yaml
+    systemctl enable --now pileus; ip link show ovs-system`);
+  await prepareUser();
+  await eventually(() => asUser('openstack image list -f value')).toContain('pileus-guest active');
+  await runTour();
+});
+
+test("doctor reports the FORWARD policy; its remedy and the manual's NAT rules let guests out", async () => {
+  const page = fs.readFileSync(join(root, 'docs/operator/host-networking.md'), 'utf8');
+  await machine.runOk(/```sh\n([^`]*masquerade[^`]*)```/.exec(page)?.[1] ?? 'false');
+  const ping = `ping -c 2 -W 5 ${clientAddress} >/dev/null; echo $?`;
+  expect(await inGuest(ping)).toBe('1');
+  const { found, warnings } = await doctor();
+  expect(found).toMatchObject([{ what: expect.stringContaining('FORWARD policy is DROP') }]);
+  expect(warnings).toContain('/dev/kvm does not exist');
+  await machine.runOk(found[0]?.do ?? 'false');
+  expect(await inGuest(ping)).toBe('0');
+  expect((await doctor()).found).toEqual([]);
+});
+
+test('firewall rules return after a flush, in a form that iptables can read', async () => {
+  await machine.runOk('nft -f /etc/nftables.conf; iptables -P FORWARD DROP');
+  await eventually(() => machine.runOk('nft list tables')).toContain('pileus_px_');
+  await eventually(() => machine.runOk('iptables -S')).toMatch(/-i br-data -o br-data .*ACCEPT/);
+});
+
+test('after a reboot the data is there, and the tour runs again', async () => {
+  await machine.reboot();
+  expect(await machine.runOk('systemctl is-system-running --wait')).toBe('running');
+  await eventually(() => asUser('openstack server show web -f value -c status')).toBe('SHUTOFF');
+  expect(await asUser('swift download first README.md -o -')).toBe(readme.trim());
+  // Frees the tour's names.
+  await asUser(`./pileus volume delete disk
+    openstack keypair delete mine
+    openstack security group rule delete $(openstack security group rule list --protocol tcp -f value -c ID)
+    for resource in server:web volume:data network:inside subnet:inside router:out; do
+      openstack \${resource%:*} set --name old \${resource#*:}
+    done`);
+  await prepareUser();
+  await runTour();
+});
+
+test('down --all shuts the guest down and leaves no process, device or firewall rule', async () => {
+  expect(await machine.runOk('pileus down --all')).toBe('Shutting down 1 server.\nStopped.');
+  expect(await machine.runOk('cat /var/lib/pileus/guests/*/console.log')).toContain('Power down');
+  const left = await machine.runOk('ps -eo args; ip netns; ip -br link; nft list ruleset');
+  expect(left).not.toMatch(/pileus|qemu|^p[nmx]-/m);
+});
+
+test("doctor reports a host name that Debian's /etc/hosts maps to loopback", async () => {
+  await machine.runOk(`sed -i 's/"127.0.0.1"/"${machineName}"/' /var/lib/pileus/pileus.json`);
+  expect(JSON.stringify((await doctor()).found)).toContain('loopback address 127.0.1.1');
+});
