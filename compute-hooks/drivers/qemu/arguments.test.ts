@@ -25,6 +25,7 @@ test('what a guest had in memory goes on in the machine that it began in', () =>
   const machineOf = (machine: string) => argument('-machine', { ...spec, places: { machine } });
   expect(argument('-machine')).toMatch(/^q35,/);
   expect(machineOf('pc-q35-7.2')).toMatch(/^pc-q35-7\.2,/);
+  for (const name of ['pc-q35-rhel9.4.0', 'pc-q35-noble']) expect(machineOf(name)).toContain(name);
   // It comes from another host.
   expect(machineOf('pc-q35-7.2,dumpdtb=/tmp/x')).toMatch(/^q35,/);
 });
