@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { type Disk, Failure } from '#common';
+import { installAdvice } from '#common/system/distribution';
 import type { BlockGatewaySettings } from '../settings.ts';
 import { Fields, parseObject } from '../volume/fields.ts';
 
@@ -52,7 +53,7 @@ export async function inspectImage(
       throw new Failure(
         'missing',
         'qemu-img-missing',
-        `A qcow2 image needs ${qemuImg}: install it (on Debian: apt-get install qemu-utils), or use a raw image`,
+        `A qcow2 image needs ${qemuImg}: install it (${installAdvice('images')}), or use a raw image`,
       );
     if (qcow) await checkByTool(path, settings);
     return { format: qcow ? 'qcow2' : 'raw', virtualBytes };

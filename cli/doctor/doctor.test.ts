@@ -5,6 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
 import { documentFindings } from './documents.ts';
 import { findings } from './findings.ts';
+import { hostNameFindings } from './host.ts';
 import { redactorOf } from './redactor.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-doctor-'));
@@ -19,7 +20,7 @@ function madeFolder(cluster: object) {
 const cluster = { formatVersion: 1, clusterId: 'cluster-1', portBase: 1024, host: '127.0.0.1' };
 const ofCloud = async (folder: ReturnType<typeof dataFolder>) =>
   // What the machine of the test lacks is none of its business.
-  (await findings(folder)).filter(({ what }) => !/ are free/.test(what));
+  (await findings(folder)).filter(({ what }) => !/ are free|FORWARD|firewalld/.test(what));
 
 test('what must be right first is said first, with what to do', async () => {
   const newer = madeFolder({ ...cluster, formatVersion: 99 });
@@ -95,4 +96,11 @@ test('secrets are taken out by their value and by their names, and words that th
     'secretKey: [secret]',
     'a long note about passwords',
   ]);
+});
+
+test('a host name is reported if it resolves to loopback only', async () => {
+  const check = (name: string, address: string) => hostNameFindings(name, async () => [address]);
+  expect((await check('cloud.example.org', '127.0.1.1'))[0]?.what).toContain('127.0.1.1');
+  expect(await check('cloud.example.org', '192.0.2.2')).toEqual([]);
+  expect(await check('localhost', '127.0.0.1')).toEqual([]);
 });

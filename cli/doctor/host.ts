@@ -28,7 +28,7 @@ const addressesOf = async (name: string): Promise<string[]> =>
 /** Debian's installer maps the machine's name to 127.0.1.1 in /etc/hosts. */
 export async function hostNameFindings(host: string, resolve = addressesOf): Promise<Finding[]> {
   if (isIP(host) !== 0 || /(^|\.)localhost\.?$/i.test(host)) return [];
-  const remedy = `map ${host} to this machine's network address in /etc/hosts or DNS, then restart the cloud`;
+  const remedy = `set api.publicHost to ${host} and restart with --host 0.0.0.0, or correct the name in /etc/hosts or DNS`;
   try {
     const addresses = await resolve(host);
     if (!addresses.every((address) => /^(127\.|::1$)/.test(address))) return [];

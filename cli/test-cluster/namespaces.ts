@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { Failure } from '#common';
+import { installAdvice } from '#common/system/distribution';
 
 export interface Namespaces {
   /** Part of every name, so that several clusters can be on one machine. */
@@ -78,6 +79,10 @@ function remove(...args: string[]): void {
 function run(args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
   const { status, stdout, stderr, error } = spawnSync('ip', args, { encoding: 'utf8' });
   if (error !== undefined)
-    throw new Failure('missing', 'no-ip', 'The program ip is needed: apt-get install iproute2');
+    throw new Failure(
+      'missing',
+      'no-ip',
+      `The program ip is missing; ${installAdvice('namespaces')}`,
+    );
   return { status, stdout, stderr };
 }

@@ -16,6 +16,7 @@ export interface HostView {
 
 interface ReportedFacts extends Pick<HostFacts, 'cpu' | 'capabilities'> {
   readonly problem?: string | null;
+  readonly unlimited?: string | null;
 }
 
 export const reportedFacts = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =>

@@ -6,6 +6,7 @@ import type { GuestState } from '../drivers/driver.ts';
 import { guestSpec } from '../guests/guest-spec.ts';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables } from '../tables.ts';
+import { reportedFacts } from './host-views.ts';
 import { reclaimServers } from './reclaim.ts';
 
 const beatMs = 10_000;
@@ -231,6 +232,8 @@ export interface HostSummary {
   readonly accelerator: string;
   /** Why its guests can use more than their flavors allow. */
   readonly unlimited: string | null;
+  /** Why it cannot start guests. */
+  readonly problem: string | null;
 }
 
 export async function hostSummaries({ db }: State): Promise<HostSummary[]> {
@@ -240,11 +243,8 @@ export async function hostSummaries({ db }: State): Promise<HostSummary[]> {
     .select(['name', 'facts_json'])
     .orderBy('name')
     .execute();
-  return hosts.map(({ name, facts_json }) => {
-    const { cpu, unlimited = null } = JSON.parse(facts_json) as {
-      cpu: { accelerator: string };
-      unlimited?: string | null;
-    };
-    return { name, accelerator: cpu.accelerator, unlimited };
+  return hosts.map((row) => {
+    const { cpu, unlimited = null, problem = null } = reportedFacts(row);
+    return { name: row.name, accelerator: cpu.accelerator, unlimited, problem };
   });
 }

@@ -1,13 +1,14 @@
 /** What this host's QEMU can run: its version, accelerator and CPUs. */
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { type Clock, isFailure } from '#common';
+import { distribution, installAdvice } from '#common/system/distribution';
 import { incompatibility, incompatibleHost, recordedCpu } from '../compatibility.ts';
 import type { GuestSpec, HostFacts } from '../driver.ts';
 import type { Accelerator } from './arguments.ts';
 import { type Probed, probeCapabilities } from './capabilities.ts';
 import { lackOfLimits } from './control-groups.ts';
 import { type CpuSettings, passthroughCpu, pinnedCpu } from './cpu.ts';
-import { findAccelerator } from './probe.ts';
+import { acceleratorProbe } from './probe.ts';
 import { programVersion } from './processes.ts';
 
 export interface QemuHostOptions {
@@ -24,13 +25,14 @@ const hostModel: CpuSettings = { cpuMode: 'host-model', cpuModels: '', cpuModelE
 export class QemuHost {
   readonly program: string;
   private readonly options: QemuHostOptions;
-  private accelerator: Promise<Accelerator> | undefined;
+  private readonly probeAccelerator: () => Promise<Accelerator>;
   private version = 0;
   private readonly probes = new Map<string, Promise<Probed>>();
 
   constructor(options: QemuHostOptions) {
     this.options = options;
-    this.program = options.program ?? 'qemu-system-x86_64';
+    this.program = options.program || distribution.qemu;
+    this.probeAccelerator = acceleratorProbe(this.program, options.folder, options.clock);
   }
 
   async facts(): Promise<HostFacts> {
@@ -55,8 +57,7 @@ export class QemuHost {
     if (accelerator === undefined)
       return {
         ...facts,
-        problem:
-          'QEMU is not installed; as root run: apt-get install -y --no-install-recommends qemu-system-x86',
+        problem: `QEMU is not installed (${this.program}); ${installAdvice('servers')}`,
       };
     try {
       return { ...facts, capabilities: (await this.probe(accelerator)).capabilities };
@@ -67,10 +68,8 @@ export class QemuHost {
   }
 
   acceleratorOf(): Promise<Accelerator> {
-    const { accelerator, folder, clock } = this.options;
-    if (accelerator !== 'auto') return Promise.resolve(accelerator);
-    this.accelerator ??= findAccelerator(this.program, folder, clock);
-    return this.accelerator;
+    const { accelerator } = this.options;
+    return accelerator === 'auto' ? this.probeAccelerator() : Promise.resolve(accelerator);
   }
 
   /** The `-cpu` argument. Fails `conflict` if the guest has memory state that this host cannot continue. */

@@ -101,6 +101,10 @@ export async function hostStatus(state: State): Promise<Partial<ControlStatus>> 
     );
   return {
     notes,
+    // A missing QEMU is listed among the missing requirements instead.
+    problems: hosts
+      .filter(({ problem, accelerator }) => problem !== null && accelerator !== 'none')
+      .map(({ name, problem }) => `host ${name} cannot start servers: ${problem}`),
     accelerators: Object.fromEntries(hosts.map(({ name, accelerator }) => [name, accelerator])),
   };
 }
