@@ -57,6 +57,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
     needs: ['image', 'host-registry', 'network', 'volume'],
     paths: ['/compute', '/placement', '/compute-console'],
     policies: ['compute', 'placement'],
+    calls: ['stop-guests'],
   },
   hosts: {
     load: () => import('./hosts.ts'),
