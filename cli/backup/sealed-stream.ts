@@ -2,17 +2,15 @@
  * A stream of bytes under a passphrase: docs/formats/control-backup.md. Each piece is authenticated with its place and with whether it is the
  * last, so that one that is cut short, put together from two or changed is refused; what was read of it before that is not to be used.
  */
-import { type CipherGCMTypes, createCipheriv, createDecipheriv, scrypt } from 'node:crypto';
+import { scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
-import { Failure, type Random } from '#common';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
 
 const magic = Buffer.from('PILEUSCB');
 const version = 1;
 const saltBytes = 16;
 const headBytes = magic.length + 2 + saltBytes;
 const pieceBytes = 1024 * 1024;
-const tagBytes = 16;
-const cipher: CipherGCMTypes = 'aes-256-gcm';
 /** 32 MiB and a tenth of a second for each guess of a passphrase. */
 const costLog2 = 15;
 /** Above this, reading the head would take gigabytes. */
@@ -30,8 +28,11 @@ export async function* seal(
   yield head;
   let place = 0;
   const piece = (bytes: Buffer, isLast: boolean): Buffer => {
-    const sealing = createCipheriv(cipher, key, nonceOf(place++, isLast)).setAAD(head);
-    const sealed = Buffer.concat([sealing.update(bytes), sealing.final(), sealing.getAuthTag()]);
+    const message = encryptGcm(key, bytes, { nonce: nonceOf(place++, isLast), aad: head }).subarray(
+      gcmNonceBytes,
+    );
+    // This format stores no nonce, and has the tag last.
+    const sealed = Buffer.concat([message.subarray(gcmTagBytes), message.subarray(0, gcmTagBytes)]);
     const length = Buffer.alloc(5);
     length.writeUInt32BE(sealed.length);
     length[4] = isLast ? 1 : 0;
@@ -64,29 +65,28 @@ export async function* unseal(
   for (let place = 0; ; place++) {
     const length = await input.take(5);
     const bytes = length?.readUInt32BE() ?? 0;
-    if (length === undefined || bytes < tagBytes || bytes > pieceBytes + tagBytes) throw damaged();
+    if (length === undefined || bytes < gcmTagBytes || bytes > pieceBytes + gcmTagBytes)
+      throw damaged();
     const isLast = length[4] === 1;
     const piece = await input.take(bytes);
     if (piece === undefined) throw damaged();
-    const opening = createDecipheriv(cipher, key, nonceOf(place, isLast)).setAAD(head);
-    opening.setAuthTag(piece.subarray(-tagBytes));
-    let plain: Buffer;
-    try {
-      plain = Buffer.concat([opening.update(piece.subarray(0, -tagBytes)), opening.final()]);
-    } catch (error) {
-      if (place > 0) throw damaged(error);
-      throw new Failure('denied', 'wrong-passphrase', 'The passphrase is not that of this backup', {
-        cause: error,
-      });
-    }
+    const parts = [
+      nonceOf(place, isLast),
+      piece.subarray(-gcmTagBytes),
+      piece.subarray(0, -gcmTagBytes),
+    ];
+    const plain = decryptGcm(key, Buffer.concat(parts), head);
+    if (plain === undefined && place > 0) throw damaged();
+    if (plain === undefined)
+      throw new Failure('denied', 'wrong-passphrase', 'The passphrase is not that of this backup');
     yield plain;
     if (isLast) break;
   }
   if ((await input.take(1)) !== undefined) throw damaged();
 }
 
-const damaged = (cause?: unknown): Failure =>
-  new Failure('corrupt', 'backup-damaged', 'The backup is damaged or cut short', { cause });
+const damaged = (): Failure =>
+  new Failure('corrupt', 'backup-damaged', 'The backup is damaged or cut short');
 
 function nonceOf(place: number, isLast: boolean): Buffer {
   const nonce = Buffer.alloc(12);

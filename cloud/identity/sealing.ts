@@ -2,13 +2,19 @@
  * Secrets at rest (S3 secret keys, token signing keys): AES-256-GCM under a key that is kept beside the state, not in
  * it, so that a copy of the database alone gives nothing away. `v1.` + base64url(nonce ‖ tag ‖ ciphertext).
  */
-import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { dirname } from 'node:path';
-import { type Disk, Failure, type Random, readWhole, replaceWhole } from '#common';
+import {
+  type Disk,
+  decryptGcm,
+  encryptGcm,
+  Failure,
+  gcmNonceBytes,
+  type Random,
+  readWhole,
+  replaceWhole,
+} from '#common';
 
 const keyBytes = 32;
-const nonceBytes = 12;
-const tagBytes = 16;
 const prefix = 'v1.';
 
 /** Reads the sealing key, or makes it at the first start. A file of another length is refused, never replaced. */
@@ -45,35 +51,23 @@ export class Sealer {
 
   /** `purpose` names the row the secret belongs to: a sealed value moved to another row does not open. */
   seal(purpose: string, secret: string): string {
-    const nonce = this.random.bytes(nonceBytes);
-    const cipher = createCipheriv('aes-256-gcm', this.key, nonce);
-    cipher.setAAD(Buffer.from(purpose));
-    const sealed = Buffer.concat([cipher.update(secret, 'utf8'), cipher.final()]);
-    return prefix + Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64url');
+    const nonce = this.random.bytes(gcmNonceBytes);
+    return prefix + encryptGcm(this.key, secret, { nonce, aad: purpose }).toString('base64url');
   }
 
   open(purpose: string, sealed: string): string {
     const whole = Buffer.from(sealed.slice(prefix.length), 'base64url');
-    if (!sealed.startsWith(prefix) || whole.length < nonceBytes + tagBytes) throw damaged(purpose);
-    const decipher = createDecipheriv('aes-256-gcm', this.key, whole.subarray(0, nonceBytes), {
-      authTagLength: tagBytes,
-    });
-    decipher.setAAD(Buffer.from(purpose));
-    decipher.setAuthTag(whole.subarray(nonceBytes, nonceBytes + tagBytes));
-    try {
-      const opened = decipher.update(whole.subarray(nonceBytes + tagBytes));
-      return Buffer.concat([opened, decipher.final()]).toString('utf8');
-    } catch (error) {
-      throw damaged(purpose, error);
-    }
+    const secret = sealed.startsWith(prefix) ? decryptGcm(this.key, whole, purpose) : undefined;
+    if (secret === undefined) throw damaged(purpose);
+    return secret.toString();
   }
 }
 
-function damaged(purpose: string, cause?: unknown): Failure {
+function damaged(purpose: string): Failure {
   return new Failure(
     'corrupt',
     'sealed-secret-damaged',
     'A stored secret does not open: it is damaged, or the sealing key is another one',
-    { facts: { purpose }, cause },
+    { facts: { purpose } },
   );
 }

@@ -3,8 +3,7 @@
  * The secret's id is authenticated with the text, so that no row opens under another's name. `docs/formats/secret-payload.md`.
  */
 import { Buffer } from 'node:buffer';
-import { createCipheriv, createDecipheriv } from 'node:crypto';
-import { Failure, type Random } from '#common';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
 
 /** Master keys in versions; what was sealed by an older one still opens. */
 export interface MasterKeys {
@@ -20,9 +19,7 @@ export interface SealedPayload {
 /** The master key's name: `pileus key rotate secrets` makes a new version of it. */
 export const masterKeyName = 'secrets';
 const version = 1;
-const nonceBytes = 12;
-const tagBytes = 16;
-const headBytes = 1 + nonceBytes + tagBytes;
+const headBytes = 1 + gcmNonceBytes + gcmTagBytes;
 
 export class Sealing {
   private readonly keys: MasterKeys;
@@ -35,7 +32,7 @@ export class Sealing {
 
   async seal(secretId: string, payload: Buffer): Promise<SealedPayload> {
     const { key, sealed } = await this.keys.makeKey(masterKeyName);
-    const text = sealBytes(key, secretId, payload, this.random.bytes(nonceBytes));
+    const text = sealBytes(key, secretId, payload, this.random.bytes(gcmNonceBytes));
     return { payload: text.toString('base64'), sealed_key: sealed };
   }
 
@@ -46,24 +43,17 @@ export class Sealing {
 }
 
 export function sealBytes(key: Buffer, secretId: string, payload: Buffer, nonce: Buffer): Buffer {
-  const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(secretId));
-  const text = Buffer.concat([cipher.update(payload), cipher.final()]);
-  return Buffer.concat([Buffer.from([version]), nonce, cipher.getAuthTag(), text]);
+  return Buffer.concat([Buffer.of(version), encryptGcm(key, payload, { nonce, aad: secretId })]);
 }
 
 export function openBytes(key: Buffer, secretId: string, bytes: Buffer): Buffer {
   if (bytes.length < headBytes || bytes[0] !== version)
     throw corrupt('secret-format', { version: bytes[0] ?? -1, length: bytes.length });
-  const nonce = bytes.subarray(1, 1 + nonceBytes);
-  const opener = createDecipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(secretId));
-  opener.setAuthTag(bytes.subarray(1 + nonceBytes, headBytes));
-  try {
-    return Buffer.concat([opener.update(bytes.subarray(headBytes)), opener.final()]);
-  } catch (cause) {
-    throw corrupt('secret-unopened', { secretId }, cause);
-  }
+  const payload = decryptGcm(key, bytes.subarray(1), secretId);
+  if (payload === undefined) throw corrupt('secret-unopened', { secretId });
+  return payload;
 }
 
-function corrupt(code: string, facts: Record<string, string | number>, cause?: unknown): Failure {
-  return new Failure('corrupt', code, 'A stored payload does not open', { facts, cause });
+function corrupt(code: string, facts: Record<string, string | number>): Failure {
+  return new Failure('corrupt', code, 'A stored payload does not open', { facts });
 }

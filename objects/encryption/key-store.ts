@@ -3,9 +3,9 @@
  * newest version; a body's key says by which it was sealed, so that older ones open for as long as their rows are there.
  */
 import { Buffer } from 'node:buffer';
-import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import { hkdfSync } from 'node:crypto';
 import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
-import type { Clock, Random } from '#common';
+import { type Clock, decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { untilKnown } from '../rows/until-known.ts';
@@ -155,23 +155,14 @@ function refOf(name: string, version: number): RowRef {
   return { table, partition: name, sort: String(version).padStart(versionDigits, '0') };
 }
 
-const nonceBytes = 12;
-const tagBytes = 16;
-
 function seal(under: Buffer, secret: Buffer, random: Random): string {
-  const nonce = random.bytes(nonceBytes);
-  const cipher = createCipheriv('aes-256-gcm', under, nonce);
-  const sealed = Buffer.concat([cipher.update(secret), cipher.final()]);
-  return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64url');
+  const nonce = random.bytes(gcmNonceBytes);
+  return encryptGcm(under, secret, { nonce }).toString('base64url');
 }
 
 function unseal(under: Buffer, text: string): Buffer {
-  const raw = Buffer.from(text, 'base64url');
-  const decipher = createDecipheriv('aes-256-gcm', under, raw.subarray(0, nonceBytes));
-  decipher.setAuthTag(raw.subarray(nonceBytes, nonceBytes + tagBytes));
-  try {
-    return Buffer.concat([decipher.update(raw.subarray(nonceBytes + tagBytes)), decipher.final()]);
-  } catch (cause) {
-    throw objectFailure('encryption-key-missing', 'A sealed key does not open', { cause });
-  }
+  const key = decryptGcm(under, Buffer.from(text, 'base64url'));
+  if (key === undefined)
+    throw objectFailure('encryption-key-missing', 'A sealed key does not open');
+  return key;
 }

@@ -2,8 +2,10 @@
  * User metadata at rest under a key that is made from the key of the object's bytes: its values, and its names with them, as one sealed text
  * among the object's system fields. Whoever holds an `ObjectInfo` outside of this room holds it opened.
  */
+
 import { Buffer } from 'node:buffer';
-import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import { hkdfSync } from 'node:crypto';
+import { decryptGcm, encryptGcm, gcmNonceBytes } from '#common';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
@@ -11,8 +13,6 @@ import { type Fields, noFields } from '../fields.ts';
 export const sealedMetadataField = 'sse-metadata';
 
 const version = 1;
-const nonceBytes = 12;
-const tagBytes = 16;
 
 /** What of an object is sealed and opened. */
 interface Sealable {
@@ -26,10 +26,8 @@ function metadataKey(key: Buffer): Buffer {
 
 /** The fields as they are stored. */
 export function sealMetadata<T extends Sealable>(fields: T, key: Buffer, nonce: Buffer): T {
-  const cipher = createCipheriv('aes-256-gcm', metadataKey(key), nonce);
-  const sealed = Buffer.concat([cipher.update(JSON.stringify(fields.metadata)), cipher.final()]);
-  const head = Buffer.of(version);
-  const text = Buffer.concat([head, nonce, cipher.getAuthTag(), sealed]).toString('base64url');
+  const message = encryptGcm(metadataKey(key), JSON.stringify(fields.metadata), { nonce });
+  const text = Buffer.concat([Buffer.of(version), message]).toString('base64url');
   return {
     ...fields,
     metadata: noFields,
@@ -45,25 +43,13 @@ export function openMetadata<T extends Sealable>(fields: T, key: Buffer): T {
 }
 
 function unseal(raw: Buffer, key: Buffer): Fields {
-  const bodyAt = 1 + nonceBytes + tagBytes;
-  if (raw.length < bodyAt || raw[0] !== version)
+  if (raw[0] !== version)
     throw objectFailure('row-malformed', 'Sealed metadata is of no known version', {
       facts: { version: raw[0] ?? -1 },
     });
-  const decipher = createDecipheriv(
-    'aes-256-gcm',
-    metadataKey(key),
-    raw.subarray(1, 1 + nonceBytes),
-  );
-  decipher.setAuthTag(raw.subarray(1 + nonceBytes, bodyAt));
-  let parsed: unknown;
-  try {
-    const opened = Buffer.concat([decipher.update(raw.subarray(bodyAt)), decipher.final()]);
-    parsed = JSON.parse(opened.toString());
-  } catch (cause) {
-    throw objectFailure('row-malformed', 'Sealed metadata does not open', { cause });
-  }
-  return textsOf(parsed);
+  const json = decryptGcm(metadataKey(key), raw.subarray(1));
+  if (json === undefined) throw objectFailure('row-malformed', 'Sealed metadata does not open');
+  return textsOf(JSON.parse(json.toString()));
 }
 
 function textsOf(parsed: unknown): Fields {
@@ -74,4 +60,4 @@ function textsOf(parsed: unknown): Fields {
   return Object.freeze(Object.fromEntries(entries));
 }
 
-export { nonceBytes as metadataNonceBytes };
+export { gcmNonceBytes as metadataNonceBytes };

@@ -1,14 +1,12 @@
 /** Volume keys in the store, encrypted under the cluster's secret, which is in no table (docs/formats/control-record.md). */
-import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
+import { hkdfSync } from 'node:crypto';
 import { Type } from 'typebox';
 import type { KeyCopies, KeyCopy } from '#cloud/secret';
 import type { Rows } from '#cluster';
-import { Failure, type Random } from '#common';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
 import { ControlRecords } from './control-records.ts';
 
 const schema = Type.Object({ projectId: Type.String(), sealed: Type.String() });
-const nonceBytes = 12;
-const tagBytes = 16;
 
 export interface StoredKeysParts {
   readonly tables: Rows;
@@ -32,26 +30,15 @@ export class StoredKeys implements KeyCopies {
   async find(id: string): Promise<KeyCopy | undefined> {
     const record = await this.records.find(id);
     if (record === undefined) return undefined;
-    const bytes = Buffer.from(record.sealed, 'base64');
-    try {
-      const opener = createDecipheriv('aes-256-gcm', this.root, bytes.subarray(0, nonceBytes));
-      opener.setAAD(this.nameOf(id)).setAuthTag(bytes.subarray(nonceBytes, nonceBytes + tagBytes));
-      const key = Buffer.concat([
-        opener.update(bytes.subarray(nonceBytes + tagBytes)),
-        opener.final(),
-      ]);
-      return { key, projectId: record.projectId };
-    } catch (cause) {
-      const message = "A stored volume key cannot be decrypted with this cluster's secret";
-      throw new Failure('corrupt', 'stored-key-unreadable', message, { facts: { id }, cause });
-    }
+    const key = decryptGcm(this.root, Buffer.from(record.sealed, 'base64'), this.nameOf(id));
+    if (key !== undefined) return { key, projectId: record.projectId };
+    const message = "A stored volume key cannot be decrypted with this cluster's secret";
+    throw new Failure('corrupt', 'stored-key-unreadable', message, { facts: { id } });
   }
 
   async put(id: string, { key, projectId }: KeyCopy): Promise<void> {
-    const nonce = this.random.bytes(nonceBytes);
-    const cipher = createCipheriv('aes-256-gcm', this.root, nonce).setAAD(this.nameOf(id));
-    const text = Buffer.concat([cipher.update(key), cipher.final()]);
-    const sealed = Buffer.concat([nonce, cipher.getAuthTag(), text]).toString('base64');
+    const nonce = this.random.bytes(gcmNonceBytes);
+    const sealed = encryptGcm(this.root, key, { nonce, aad: this.nameOf(id) }).toString('base64');
     await this.records.put(id, { projectId, sealed });
   }
 

@@ -1,6 +1,15 @@
 /** The bytes of the data plane's copy of identity: a header, then encrypted records. Layout: docs/formats/identity-copy.md. */
-import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
-import { crc32c, type DiskFile, Failure, type Random } from '#common';
+import { hkdfSync } from 'node:crypto';
+import {
+  crc32c,
+  type DiskFile,
+  decryptGcm,
+  encryptGcm,
+  Failure,
+  gcmNonceBytes,
+  gcmTagBytes,
+  type Random,
+} from '#common';
 import type { FactEntry } from '../facts/facts.ts';
 
 /**
@@ -20,9 +29,7 @@ export const headerBytes = 40;
 export const fileIdBytes = 16;
 const magic = Buffer.from('PILEUSID');
 const version = 1;
-const nonceBytes = 12;
-const tagBytes = 16;
-const prefixBytes = 4 + nonceBytes + tagBytes;
+const prefixBytes = 4 + gcmNonceBytes + gcmTagBytes;
 /** A reader parses one record without a pause. */
 const entriesPerRecord = 500;
 
@@ -58,14 +65,13 @@ export function encodeRecords(
   const parts: Buffer[] = [];
   let offset = after.end;
   for (let at = 0; at < entries.length; at += entriesPerRecord) {
-    const nonce = random.bytes(nonceBytes);
-    const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(placeOf(offset));
+    const nonce = random.bytes(gcmNonceBytes);
     const text = JSON.stringify(entries.slice(at, at + entriesPerRecord));
-    const sealed = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()]);
+    const message = encryptGcm(key, text, { nonce, aad: placeOf(offset) });
     const length = Buffer.alloc(4);
-    length.writeUInt32BE(sealed.length);
-    parts.push(length, nonce, cipher.getAuthTag(), sealed);
-    offset += prefixBytes + sealed.length;
+    length.writeUInt32BE(Buffer.byteLength(text));
+    parts.push(length, message);
+    offset += length.length + message.length;
   }
   return Buffer.concat(parts);
 }
@@ -84,14 +90,9 @@ export async function readEntries(
     const next = offset + prefixBytes + length;
     if (next > header.end) throw damaged(file, `the record at ${offset} is too long`);
     const sealed = await readExactly(file, offset + prefixBytes, length);
-    const decipher = createDecipheriv('aes-256-gcm', key, prefix.subarray(4, 4 + nonceBytes));
-    decipher.setAAD(placeOf(offset)).setAuthTag(prefix.subarray(4 + nonceBytes));
-    const text = decipher.update(sealed);
-    try {
-      decipher.final();
-    } catch (cause) {
-      throw damaged(file, `the record at ${offset} does not decrypt with the sealing key`, cause);
-    }
+    const text = decryptGcm(key, Buffer.concat([prefix.subarray(4), sealed]), placeOf(offset));
+    if (text === undefined)
+      throw damaged(file, `the record at ${offset} does not decrypt with the sealing key`);
     // Authenticated: only a writer of this version can have made it.
     records.push(JSON.parse(text.toString('utf8')));
     offset = next;
@@ -125,8 +126,7 @@ function placeOf(offset: number): Buffer {
   return bytes;
 }
 
-const damaged = ({ path }: DiskFile, why: string, cause?: unknown) =>
+const damaged = ({ path }: DiskFile, why: string) =>
   new Failure('corrupt', 'identity-copy-damaged', `The copy of identity is unusable: ${why}`, {
     facts: { path },
-    cause,
   });

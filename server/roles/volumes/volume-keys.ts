@@ -2,17 +2,14 @@
  * The key store of encrypted volumes. A volume's key is a secret of its project, kept by the key manager; keys that operators name are
  * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is sealed by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
-import { createCipheriv, createDecipheriv } from 'node:crypto';
 import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
 import type { Differences } from '#cloud/operations';
-import { Failure, type Random } from '#common';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
 import { type DataFolder, ensureSecret, randomSecret } from '#membership/data-folder';
 import type { StoredKeys } from '../../recovery/stored-keys.ts';
 
 const keyBytes = 32;
-const nonceBytes = 12;
-const tagBytes = 16;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
 /** Keys that the key manager has; undefined for one that it does not know. */
@@ -88,26 +85,14 @@ export function volumeKeys(
       }
     },
     async wrap(keyId, dataKey) {
-      const nonce = random.bytes(nonceBytes);
-      const cipher = createCipheriv('aes-256-gcm', await keyOf(keyId), nonce);
-      const sealed = Buffer.concat([cipher.update(dataKey), cipher.final()]);
-      return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64');
+      const nonce = random.bytes(gcmNonceBytes);
+      return encryptGcm(await keyOf(keyId), dataKey, { nonce }).toString('base64');
     },
     async unwrap(keyId, wrapped) {
-      const bytes = Buffer.from(wrapped, 'base64');
-      const nonce = bytes.subarray(0, nonceBytes);
-      const opener = createDecipheriv('aes-256-gcm', await keyOf(keyId), nonce);
-      opener.setAuthTag(bytes.subarray(nonceBytes, nonceBytes + tagBytes));
-      try {
-        const text = bytes.subarray(nonceBytes + tagBytes);
-        return Buffer.concat([opener.update(text), opener.final()]);
-      } catch (error) {
-        const facts = { keyId };
-        throw new Failure('denied', 'wrong-key', 'The key does not open this volume', {
-          facts,
-          cause: error,
-        });
-      }
+      const dataKey = decryptGcm(await keyOf(keyId), Buffer.from(wrapped, 'base64'));
+      if (dataKey !== undefined) return dataKey;
+      const facts = { keyId };
+      throw new Failure('denied', 'wrong-key', 'The key does not open this volume', { facts });
     },
   };
 }
