@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Gate } from './bounds.ts';
+import { Gate, KeyedLocks } from './bounds.ts';
 
 test('a gate admits in order, by weight, and turns away what would wait too long', async () => {
   const gate = new Gate({ name: 'uploads', inFlightMax: 3, waitingMax: 2 });
@@ -23,4 +23,18 @@ test('what is heavier than the gate enters alone', async () => {
   gate.leave(100);
   expect(await gate.within(async () => gate.inUse)).toBe(1);
   expect(gate.inUse).toBe(0);
+});
+
+test('keyed locks serialize one key, survive a failure and limit their waiters', async () => {
+  const locks = new KeyedLocks(3);
+  const holder = Promise.withResolvers<void>();
+  const ran: string[] = [];
+  const run = (key: string) => locks.within(key, async () => ran.push(key));
+  const all = [locks.within('a', () => holder.promise), run('a'), run('b')];
+  await expect(run('c')).rejects.toMatchObject({ code: 'too-many-waiting' });
+  expect(ran).toEqual(['b']);
+  holder.reject(new Error('failed'));
+  await Promise.allSettled(all);
+  await run('c');
+  expect(ran).toEqual(['b', 'a', 'c']);
 });

@@ -78,3 +78,32 @@ export class Gate {
     }
   }
 }
+
+/** A mutex per key, within one process. Work starts synchronously if its key is free, otherwise in order of arrival. */
+export class KeyedLocks {
+  private readonly tails = new Map<string, Promise<unknown>>();
+  private readonly waitingMax: number;
+  private waiting = 0;
+
+  /** `waitingMax` counts holders and waiters of all keys. */
+  constructor(waitingMax = Number.POSITIVE_INFINITY) {
+    this.waitingMax = waitingMax;
+  }
+
+  async within<T>(key: string, work: () => Promise<T>): Promise<T> {
+    if (this.waiting >= this.waitingMax)
+      throw new Failure('busy', 'too-many-waiting', 'Too many updates wait already', {
+        facts: { waiting: this.waiting },
+      });
+    const before = this.tails.get(key);
+    const run = before === undefined ? work() : before.then(work, work);
+    this.tails.set(key, run);
+    this.waiting += 1;
+    try {
+      return await run;
+    } finally {
+      this.waiting -= 1;
+      if (this.tails.get(key) === run) this.tails.delete(key);
+    }
+  }
+}

@@ -1,11 +1,10 @@
 /** What the parts of the object service share. */
 import type { Blobs, Tables } from '#cluster';
-import type { Clock, Logger, Random, Shares } from '#common';
+import type { Clock, KeyedLocks, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';
-import type { KeyedLocks } from './keyed-locks.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
 import type { UnfinishedChanges } from './versions/unfinished-changes.ts';

@@ -1,6 +1,6 @@
 /** Puts the object service together. */
 import type { Blobs, Tables } from '#cluster';
-import { type Clock, type Logger, type Random, randomHex, Shares } from '#common';
+import { type Clock, KeyedLocks, type Logger, type Random, randomHex, Shares } from '#common';
 import { createAccounts } from './accounts/accounts.ts';
 import { BlobGarbage } from './blobs/blob-garbage.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
@@ -11,7 +11,6 @@ import type { ObjectContext } from './context.ts';
 import { createDuties } from './duties.ts';
 import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
-import { KeyedLocks } from './keyed-locks.ts';
 import type { ObjectService } from './object-service.ts';
 import { createObjects } from './objects.ts';
 import { createRecords } from './records.ts';

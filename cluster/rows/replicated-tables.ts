@@ -1,5 +1,5 @@
 /** `Tables` over replicas. */
-import { Failure } from '#common';
+import { Failure, KeyedLocks } from '#common';
 import { type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
 import { carryRows } from '../spread/carry-rows.ts';
@@ -27,7 +27,6 @@ import type {
 } from '../tables.ts';
 import { listRows } from './listing.ts';
 import { keyOf, liveRow, nameOf } from './row-key.ts';
-import { RowLocks } from './row-locks.ts';
 import { RowReader } from './row-reader.ts';
 import { decide, RowRegister } from './row-register.ts';
 import { RowRepair } from './row-repair.ts';
@@ -43,7 +42,7 @@ export class ReplicatedTables implements Tables {
   private readonly writer: RowWriter;
   private readonly scan: SettledScan;
   private readonly counts: Totals;
-  private readonly locks: RowLocks;
+  private readonly locks: KeyedLocks;
   private readonly passages: Passages;
 
   constructor(core: Core) {
@@ -54,7 +53,7 @@ export class ReplicatedTables implements Tables {
     this.writer = new RowWriter(core, this.register);
     this.scan = new SettledScan(core, this.reader, this.repair);
     this.counts = new Totals(core, (request) => this.scan.page(request));
-    this.locks = new RowLocks(core.settings.updatesWaitingMax);
+    this.locks = new KeyedLocks(core.settings.updatesWaitingMax);
     const { register, reader, writer, locks } = this;
     this.passages = new Passages({
       core,

@@ -9,13 +9,12 @@
  * 2. the old one is marked by compare-and-set, if it is still what was copied; else again.
  * A crash after 1 leaves a copy that is no newer than the row.
  */
-import { isFailure } from '#common';
+import { isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
 import { Quorum } from '../quorum.ts';
 import { copyOf, freeing, nameOf, newestOf, payloadBytes, writeOf } from '../rows/row-key.ts';
-import type { RowLocks } from '../rows/row-locks.ts';
 import type { RowReader } from '../rows/row-reader.ts';
 import { type RowRegister, sortAccept } from '../rows/row-register.ts';
 import { allowed, plainFailure, type RowWriter } from '../rows/row-writer.ts';
@@ -35,7 +34,7 @@ export interface PassageParts {
   readonly register: RowRegister;
   readonly reader: RowReader;
   readonly writer: RowWriter;
-  readonly locks: RowLocks;
+  readonly locks: KeyedLocks;
   /** Compare-and-set of a row that stays where it is. */
   readonly change: (
     key: RowKey,

@@ -26,7 +26,7 @@ export async function abortUploadsOf(context: ObjectContext, container: Containe
     const abortRest = async () => {
       for (let next = uploads.pop(); next !== undefined; next = uploads.pop()) {
         const ref = { container, name: next.name, uploadId: next.uploadId };
-        await locks.run(`upload ${ref.uploadId}`, () => abortUpload(context, ref)).catch(report);
+        await locks.within(`upload ${ref.uploadId}`, () => abortUpload(context, ref)).catch(report);
       }
     };
     await Promise.all(Array.from({ length: settings.usageInFlightMax }, abortRest));

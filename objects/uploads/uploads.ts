@@ -69,8 +69,8 @@ export function createUploads(context: ObjectContext): UploadService {
       return { entries, more: page.more };
     },
     complete: (request) =>
-      context.locks.run(`upload ${request.uploadId}`, () => completeUpload(context, request)),
-    abort: (ref) => context.locks.run(`upload ${ref.uploadId}`, () => abortUpload(context, ref)),
+      context.locks.within(`upload ${request.uploadId}`, () => completeUpload(context, request)),
+    abort: (ref) => context.locks.within(`upload ${ref.uploadId}`, () => abortUpload(context, ref)),
     list: (container, request) => listUploads(context, container, request),
   };
 }

@@ -66,7 +66,7 @@ export async function changeVersions<T>(
   decide: Decide<T>,
 ): Promise<T> {
   checkUpgraded(context, ref);
-  return await context.locks.run(`${ref.container.id}/${ref.name}`, async () => {
+  return await context.locks.within(`${ref.container.id}/${ref.name}`, async () => {
     let isSettled = false;
     // An answer that changes nothing is a read, and must have been true at one moment.
     const holds = async (versions: NameVersions): Promise<boolean> => {

@@ -1,7 +1,7 @@
 /** Rows for the control plane's process. An update's function cannot run in the data plane, so its result is applied there by compare-and-set. */
 import { isDeepStrictEqual } from 'node:util';
 import type { RowChange, RowRef, Rows, StoredRow, UpdateOptions, UpdateOutcome } from '#cluster';
-import { Failure } from '#common';
+import { Failure, KeyedLocks } from '#common';
 import type { Version } from '#wire';
 
 interface Present {
@@ -65,19 +65,12 @@ export function remoteRows({ replace, ...rest }: ServedRows): Rows {
     );
   };
   // Updates of one row take turns; otherwise all but one of them would start again.
-  const last = new Map<string, Promise<unknown>>();
+  const locks = new KeyedLocks();
   return {
     ...rest,
-    update: async (ref, change, options = {}) => {
+    update: (ref, change, options = {}) => {
       const key = JSON.stringify([ref.table, ref.partition, ref.sort]);
-      const run = () => update(ref, change, options);
-      const turn = last.get(key)?.then(run, run) ?? run();
-      last.set(key, turn);
-      try {
-        return await turn;
-      } finally {
-        if (last.get(key) === turn) last.delete(key);
-      }
+      return locks.within(key, () => update(ref, change, options));
     },
   };
 }
