@@ -58,6 +58,16 @@ function renderFacts(facts: Facts | undefined): string {
   return known.map(([key, value]) => ` ${key}=${value}`).join('');
 }
 
+/** Checks an invariant, in production too: continuing after a bug could lose data. Not for validating input. */
+export function assert(condition: boolean, invariant: string): asserts condition {
+  if (!condition)
+    throw new Failure(
+      'bug',
+      'invariant-broken',
+      `Broken invariant: ${invariant}. Report this as a bug`,
+    );
+}
+
 /** True for a Failure, optionally of one kind. */
 export function isFailure(error: unknown, kind?: FailureKind): error is Failure {
   return error instanceof Failure && (kind === undefined || error.kind === kind);

@@ -9,7 +9,9 @@
  * Invariant: memory is lent to one at a time. It comes back only by the view that was lent, or by all the parts that took its place
  * (`lendParts`), and by each only once; any other part of it (`subarray`), or a buffer of other origin, gives nothing back.
  */
+
 import { Buffer } from 'node:buffer';
+import { assert } from './failure.ts';
 
 /** To whom memory comes back. */
 export interface Lender {
@@ -63,6 +65,7 @@ export class LentBuffers implements Lender {
   keep(memory: Buffer): void {
     const size = memory.length;
     if (size < keptBytesMin) return;
+    assert(!this.free.get(size)?.includes(memory), 'memory returns to its pool once');
     if (this.freeBytes + size > this.freeBytesMax) this.makeRoom(size);
     if (this.freeBytes + size > this.freeBytesMax) {
       letGo(memory);
@@ -81,6 +84,7 @@ export class LentBuffers implements Lender {
     this.free.delete(size);
     this.free.set(size, same);
     const memory = same.pop();
+    assert(memory === undefined || memory.length === size, 'pooled memory is not detached');
     if (memory !== undefined) this.freeBytes -= size;
     return memory;
   }
@@ -153,6 +157,7 @@ export function giveBack(view: Buffer): void {
 }
 
 function returned(loan: Loan): void {
+  assert(loan.views > 0, 'a loan ends once');
   loan.views -= 1;
   if (loan.views > 0) return;
   if (loan.lender !== undefined) loan.lender.keep(loan.memory);

@@ -5,8 +5,7 @@
  */
 import { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { Failure } from '#common';
-import { assert } from '../volume/assert.ts';
+import { assert, Failure } from '#common';
 import type { NbdClient } from './exports.ts';
 import { type NbdTls, pskHint } from './tls.ts';
 

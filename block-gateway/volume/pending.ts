@@ -1,5 +1,6 @@
 /** A segment that is not in the store yet: being filled, or sealed and waiting. */
 
+import { assert } from '#common';
 import type { KeptRecord } from './head/kept-record.ts';
 import type { LogFile } from './log/log-files.ts';
 import { batchBytes } from './log/log-format.ts';
@@ -89,6 +90,7 @@ export class Pending {
 
   /** Notes what was written. Its data lies in the buffer already: from here on it outlives the process. */
   add(start: number, sectors: number, kind: number): void {
+    assert(this.segment.headerBytes === 0, 'nothing is added to a sealed segment');
     this.entries.add(start, sectors, kind);
     this.record?.add(start, sectors, kind);
   }
@@ -96,6 +98,7 @@ export class Pending {
   /** Nothing is added any more. What is packed is decided here, because a checkpoint may name the segment before it is stored. */
   seal(mayPack: boolean): void {
     const { segment, entries, usedBytes } = this;
+    assert(usedBytes <= this.buffer.length, 'the data of a segment fits its buffer');
     const cold = mayPack ? coldLines(entries, usedBytes) : [];
     segment.packed = cold.includes(true);
     if (segment.packed) this.coldLines = cold;

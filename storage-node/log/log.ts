@@ -10,7 +10,7 @@
  * All files stay open: one descriptor per `fileBytes` of log.
  */
 
-import { crc32c, type Disk, type DiskFile, Failure, joinPath } from '#common';
+import { assert, crc32c, type Disk, type DiskFile, Failure, joinPath } from '#common';
 import { refusalOf } from '../failures.ts';
 import { parseHead, type RecordHead, recordAlignment, recordLengthAt } from './record.ts';
 
@@ -141,6 +141,8 @@ export class Log {
     // Zeroes on their way must not land on the group.
     if (offset + bytes.length > this.extendingFrom) await this.extending;
     await tail.file.writeSynced([bytes], offset);
+    assert(tail === this.tail || this.closed, 'the log does not roll during a write');
+    assert(tail.end === offset, 'one group is written at a time');
     this.dirtyTail = false;
     tail.end = offset + bytes.length;
     tail.size = Math.max(tail.size, tail.end);
@@ -200,6 +202,8 @@ export class Log {
   }
 
   private async begin(number: number): Promise<LogFile> {
+    assert(!this.files.has(number), 'a new log file does not replace one in use');
+    assert(this.tail?.size === this.tail?.end, 'a log file is sealed before the next begins');
     const { disk, folder } = this.options;
     const path = joinPath(folder, nameOf(number));
     // A leftover of an attempt that failed half way; it was never written to.
@@ -266,6 +270,7 @@ export class Log {
   }
 
   async unpin(file: LogFile): Promise<void> {
+    assert(file.pins > 0, 'only a pinned log file is unpinned');
     file.pins--;
     if (file.removed && file.pins === 0) await file.file.close();
   }

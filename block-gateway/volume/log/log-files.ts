@@ -2,8 +2,15 @@
  * The write-log files of a gateway: a folder of files of one size, zero-filled when made so that a later write and sync of them change
  * no file-system metadata, each lent to one segment at a time. After a crash a file is kept for the volume its first batch names.
  */
-import type { Disk, DiskFile, Logger } from '#common';
-import { Failure, isFailure, joinPath } from '#common';
+import {
+  assert,
+  type Disk,
+  type DiskFile,
+  Failure,
+  isFailure,
+  joinPath,
+  type Logger,
+} from '#common';
 import { pageBytes } from '../units.ts';
 import { type LogLabel, peekLabel } from './log-format.ts';
 
@@ -89,6 +96,7 @@ export class LogFiles {
   }
 
   release(file: LogFile): void {
+    assert(!this.free.includes(file), 'a write-log file is released once');
     this.claimed.delete(file);
     file.label = undefined;
     if (!this.closed) this.free.push(file);

@@ -5,6 +5,7 @@
  *
  * Invariant: no segment of a group has been sent to the log or the store before the group was frozen.
  */
+import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { Found } from '../map/extent-map.ts';
 import type { Pending } from '../pending.ts';
@@ -71,10 +72,11 @@ export class WriteGroup {
   overwrite({ start, sectors, source, from }: NewBytes, oldest: number, newest: number): void {
     const { found } = this;
     for (let done = 0; done < sectors; done += found.sectors) {
-      const buffer = this.segmentAt(start + done)?.buffer;
+      const { buffer, absorbs } = this.segmentAt(start + done) ?? {};
+      assert(buffer !== undefined && absorbs === true, 'only data not yet sent is overwritten');
       const at = from + done * sectorBytes;
       const until = at + Math.min(found.sectors, sectors - done) * sectorBytes;
-      if (buffer !== undefined) source.copy(buffer, found.offset * sectorBytes, at, until);
+      source.copy(buffer, found.offset * sectorBytes, at, until);
     }
     if (this.isEmpty) this.sinceMs = this.clock.monotonicMs();
     this.first = Math.min(this.first, oldest);

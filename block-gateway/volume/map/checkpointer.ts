@@ -7,8 +7,7 @@
  * The parts may use the reserve of full devices, since they replace the previous checkpoint.
  * A crash between two steps leaves blobs that the next opening finds by their derived ids, or by the head's `retired`.
  */
-import { Failure, isFailure, reportFailure, reportSuccess } from '#common';
-import { assert } from '../assert.ts';
+import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
 import type { HeadKeeper } from '../head/head-keeper.ts';

@@ -1,5 +1,5 @@
 /** The extents of one region (1 TiB) of a volume: leaves in order, with their first sectors beside them for the search. */
-import { assert } from '../assert.ts';
+import { assert } from '#common';
 import { Leaf, leafExtentsMax, leavesOf } from './leaf.ts';
 
 export const regionSectors = 2 ** 31;

@@ -2,7 +2,7 @@
  * The memory of segments that are being filled or wait for the store, shared by all volumes. A buffer whose segment has reached the store
  * stays with it for reading until somebody needs it.
  */
-import type { Clock, Timer } from '#common';
+import { assert, type Clock, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 
 /** Who fills a segment and can be asked to send it off early. */
@@ -110,6 +110,7 @@ export class BufferPool {
 
   /** The segment is in the store: its buffer may be taken from now on. */
   keep(segment: Segment): void {
+    assert(segment.durable, 'only the buffer of a stored segment may be reused');
     this.noteStored();
     this.kept.add(segment);
     this.trimLater();
@@ -117,6 +118,7 @@ export class BufferPool {
   }
 
   giveBack(buffer: Buffer): void {
+    assert(!this.free.includes(buffer), 'a segment buffer returns to its pool once');
     this.free.push(buffer);
     this.trimLater();
     this.wake();

@@ -6,7 +6,7 @@
  * Invariant: the upload of segment n begins only when all up to n - `uploadWindow` are stored.
  */
 import type { Release } from '#cluster';
-import { Failure, isFailure, type Timer } from '#common';
+import { assert, Failure, isFailure, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { KeptLabel } from '../head/kept-record.ts';
 import type { LineCipher } from '../line-cipher.ts';
@@ -100,6 +100,7 @@ export class SegmentQueue implements BufferOwner {
 
   /** Puts recovered segments in front; the queue is still empty. */
   restore(segments: readonly RecoveredSegment[]): void {
+    assert(this.all.length === 0, 'recovered segments precede all new ones');
     const { replicated } = this;
     this.stored = new StoredMark(this.nextNumber - segments.length - 1);
     for (const recovered of segments) {
@@ -216,6 +217,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   private begin(buffer: Buffer, isPooled: boolean): Pending {
+    assert(this.open === undefined, 'a volume has one open segment');
     const { volumeId, epoch, state, context, cipher } = this.options;
     const { previous, replicated, volume } = this;
     const number = this.nextNumber++;
@@ -316,6 +318,7 @@ export class SegmentQueue implements BufferOwner {
    * store the next segment's bytes under this one's name.
    */
   noteReleased(pending: Pending, how: Release): void {
+    assert(pending.uploads > 0, 'each upload releases its buffer once');
     if (how === 'unknown') pending.mayBeRead = true;
     if (--pending.uploads > 0) return;
     if (pending.abandoned) this.giveBack(pending);

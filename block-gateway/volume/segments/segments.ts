@@ -1,5 +1,5 @@
 /** The segments that a volume's extents point to. A slot is a segment's place in this table and its name in the map. */
-import { assert } from '../assert.ts';
+import { assert } from '#common';
 import type { LineCipher } from '../line-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
