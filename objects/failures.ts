@@ -46,8 +46,6 @@ const kinds = {
 /** What the object service throws of its own. */
 export type ObjectFailureCode = keyof typeof kinds;
 
-export const objectFailureCodes = Object.keys(kinds) as readonly ObjectFailureCode[];
-
 /** What comes through from the cluster and the bounds under it. */
 export const clusterFailureCodes = [
   'no-quorum',

@@ -1,8 +1,3 @@
-/**
- * Objects that stand for another one. A symlink is an empty object whose `system` fields name its target; a static one
- * also names the target's ETag, and is broken once that changes.
- */
-import { isFailure } from '#common';
 import type { Container } from './containers/container-service.ts';
 import { objectFailure } from './failures.ts';
 import type { Fields } from './fields.ts';
@@ -95,9 +90,4 @@ async function openTarget(options: FollowOptions, target: ObjectPlace): Promise<
   const container = await containers.open(target.account, target.container);
   await options.mayRead(container, target.object);
   return await objects.get({ container, name: target.object });
-}
-
-/** Whether an error says that a link leads nowhere. */
-export function isDangling(error: unknown): boolean {
-  return isFailure(error, 'missing');
 }

@@ -5,8 +5,6 @@ export { JointRing, type RingView } from './joint-ring.ts';
 export { measureRing, type RingMeasures } from './measure.ts';
 export {
   type DeviceMoves,
-  estimateCost,
-  type MoveCost,
   type MovePlan,
   noSource,
   planMoves,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { buildRing, estimateCost, noSource, planMoves, Ring, type RingDevice } from './index.ts';
+import { buildRing, noSource, planMoves, Ring, type RingDevice } from './index.ts';
 import { anyDevice, anySpec, holdersOf, partitionsOf } from './testing.ts';
 
 const devices: RingDevice[] = Array.from({ length: 5 }, (_, id) => ({
@@ -53,13 +53,6 @@ test('a new replica has no source', () => {
   const plan = planMoves(ringOf([0, 1]), ringOf([0, 1], [2, 3]));
   expect([...plan.from]).toEqual([noSource, noSource]);
   expect([...plan.to]).toEqual([2, 3]);
-});
-
-test('the cost is told by the busiest device', () => {
-  const plan = planMoves(ringOf([0, 1], [1, 2]), ringOf([3, 3], [1, 2]));
-  const cost = estimateCost(plan, { partitionBytes: 1000, deviceBytesPerSecond: 100 });
-  expect(cost).toMatchObject({ bytes: 2000, seconds: 20 });
-  expect(cost.bytesArriving.get(3)).toBe(2000);
 });
 
 test('rings of different part powers do not compare', () => {

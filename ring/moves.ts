@@ -44,28 +44,6 @@ export function planMoves(before: Ring, after: Ring): MovePlan {
   return tally.finish();
 }
 
-export interface MoveCost {
-  /** Bytes to copy in all. */
-  readonly bytes: number;
-  readonly bytesArriving: ReadonlyMap<number, number>;
-  /** Until the busiest device is done, each sending and receiving at the rate given. */
-  readonly seconds: number;
-}
-
-/** `partitionBytes` is what one replica of a partition holds on average. */
-export function estimateCost(
-  plan: MovePlan,
-  given: { readonly partitionBytes: number; readonly deviceBytesPerSecond: number },
-): MoveCost {
-  const { partitionBytes, deviceBytesPerSecond } = given;
-  const busiest = plan.devices.reduce((most, one) => Math.max(most, one.arriving, one.leaving), 0);
-  return {
-    bytes: plan.to.length * partitionBytes,
-    bytesArriving: new Map(plan.devices.map((one) => [one.id, one.arriving * partitionBytes])),
-    seconds: (busiest * partitionBytes) / deviceBytesPerSecond,
-  };
-}
-
 class Tally {
   private readonly before: Ring;
   private readonly after: Ring;

@@ -22,14 +22,11 @@ describe('the partition of a key', () => {
     expect(ring.partitionOf(0x00ffffff)).toBe(0);
     expect(ring.partitionOf(0x01000000)).toBe(1);
     expect(ring.partitionOf(0xffffffff)).toBe(255);
-    expect(ring.partitionOfHash64(0xab_00000000_000000n)).toBe(0xab);
-    expect(ring.partitionOfHash64(2n ** 64n - 1n)).toBe(255);
   });
 
   test('is always 0 in a ring of one partition', () => {
     const one = buildRing(parseRingSpec({ part_power: 0, replicas: 1, devices })).ring;
     expect(one.partitionOf(0xffffffff)).toBe(0);
-    expect(one.partitionOfHash64(2n ** 64n - 1n)).toBe(0);
   });
 });
 

@@ -63,11 +63,6 @@ export class Ring {
     return this.shift === 32 ? 0 : hashTop32 >>> this.shift;
   }
 
-  /** The partition of a key, from its 64-bit hash. */
-  partitionOfHash64(hash: bigint): number {
-    return this.partitionOf(Number(BigInt.asUintN(64, hash) >> 32n));
-  }
-
   /** The devices that own a partition, in replica order, each once. */
   primaries(partition: number): RingDevice[] {
     this.checkPartition(partition);

@@ -22,7 +22,7 @@ export interface EngineOptions {
   readonly tables: Tables;
   readonly blobs: Blobs;
   readonly disk: Disk;
-  /** Where the write log lies. */
+  /** This gateway's own folder for the write log. */
   readonly folder: string;
   /** Where unflushed writes outlive this process; without it they are lost with it. */
   readonly memory?: KeptMemory | undefined;
@@ -35,7 +35,7 @@ export interface EngineOptions {
   readonly memoryBytes?: number | undefined;
   /** How lines that reclaim moved are compressed; by zstd in the thread pool when left out. */
   readonly compress?: Compress;
-  /** A name for the head rows: who has a volume open. */
+  /** This gateway's name in head rows; stable across restarts. */
   readonly gateway: string;
 }
 

@@ -10,27 +10,16 @@
  *   `busy`     too-many-volumes, too-many-snapshots
  *   `denied`   fenced (another gateway took the volume), bad-credentials
  */
+
 import type { Pin } from '../volume/points/pin-rows.ts';
+import type { VolumeQos } from '../volume/qos.ts';
 import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
 import type { Volume } from '../volume/volume.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 
+export type { VolumeQos };
 export type Durability = 'local' | 'replicated';
-
-/** Limits on what guests may ask of one volume; absent means none. A bucket of `burstS` seconds' worth may be spent at once. */
-export interface VolumeQos {
-  readonly iops?: number;
-  readonly readIops?: number;
-  readonly writeIops?: number;
-  readonly bytesPerS?: number;
-  readonly readBytesPerS?: number;
-  readonly writeBytesPerS?: number;
-  /** Each of them again for every GiB of the volume, added to the above (`*_per_gb` in Cinder's words). */
-  readonly iopsPerGib?: number;
-  readonly bytesPerSPerGib?: number;
-  readonly burstS?: number;
-}
 
 /** Which key of the key store a volume's data is sealed with. */
 export interface VolumeEncryption {

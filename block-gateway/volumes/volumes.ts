@@ -1,24 +1,9 @@
-/** The volumes of the cloud: made, found, listed, opened, cloned, deleted. */
-import type { Blobs, Tables } from '#cluster';
-import {
-  type Clock,
-  type Disk,
-  Failure,
-  type KeptMemory,
-  type Logger,
-  type Metrics,
-  type Net,
-  type Random,
-  randomUuid,
-} from '#common';
-import type { BlockGatewaySettings } from '../settings.ts';
-import type { KeyStore } from '../volume/ciphers.ts';
-import { createEngine, type Engine } from '../volume/engine.ts';
+import { Failure, type Metrics, type Net, type Random, randomUuid } from '#common';
+import { createEngine, type Engine, type EngineOptions } from '../volume/engine.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
 import { missingSnapshot } from '../volume/points/pin-rows.ts';
-import type { Compress } from '../volume/segments/packing.ts';
 import type { Volume } from '../volume/volume.ts';
 import { Attachments } from './attachments.ts';
 import { Attempts } from './attempts.ts';
@@ -62,30 +47,13 @@ import type { BlobHolds } from './stored-bytes.ts';
 import { infoOf, snapshotOf } from './views.ts';
 import { VolumeMaker } from './volume-maker.ts';
 
-export interface VolumesOptions {
-  readonly tables: Tables;
-  readonly blobs: Blobs;
-  readonly disk: Disk;
-  /** A folder of this gateway's own for the write log. */
-  readonly folder: string;
-  /** Where unflushed writes outlive this process; without it they are lost with it. */
-  readonly memory?: KeptMemory | undefined;
-  readonly clock: Clock;
+export interface VolumesOptions extends EngineOptions {
   readonly random: Random;
-  readonly settings: BlockGatewaySettings;
-  /** The memory of the machine; its eighth bounds what waits for the store. */
-  readonly memoryBytes?: number;
-  readonly log: Logger;
   readonly metrics: Metrics;
   /** Where conversions listen; the system's network unless told otherwise. */
   readonly net?: Net;
-  /** A name for this gateway that stays the same over restarts. */
-  readonly gateway: string;
   /** What the credentials of attachments are derived from; the same for all gateways of a cluster. */
   readonly secret?: Buffer;
-  readonly keys?: KeyStore;
-  /** How lines that reclaim moved are compressed; by zstd in the thread pool when left out. */
-  readonly compress?: Compress;
   /** Needed for volumes over what others have stored. */
   readonly holds?: BlobHolds;
 }

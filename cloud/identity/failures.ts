@@ -112,8 +112,6 @@ export const identityFailures = {
   conflict: { kind: 'conflict', status: 409, say: (facts) => String(facts.why) },
 } as const satisfies FailureTable;
 
-export type IdentityCode = keyof typeof identityFailures;
-
 export const identityFailure = failing(identityFailures);
 
 export const notFound = (what: string, id: string): Failure =>

@@ -57,8 +57,6 @@ export const imageFailures = {
   },
 } as const satisfies FailureTable;
 
-export type ImageCode = keyof typeof imageFailures;
-
 export const imageFailure = failing(imageFailures);
 
 export const imageMissing = (id: string): Failure =>

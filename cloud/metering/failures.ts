@@ -33,8 +33,6 @@ export const meteringFailures = {
   },
 } as const satisfies FailureTable;
 
-export type MeteringCode = keyof typeof meteringFailures;
-
 export const meteringFailure = failing(meteringFailures);
 
 /** What is wrong, why, and with what, apart from each other: programs such as Ceilometer look at the cause and take what it is about. */

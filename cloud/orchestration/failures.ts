@@ -64,8 +64,6 @@ export const stackFailures = {
   'template-format': refused,
 } as const satisfies FailureTable & Record<ProblemCode, unknown>;
 
-export type StackCode = keyof typeof stackFailures;
-
 /** What upstream calls them. */
 const types: Readonly<Record<string, string>> = {
   unauthorized: 'HTTPUnauthorized',

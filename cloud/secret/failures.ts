@@ -45,8 +45,6 @@ export const secretFailures = {
   'too-large': stated('invalid', 413),
 } as const satisfies FailureTable;
 
-export type SecretCode = keyof typeof secretFailures;
-
 export const secretDialect: Dialect = {
   failures: secretFailures,
   body: ({ status, title, message }) => ({ code: status, title, description: message }),

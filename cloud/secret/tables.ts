@@ -20,8 +20,6 @@ export type SecretRow = {
   readonly updated_at_us: number;
 };
 
-export type OwnerKind = 'secret' | 'container';
-
 export type MetadatumRow = {
   readonly secret_id: string;
   readonly name: string;

@@ -56,8 +56,6 @@ export const volumeFailures = {
   },
 } as const satisfies FailureTable;
 
-export type VolumeCode = keyof typeof volumeFailures;
-
 export const volumeFailure = failing(volumeFailures);
 
 export const notFound = (what: string, id: string): Failure =>

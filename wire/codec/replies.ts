@@ -101,13 +101,6 @@ export function readFailed(from: Decoder): Failure {
   return new Failure(kind, code, message);
 }
 
-export function writeReadRow(to: Encoder, write: () => void, body: boolean): void {
-  const start = to.begin(frameKind.readRow);
-  write();
-  to.bool(2, body);
-  to.end(start);
-}
-
 export function readReadRow(from: Decoder): { readonly key: RowKey; readonly body: boolean } {
   let key: RowKey | undefined;
   let body = false;

@@ -30,16 +30,6 @@ export async function targetsOf<K extends Kind>(
   return views.map((view, at) => ({ ...view, ...more[at] }));
 }
 
-/** May make one with these values. `explicit` attributes other than their default have rules of their own. */
-export function enforceCreate(
-  resource: Resource,
-  target: View,
-  explicit: ReadonlySet<string>,
-  asker: Asker,
-): void {
-  enforceChange(resource, 'create', target, explicit, asker);
-}
-
 export function enforceChange(
   resource: Resource,
   verb: 'create' | 'update',

@@ -1,6 +1,5 @@
 /** What a kind of resource declares; the engine beside it makes the HTTP API of that. */
 import type { Asker } from '../caller.ts';
-import type { NetworkCore } from '../core.ts';
 import type { Attributes, Input } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
 import type { Db, Tx, Where } from './store.ts';
@@ -54,5 +53,3 @@ export type Params = Readonly<Record<string, string>>;
 
 /** What targets can be told of: a document, or values that are to become one. */
 export type TargetOf<K extends Kind> = Partial<Kinds[K]>;
-
-export type ResourceOf = (core: NetworkCore) => Resource;

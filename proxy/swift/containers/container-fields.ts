@@ -8,12 +8,12 @@ import { publicAccessOf } from '../../s3/access/bucket-rights.ts';
 import { cleanAcl } from '../access/container-acl.ts';
 import { toFields } from '../metadata.ts';
 import { refusal } from '../refusal.ts';
-import { applyQuoting, namesQuoting } from '../stages/etag-quoter.ts';
+import { applyQuoting } from '../stages/etag-quoter.ts';
 import { headerOf, type SwiftServices } from '../swift-request.ts';
 import { fromHeader, toHeader } from '../text.ts';
 import { checkSyncTo } from './sync-realms.ts';
 import { applyVersioning } from './versions-enabled.ts';
-import { locationHeaders, readVersionsLocation, versioningFields } from './versions-location.ts';
+import { readVersionsLocation, versioningFields } from './versions-location.ts';
 
 export const syncToField = 'sync-to';
 export const syncKeyField = 'sync-key';
@@ -82,19 +82,6 @@ export function applyFields(exchange: Exchange, present: Fields, services: Swift
   }
   const fields = toFields(applyVersioning(exchange, next, services));
   return services.offers.has('etag-quoter') ? applyQuoting(exchange, 'Container', fields) : fields;
-}
-
-/** Whether the request says anything about system fields. */
-export function namesFields(exchange: Exchange): boolean {
-  const { headers } = exchange;
-  const named = (header: string) =>
-    headers[header] !== undefined || headers[header.replace('x-', 'x-remove-')] !== undefined;
-  return (
-    rules.some(({ header }) => named(header)) ||
-    locationHeaders.some(named) ||
-    named('x-versions-enabled') ||
-    namesQuoting(exchange, 'Container')
-  );
 }
 
 /** The headers of a container for its owner. */

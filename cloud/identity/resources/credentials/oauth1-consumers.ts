@@ -15,9 +15,6 @@ export const consumers = rowsOf('identity_consumer', 'consumer');
 
 const purposeOf = (id: string) => `consumer ${id}`;
 
-export const consumerSecret = (core: IdentityCore, row: ConsumerRow): string =>
-  core.sealer.open(purposeOf(row.id), row.sealed_secret);
-
 const shared = { description: Type.Optional(fields.nullable(fields.text)) };
 const known = ['description', 'secret'];
 
