@@ -46,6 +46,8 @@ export interface DoorParts {
   /** The dashboard's origin, as the browser knows it. */
   readonly originOf: (request: Request) => string;
   readonly only: Only;
+  /** For the client configurations that the page shows. */
+  readonly s3?: { readonly endpoint: string; readonly region: string };
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
   readonly authenticate: (token: string) => Promise<Caller | undefined>;
   readonly identity: Pick<Identity, 'endLogIn'>;
@@ -85,7 +87,7 @@ const policy = [
 
 const Offer = Type.Object({
   path: Type.String({
-    pattern: '^/object-store/v1/[^?#]+([?]version-id=[0-9a-f]{1,64})?$',
+    pattern: '^/object-store/v1/[^?#]+([?]version-id=([0-9a-f]{1,64}|null))?$',
     maxLength: 8_192,
   }),
 });
@@ -285,7 +287,7 @@ class Door {
       const session = cookies.read(request);
       const who = session && (await this.accounts.who(session.token, from));
       // Whether somebody is logged in is a question, not a failure.
-      return send(response, 200, who ?? null);
+      return send(response, 200, who ? { ...who, s3: this.parts.s3 } : null);
     }
     const { token } = this.sessionOf(request);
     if (request.method === 'PUT') {
@@ -308,7 +310,7 @@ class Door {
   private async welcome(response: Response, token: string, from: string): Promise<void> {
     const who = await this.accounts.who(token, from);
     this.parts.cookies.write(response, token);
-    send(response, 200, who ?? null);
+    send(response, 200, who ? { ...who, s3: this.parts.s3 } : null);
   }
 
   private sessionOf(request: Request): Session {

@@ -19,6 +19,7 @@ export interface DashboardOptions {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
   readonly only: Only;
+  readonly s3Endpoint: string;
   /** The same in all fronts of the cluster, so that each can open the others' cookies. */
   readonly salt: Buffer;
   /** The file that names other ways to log in. */
@@ -30,7 +31,7 @@ export interface DashboardOptions {
 export function dashboardOf(
   controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
   { settings, random, log: parent }: RoleContext,
-  { address, tls, only, salt, signOnsPath, followStores }: DashboardOptions,
+  { address, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
 ): Promise<DashboardDoor> {
   const log = parent.child({ room: 'dashboard' });
   const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
@@ -80,6 +81,7 @@ export function dashboardOf(
       signOns: followSignOns(signOnsPath, log),
     }),
     only,
+    s3: { endpoint: s3Endpoint, region: settings.s3.region || 'us-east-1' },
     bundler: new Bundler(),
   });
 }

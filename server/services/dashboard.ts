@@ -1,6 +1,7 @@
 /** The dashboard's listener. */
 import { addressOf } from '../ports.ts';
 import { dashboardOf } from '../roles/dashboard.ts';
+import { endpointsAt } from '../roles/endpoints.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
@@ -15,6 +16,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
           address: addressOf(place, 'dashboard'),
           salt,
           only: parts.only,
+          s3Endpoint: endpointsAt(place, context.settings.api).s3,
           ...(data.tls === undefined ? {} : { tls: data.tls.tls }),
           signOnsPath: folder.path('single-sign-on.yaml'),
           followStores: (hear) => {
