@@ -1,7 +1,7 @@
 /** What `pileus up` prints for a person. */
 
 import { distribution } from '#common/system/distribution';
-import type { CloudInfo, CloudStatus, Lack } from '#server/cloud-types';
+import type { CloudInfo, CloudStatus, MissingRequirement } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { catalogAt } from '#server/roles/endpoints';
 import { downServices, outageText } from '#server/services/outages';
@@ -63,7 +63,7 @@ export function renderWelcome(
       : [
           `Servers and networks are untested on ${distribution.name}: see docs/operator/supported-systems.md`,
         ]),
-    ...(lacks.length === 0 ? [] : [...renderLacks(lacks), '']),
+    ...(lacks.length === 0 ? [] : [...renderMissing(lacks), '']),
     ...(isStorage
       ? [
           `To add servers, networks and the other services: ${self} down --data ${data} && ${self} up --only all --data ${data}`,
@@ -74,7 +74,7 @@ export function renderWelcome(
   ].join('\n');
 }
 
-const firstInCloud = (lacks: readonly Lack[]): string =>
+const firstInCloud = (lacks: readonly MissingRequirement[]): string =>
   lacks.every(({ coming }) => coming)
     ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
     : '  openstack image create --disk-format raw --container-format bare --file README.md first';
@@ -99,7 +99,7 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
 }
 
 /** A line for each thing that this machine has not. */
-export const renderLacks = (lacks: readonly Lack[]): string[] =>
+export const renderMissing = (lacks: readonly MissingRequirement[]): string[] =>
   lacks.map(({ what, reason, advice }) => `Not here: ${what}, ${reason}; ${advice}`);
 
 /** The services behind the one address. */

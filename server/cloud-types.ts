@@ -145,7 +145,7 @@ export interface CopiesLine {
 }
 
 /** What a machine has not and servers need. */
-export interface Lack {
+export interface MissingRequirement {
   readonly what: string;
   readonly reason: string;
   readonly advice: string;
@@ -182,7 +182,7 @@ export interface CloudStatus {
   readonly accelerators: Readonly<Record<string, string>>;
   /** The Open vSwitch datapath, by compute host. */
   readonly datapaths: Readonly<Record<string, 'kernel' | 'userspace'>>;
-  readonly lacks: readonly Lack[];
+  readonly lacks: readonly MissingRequirement[];
   /** Each that failed or waits is among `problems` too. */
   readonly services: readonly ServiceLine[];
   readonly endpoints: PublishedEndpoints;

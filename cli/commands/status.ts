@@ -4,7 +4,7 @@ import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import { renderBytes } from '#server/progress';
-import { renderLacks } from '../welcome.ts';
+import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
 import { renderRingProgress } from './ring/ring-text.ts';
@@ -48,7 +48,7 @@ export function renderStatus(status: CloudStatus): string {
   if (!['none', 'done', 'undone'].includes(state)) lines.push(renderRingProgress(status.ring));
   lines.push(...status.containers.map((each) => `container ${renderShards(each)}`));
   lines.push('');
-  if (status.lacks.length > 0) lines.push(...renderLacks(status.lacks), '');
+  if (status.lacks.length > 0) lines.push(...renderMissing(status.lacks), '');
   if (status.services?.some(({ state }) => state === 'disabled'))
     lines.push(
       `Storage only. To add the other services: ${self} down, then ${self} up --only all`,

@@ -14,7 +14,7 @@ import type { Uplink } from './host/switch.ts';
 import { UpWatch } from './host/up-watch.ts';
 import { type OutsideTraffic, outsideTraffic } from './outside-traffic.ts';
 import type { Drift } from './ovn/reconciler.ts';
-import { ensurePublic, publicLeg } from './resources/public-network.ts';
+import { ensurePublic, hostAddress } from './resources/public-network.ts';
 import { declareQuotas } from './resources/quotas.ts';
 import { type ServerPorts, serverPorts } from './servers.ts';
 import { type Authenticate, networkService } from './service.ts';
@@ -55,7 +55,7 @@ export interface Networks {
   /** Makes the external network `public` in this range unless it was made before. */
   ensurePublic(projectId: string, range: string): Promise<void>;
   /** The machine's own address in `public`, with its prefix length. */
-  publicLeg(): Promise<string | undefined>;
+  hostAddress(): Promise<string | undefined>;
   /** Stands it on OVN: daemons of its own, started when something needs them. */
   connect(options: ConnectOptions): Promise<void>;
   /** What guests have exchanged with the outside, as each host counts it. */
@@ -101,7 +101,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       },
     },
     ensurePublic: (projectId, range) => ensurePublic(core, projectId, range),
-    publicLeg: () => publicLeg(core),
+    hostAddress: () => hostAddress(core),
     connect: async ({ net, folder, hosts, prepare }) => {
       const { clock, log } = core;
       backend = new Backend({ core, net, clock, log, folder, hosts, prepare, up });

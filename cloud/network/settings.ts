@@ -45,7 +45,8 @@ export const networkSettings = declareSettings({
     about:
       'Addresses that compute hosts in other processes have among themselves for the tunnels of networks; the first is this machine.',
   },
-  tunnelCard: {
+  tunnelNic: {
+    formerly: 'tunnelCard',
     type: 'text',
     default: '',
     pattern: /^[^\s/]{0,15}$/,

@@ -31,7 +31,7 @@ export interface HostCallsParts {
   readonly address: { readonly host: string; readonly port: number };
   readonly gateway: Pick<GatewayCalls, 'socketOf' | 'admit'>;
   readonly tunnelRange: string;
-  readonly tunnelCard: string;
+  readonly tunnelNic: string;
   /** How many hosts this machine plays. */
   readonly played: number;
 }
@@ -63,7 +63,7 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
 async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
   const { folder, gateway, clusterId, random, played } = parts;
   const [members, networks] = [parts.members(), parts.networks()];
-  const { tunnelRange, tunnelCard } = parts;
+  const { tunnelRange, tunnelNic } = parts;
   if (played > 1)
     throw new Failure(
       'conflict',
@@ -80,7 +80,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
     name: `compute ${name}`,
   });
   const tag = clusterId.replaceAll('-', '').slice(0, 6);
-  await networks.hosts.expectOthers(uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelCard));
+  await networks.hosts.expectOthers(uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic));
   const { tunnel } = await members.put(systemClock.nowUs(), (known) => ({
     name,
     tunnel: known.find((host) => host.name === name)?.tunnel ?? freeTunnel(tunnelRange, known),

@@ -53,15 +53,15 @@ export function freeTunnel(range: string, hosts: readonly Member[]): string {
   }
 }
 
-/** This machine's wire to the other hosts. `card`: as the setting `network.tunnelCard` names it. */
-export function uplinkOf(tunnel: string, tag: string, card: string) {
+/** This machine's wire to the other hosts. `nic`: as the setting `network.tunnelNic` names it. */
+export function uplinkOf(tunnel: string, tag: string, nic: string) {
   const [address = '', bits] = tunnel.split('/');
   return {
     device: 'uplink',
     address,
     prefixLength: Number(bits),
     bridge: `pb-${tag}`,
-    ...(card === '' ? {} : { card }),
+    ...(nic === '' ? {} : { nic }),
   };
 }
 

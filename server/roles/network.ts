@@ -65,7 +65,7 @@ export async function openNetworks(
   if (settings.externalNetwork && admin !== undefined) {
     // Who may not connect networks takes no range from those who may.
     const claims = settings.backend === 'auto' && networkBar() === undefined ? opened : undefined;
-    const leg = await networks.publicLeg();
+    const leg = await networks.hostAddress();
     if (leg === undefined)
       await networks.ensurePublic(admin, await chooseRange(settings.externalRange, claims));
     else if (claims !== undefined)
@@ -95,13 +95,13 @@ async function connect(
 ): Promise<void> {
   const tag = context.clusterId.replaceAll('-', '').slice(0, 6);
   const root = folder.path('run', 'net');
-  let leg = await networks.publicLeg();
+  let leg = await networks.hostAddress();
   const external = () => leg;
   const names = hostNames(context.settings.compute.hosts);
   const alone = names.length === 1;
   // Others than those that this machine plays.
   const others = (await members.list()).length > 0;
-  const { tunnelRange, tunnelCard } = context.settings.network;
+  const { tunnelRange, tunnelNic } = context.settings.network;
   const guestPorts = portsOf(context.settings.network.guestPorts, portBase);
   const physical = physicalNetworksOf(context.settings.network.physicalNetworks);
   let carried: string | undefined;
@@ -119,13 +119,13 @@ async function connect(
       userspace: context.settings.network.datapath === 'userspace',
       ...(alone
         ? others
-          ? { uplink: uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelCard) }
+          ? { uplink: uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic) }
           : {}
         : { uplink: { device: `up${at}`, address: `10.255.255.${at + 1}`, prefixLength: 24 } }),
     })),
     prepare: async () => {
       // By now `public` may have another subnet: that is what whoever was refused is told to do.
-      leg = await networks.publicLeg();
+      leg = await networks.hostAddress();
       refuseTakenRange(leg, `px-${tag}`);
       await prepareNetworkHost(root);
       // Installing may have taken minutes, in which another cloud did the same.

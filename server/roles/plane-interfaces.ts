@@ -10,7 +10,13 @@ import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
 import type { NodeWork } from '#membership/peer-work';
 import type { TrafficByContainer } from '#proxy';
-import type { CloudStatus, Endpoints, Lack, ProcessLine, ServiceLine } from '../cloud-types.ts';
+import type {
+  CloudStatus,
+  Endpoints,
+  MissingRequirement,
+  ProcessLine,
+  ServiceLine,
+} from '../cloud-types.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
@@ -75,7 +81,7 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly problems: readonly string[];
   readonly mended: readonly string[];
   readonly notes: readonly string[];
-  readonly lacks: readonly Lack[];
+  readonly lacks: readonly MissingRequirement[];
   readonly services: readonly ServiceLine[];
   readonly processes: readonly ProcessLine[];
 }

@@ -4,7 +4,7 @@ import { systemClock } from '#common';
 import { serversNow } from '#compute-hooks';
 import { openCompute } from '../roles/compute.ts';
 import { prepareHost } from '../roles/hosts/host-packages.ts';
-import { hostStatus, lacksOf } from '../roles/hosts/server-requirements.ts';
+import { hostStatus, missingRequirementsOf } from '../roles/hosts/server-requirements.ts';
 import { serviceCalls } from '../roles/hosts/service-calls.ts';
 import { guestCalls } from '../roles/hosts/stop-guests.ts';
 import type { OpenService } from './service.ts';
@@ -46,7 +46,7 @@ export const open: OpenService<'compute'> = async (parts) => {
         }),
     },
     status: async () => ({
-      lacks: await lacksOf({ settings, networks, images: images.local, operations }),
+      lacks: await missingRequirementsOf({ settings, networks, images: images.local, operations }),
       ...(await hostStatus(controller.state)),
     }),
     startWork: async () => {

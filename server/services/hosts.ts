@@ -16,7 +16,7 @@ export const open: OpenService<'hosts'> = async (parts) => {
     space: async () => usableSpace(await data.status()),
   });
   opened.add(() => sessions.close());
-  const { tunnelRange, tunnelCard } = settings.network;
+  const { tunnelRange, tunnelNic } = settings.network;
   return {
     provides: sessions,
     calls: hostCalls({
@@ -25,7 +25,7 @@ export const open: OpenService<'hosts'> = async (parts) => {
       networks,
       clusterId,
       tunnelRange,
-      tunnelCard,
+      tunnelNic,
       gateway: data.gateway,
       address: addressOf(parts.place, 'hosts'),
       members: () => services.get('host-registry').members,

@@ -2,7 +2,7 @@
 import { floatingNow } from '#cloud/network';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
-import { networkCalls, networkMends, networkProblems } from '../roles/calls/network-calls.ts';
+import { networkCalls, networkProblems, networkRepairs } from '../roles/calls/network-calls.ts';
 import { networkBar } from '../roles/hosts/network-host.ts';
 import { refusedNetworks } from '../roles/hosts/server-requirements.ts';
 import { OutsideWatch } from '../roles/metering/outside.ts';
@@ -35,7 +35,7 @@ export const open: OpenService<'network'> = async (parts) => {
           : [],
       problems: networkProblems(networks),
       datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
-      mended: networkMends(networks),
+      mended: networkRepairs(networks),
     }),
   };
 };

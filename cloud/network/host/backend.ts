@@ -26,9 +26,9 @@ import { Central } from './central.ts';
 import { expectedDatapath } from './datapath.ts';
 import { type Crossing, outsidersOf } from './flows/outside.ts';
 import { guardedMacs } from './flows/router-guard.ts';
+import { HostAddressWatch } from './host-address-watch.ts';
 import { type HostEnd, LocalHost } from './host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
-import { LegWatch } from './leg-watch.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { metadataPlacesOf, whoIs } from './metadata-askers.ts';
 import { overlaysOf } from './overlays.ts';
@@ -75,7 +75,7 @@ export class Backend {
   private southbound: OvsdbClient | undefined;
   private reconciler: Reconciler | undefined;
   private readonly supervision: Supervision;
-  private readonly leg: LegWatch;
+  private readonly addressWatch: HostAddressWatch;
   private retry: Timer | undefined;
   private problem: { readonly reason: string; readonly advice: string } | undefined;
   private isClosed = false;
@@ -103,7 +103,7 @@ export class Backend {
         }),
     );
     this.ends = new Map(this.local.map((end) => [end.hostname, end]));
-    this.leg = new LegWatch({
+    this.addressWatch = new HostAddressWatch({
       prepare: () => options.prepare(),
       prepared: (error) => this.settle(error),
     });
@@ -269,7 +269,7 @@ export class Backend {
   }
 
   private place(model: Model): void {
-    this.leg.look(model);
+    this.addressWatch.look(model);
     const overlays = overlaysOf(model);
     const outside = outsidersOf(model);
     for (const end of this.ends.values()) {
@@ -430,7 +430,7 @@ export class Backend {
     await this.starting?.catch(() => undefined);
     await this.supervision.close();
     await this.reconciler?.close();
-    await this.leg.close();
+    await this.addressWatch.close();
     await Promise.allSettled(this.placing.values());
     this.northbound?.close();
     this.southbound?.close();
@@ -444,7 +444,7 @@ export class Backend {
 }
 
 const silence = (address: string): string =>
-  `nobody answers at ${address}, where the tunnels to it end, so its servers reach no others: the cards that network.tunnelCard names on each machine must be in one network`;
+  `nobody answers at ${address}, where the tunnels to it end, so its servers reach no others: the cards that network.tunnelNic names on each machine must be in one network`;
 
 async function isNeeded(core: NetworkCore): Promise<boolean> {
   const row = await core.db

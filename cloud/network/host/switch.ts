@@ -11,7 +11,7 @@ import { allowBridged } from './firewall/forwarding.ts';
 import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
-import { addCard, cutWires, ensureWire } from './wires.ts';
+import { addNic, cutWires, ensureWire } from './wires.ts';
 
 export interface SwitchOptions {
   readonly folder: string;
@@ -47,7 +47,7 @@ export interface Uplink {
   /** A bridge of the machine that leads to other hosts: made when it is not there, and the device a wire into it. */
   readonly bridge?: string;
   /** The network card that is put into that bridge. */
-  readonly card?: string;
+  readonly nic?: string;
 }
 
 /** A port of OVN's, as the switch knows it. */
@@ -74,13 +74,17 @@ export class HostSwitch {
   private chosenDatapath: Datapath | undefined;
   private readonly filter: InputFilter;
   /** The machine's leg as it was last made. */
-  private leggedAs: string | undefined;
+  private configuredAddress: string | undefined;
 
   constructor(options: SwitchOptions) {
     this.options = options;
     this.uplink = options.uplink;
     this.names = deviceNames(options.tag);
-    this.filter = new InputFilter(this.leg.device, options.guestPorts ?? [], this.leg);
+    this.filter = new InputFilter(
+      this.externalInterface.device,
+      options.guestPorts ?? [],
+      this.externalInterface,
+    );
     const { folder, clock, namespace } = options;
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     const database = `unix:${this.socket}`;
@@ -159,7 +163,8 @@ export class HostSwitch {
       await this.keepTrackerAlive();
       await ensurePhysical(this);
       await this.addUplink();
-    } else if (this.setUpIn !== running || this.leggedAs !== this.legAddress) await this.setUp();
+    } else if (this.setUpIn !== running || this.configuredAddress !== this.externalAddress)
+      await this.setUp();
     this.setUpIn = running;
     started.push(...(await ensureAll(controller === undefined ? [] : [controller])));
     return started;
@@ -176,7 +181,7 @@ export class HostSwitch {
   /** Bridges and what the controller must know; may be repeated. */
   async setUp(): Promise<void> {
     // Once, and first: a leg that changes meanwhile differs from this one at the next look.
-    const { names, legAddress } = this;
+    const { names, externalAddress } = this;
     this.told = new Map();
     const bridge = (name: string, ...more: readonly string[]) => [
       ...['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name],
@@ -194,7 +199,7 @@ export class HostSwitch {
     await ensurePhysical(this);
     await this.tell();
     await this.addUplink();
-    await this.changeLeg(legAddress);
+    await this.setExternalAddress(externalAddress);
     this.setUps++;
   }
 
@@ -233,7 +238,7 @@ export class HostSwitch {
     const { tag, hostname, central } = this.options;
     const bridges = [
       // Only a host with a leg in it reaches it, and is a gateway to it.
-      ...(this.legAddress === undefined ? [] : [['public', this.names.external] as const]),
+      ...(this.externalAddress === undefined ? [] : [['public', this.names.external] as const]),
       ...physicalBridges(this),
       ...this.overlays,
     ];
@@ -266,7 +271,7 @@ export class HostSwitch {
     if (uplink === undefined) return;
     if (uplink.bridge !== undefined) {
       await ensureWire({ ...this.wire(uplink.bridge), device: uplink.device });
-      await this.keepCard();
+      await this.keepNic();
     }
     const bridge = this.names.uplink;
     if (this.datapath === 'system') {
@@ -284,9 +289,9 @@ export class HostSwitch {
   }
 
   /** Whoever sets a card up anew takes it out of its bridge. */
-  async keepCard(): Promise<void> {
-    const { bridge, card } = this.uplink ?? {};
-    if (bridge !== undefined && card !== undefined) await addCard(bridge, card);
+  async keepNic(): Promise<void> {
+    const { bridge, nic } = this.uplink ?? {};
+    if (bridge !== undefined && nic !== undefined) await addNic(bridge, nic);
   }
 
   private async addressOn({ address, prefixLength }: Uplink, device: string): Promise<void> {
@@ -370,26 +375,26 @@ export class HostSwitch {
     await this.configure(['--may-exist', 'add-port', outer, inner]);
   }
 
-  private get legAddress(): string | undefined {
+  private get externalAddress(): string | undefined {
     return this.options.external?.();
   }
 
   /** The machine's device in the external network, and where it is. */
-  private get leg() {
+  private get externalInterface() {
     const { namespace, ownNamespace } = this.options;
     const device = this.names.external;
     return { device, namespace: ownNamespace === true ? undefined : namespace };
   }
 
   /** An earlier subnet's address would answer for others, should they have that range by now. */
-  private async changeLeg(address: string | undefined): Promise<void> {
-    await this.addLeg(address);
+  private async setExternalAddress(address: string | undefined): Promise<void> {
+    await this.addExternalInterface(address);
     await this.dropAddressesBut(address);
-    this.leggedAs = address;
+    this.configuredAddress = address;
   }
 
   private async dropAddressesBut(kept: string | undefined): Promise<void> {
-    const { device, namespace } = this.leg;
+    const { device, namespace } = this.externalInterface;
     // A host that never had a leg has no wire either.
     if (!(await hasDevice(device, namespace))) return;
     const show = ['-br', '-4', 'address', 'show', 'dev', device];
@@ -400,7 +405,7 @@ export class HostSwitch {
   }
 
   /** The bridge's own device, or a wire from it, is the machine's leg in the external network; nothing leads on from there. */
-  private async addLeg(address: string | undefined): Promise<void> {
+  private async addExternalInterface(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
     const { ownNamespace } = this.options;
     if (address !== undefined) await this.filter.apply();

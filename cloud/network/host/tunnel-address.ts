@@ -40,7 +40,7 @@ export class TunnelAddress {
     const nowMs = options.clock.monotonicMs();
     if (uplink === undefined || nowMs - this.lookedAtMs < lookMs) return;
     this.lookedAtMs = nowMs;
-    await this.host.keepCard();
+    await this.host.keepNic();
     const isOwnSwitch = this.host.datapath === 'netdev';
     const device = isOwnSwitch ? this.host.names.uplink : uplink.device;
     if (isOwnSwitch) await this.announce(device, uplink.address, nowMs);

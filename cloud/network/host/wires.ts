@@ -43,12 +43,12 @@ const Shown = Type.Array(
 );
 
 /** A network card of the machine, which leads out of it by that bridge; may be repeated. In a bridge, a card's own addresses would answer nobody. */
-export async function addCard(bridge: string, card: string): Promise<void> {
+export async function addNic(bridge: string, card: string): Promise<void> {
   if (!(await hasDevice(card)))
     throw new Failure(
       'missing',
       'no-such-card',
-      `This machine has no network card ${card}, which network.tunnelCard names`,
+      `This machine has no network card ${card}, which network.tunnelNic names`,
     );
   const shown: unknown = JSON.parse(await run('ip', ['-json', 'address', 'show', 'dev', card]));
   const [found] = Value.Check(Shown, shown) ? shown : [];
@@ -58,7 +58,7 @@ export async function addCard(bridge: string, card: string): Promise<void> {
     throw new Failure(
       'conflict',
       'card-has-address',
-      `${card} has the address ${own.local} of this machine, which it would lose: name another card in network.tunnelCard, or a VLAN of this one`,
+      `${card} has the address ${own.local} of this machine, which it would lose: name another card in network.tunnelNic, or a VLAN of this one`,
     );
   await run('ip', ['link', 'set', card, 'master', bridge, 'up']);
 }

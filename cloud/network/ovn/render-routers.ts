@@ -33,7 +33,7 @@ function renderRouter(
   const gateway = legs.find((port) => port.id === router.gatewayPortId);
   const inner = legs.filter((port) => port !== gateway);
   const ports = legs.map((port) =>
-    renderLeg(desired, model, port, port === gateway ? options.chassis : undefined, router),
+    renderInterface(desired, model, port, port === gateway ? options.chassis : undefined, router),
   );
   const columns = {
     name: `pileus-${router.id}`,
@@ -57,7 +57,7 @@ const subnetsOf = (model: Model, port: Port): { subnet: Subnet; address: string 
     return subnet === undefined ? [] : [{ subnet, address: ip_address }];
   });
 
-function renderLeg(
+function renderInterface(
   desired: Desired,
   model: Model,
   port: Port,

@@ -56,11 +56,11 @@ export async function ensurePublic(
 }
 
 /** The first address of the range: the gateway that guests of `public` and its routers see. */
-export async function publicLeg(core: NetworkCore): Promise<string | undefined> {
-  return legOf(await core.list(core.db, 'network'), await core.list(core.db, 'subnet'));
+export async function hostAddress(core: NetworkCore): Promise<string | undefined> {
+  return hostAddressOf(await core.list(core.db, 'network'), await core.list(core.db, 'subnet'));
 }
 
-export function legOf(
+export function hostAddressOf(
   networks: Iterable<Kinds['network']>,
   subnets: Iterable<Kinds['subnet']>,
 ): string | undefined {

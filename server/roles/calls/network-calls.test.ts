@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { networkBar } from '../hosts/network-host.ts';
-import { networkMends, networkProblems, networkStatus } from './network-calls.ts';
+import { networkProblems, networkRepairs, networkStatus } from './network-calls.ts';
 
 const drift = {
   mended: 0,
@@ -15,14 +15,14 @@ const having = (values: Partial<typeof drift> | object) => ({
 });
 
 test('networks that nobody touched are not spoken of', () => {
-  expect(networkMends(having({}))).toEqual([]);
-  expect(networkMends({ status: () => ({ state: 'off' }) })).toEqual([]);
+  expect(networkRepairs(having({}))).toEqual([]);
+  expect(networkRepairs({ status: () => ({ state: 'off' }) })).toEqual([]);
   expect(networkProblems(having({}))).toEqual([]);
 });
 
 test('what was mended is, with when', () => {
   const changed = having({ mended: 3, lastMendedAtUs: 1_000_000, restarts: 2 });
-  expect(networkMends(changed)).toEqual([
+  expect(networkRepairs(changed)).toEqual([
     'networks: 3 rows that others had changed, last at 1970-01-01T00:00:01.000Z',
     'networks: 2 daemons that had ended',
   ]);

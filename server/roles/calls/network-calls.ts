@@ -60,7 +60,7 @@ export function networkProblems(networks: Pick<Networks, 'status'>): string[] {
 }
 
 /** What others changed, or what ended, since the start; it is as it should be again. */
-export function networkMends(networks: Pick<Networks, 'status'>): string[] {
+export function networkRepairs(networks: Pick<Networks, 'status'>): string[] {
   const { mended = 0, restarts = 0, lastMendedAtUs } = networks.status().drift ?? {};
   const last =
     lastMendedAtUs === undefined

@@ -131,7 +131,7 @@ class ComputeRole {
     const { config, log } = this;
     const tag = hostTag(config.clusterId, config.name);
     const root = join(this.run, 'net');
-    const { physicalNetworks, tunnelCard } = config.settings.network;
+    const { physicalNetworks, tunnelNic } = config.settings.network;
     return openNetworkHost({
       tag,
       central,
@@ -143,7 +143,7 @@ class ComputeRole {
       ownNamespace: true,
       userspace: config.settings.network.datapath === 'userspace',
       uplink: {
-        ...uplinkOf(config.tunnel.address, '', tunnelCard),
+        ...uplinkOf(config.tunnel.address, '', tunnelNic),
         bridge: config.tunnel.bridge,
       },
       physical: physicalNetworksOf(physicalNetworks),

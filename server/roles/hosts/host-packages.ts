@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { declareWorkflow, hasEnded, type Operations, type Workflow } from '#cloud/operations';
 import { installPackages, mayInstall, packagesFor } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
-import { lacksHypervisor, packagesResource } from './server-requirements.ts';
+import { isQemuMissing, packagesResource } from './server-requirements.ts';
 
 export const hostPackagesWorkflow: Workflow = declareWorkflow({
   name: 'host.packages',
@@ -24,7 +24,7 @@ export const hostPackagesWorkflow: Workflow = declareWorkflow({
 
 /** Called at every start; does nothing when they are there. */
 export async function prepareHost(operations: Operations, settings: Settings): Promise<void> {
-  if (!mayInstall() || !lacksHypervisor(settings) || settings.compute.qemuProgram !== '') return;
+  if (!mayInstall() || !isQemuMissing(settings) || settings.compute.qemuProgram !== '') return;
   const last = await operations.findLatest(packagesResource);
   if (last !== undefined && !hasEnded(last)) return;
   await operations.start({ workflow: 'host.packages', input: {}, resource: packagesResource });

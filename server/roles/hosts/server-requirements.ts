@@ -6,7 +6,7 @@ import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { distribution, findProgram, installAdvice } from '#common/system/distribution';
 import { hostSummaries } from '#compute-hooks';
-import type { Lack } from '../../cloud-types.ts';
+import type { MissingRequirement } from '../../cloud-types.ts';
 import { mayInstall } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import {
@@ -20,7 +20,7 @@ import {
 import type { ControlStatus } from '../plane-interfaces.ts';
 import { hasNetworkPrograms, networkBar } from './network-host.ts';
 
-export interface LackParts {
+export interface RequirementParts {
   readonly settings: Pick<Settings, 'compute' | 'network' | 'image'>;
   readonly images: Pick<LocalImages, 'find'>;
   readonly operations: Pick<Operations, 'findLatest'>;
@@ -30,22 +30,22 @@ export interface LackParts {
 /** Where the operations that prepare this machine are filed. */
 export const packagesResource = { type: 'host', id: 'packages' } as const;
 
-export async function lacksOf({
+export async function missingRequirementsOf({
   settings,
   images,
   operations,
   networks,
-}: LackParts): Promise<Lack[]> {
-  const lacks: Lack[] = [];
+}: RequirementParts): Promise<MissingRequirement[]> {
+  const lacks: MissingRequirement[] = [];
   const { qemuProgram } = settings.compute;
-  if (lacksHypervisor(settings) && qemuProgram !== '')
+  if (isQemuMissing(settings) && qemuProgram !== '')
     lacks.push({
       what: 'servers',
       reason: `${qemuProgram} does not exist`,
       advice: 'correct the setting compute.qemuProgram',
       coming: false,
     });
-  else if (lacksHypervisor(settings))
+  else if (isQemuMissing(settings))
     lacks.push({
       what: 'servers',
       ...preparation({
@@ -83,7 +83,7 @@ export async function lacksOf({
 }
 
 /** Networks that were needed and could not be connected, in the words of who tried. */
-export function refusedNetworks(networks: LackParts['networks']): Lack[] {
+export function refusedNetworks(networks: RequirementParts['networks']): MissingRequirement[] {
   const status = networks.status();
   if (status.state !== 'missing') return [];
   const { reason, advice } = status;
@@ -123,7 +123,7 @@ export function preparation({
   last,
   possible,
   byHand,
-}: Preparation): Omit<Lack, 'what'> {
+}: Preparation): Omit<MissingRequirement, 'what'> {
   if (last?.state === 'failed' || last?.state === 'cancelled')
     return {
       reason: `it could not be ${verb}: ${last.error?.message ?? `the operation was ${last.state}`}`,
@@ -135,6 +135,6 @@ export function preparation({
     : { reason, advice: byHand, coming: false };
 }
 
-export const lacksHypervisor = ({ compute }: LackParts['settings']): boolean =>
+export const isQemuMissing = ({ compute }: RequirementParts['settings']): boolean =>
   compute.hypervisor === 'qemu' &&
   findProgram(compute.qemuProgram || distribution.qemu, process.env.PATH) === undefined;

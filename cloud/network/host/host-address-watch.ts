@@ -3,26 +3,26 @@
  * refuses that stands in the status until it holds no more.
  */
 import type { Model } from '../ovn/model.ts';
-import { legOf } from '../resources/public-network.ts';
+import { hostAddressOf } from '../resources/public-network.ts';
 
-export interface LegWatchParts {
+export interface HostAddressWatchParts {
   prepare(): Promise<void>;
   /** Undefined once it is done. */
   prepared(error: unknown): void;
 }
 
-export class LegWatch {
-  private readonly parts: LegWatchParts;
+export class HostAddressWatch {
+  private readonly parts: HostAddressWatchParts;
   /** What was last prepared for. */
   private done: { readonly leg: string | undefined } | undefined;
   private running: Promise<void> | undefined;
 
-  constructor(parts: LegWatchParts) {
+  constructor(parts: HostAddressWatchParts) {
     this.parts = parts;
   }
 
   look(model: Pick<Model, 'network' | 'subnet'>): void {
-    const leg = legOf(model.network.values(), model.subnet.values());
+    const leg = hostAddressOf(model.network.values(), model.subnet.values());
     // The machine was prepared before the model was read: nobody knows for which leg, so the first look prepares it again.
     if (this.running !== undefined || (this.done !== undefined && this.done.leg === leg)) return;
     this.running = this.prepare(leg).finally(() => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { publicPhysical } from '../resources/public-network.ts';
-import { LegWatch } from './leg-watch.ts';
+import { HostAddressWatch } from './host-address-watch.ts';
 
 const modelOf = (range: string) => {
   const subnet = { id: 's', network_id: 'n', ip_version: 4 };
@@ -12,7 +12,10 @@ const modelOf = (range: string) => {
 
 test('a subnet that came between the start and the first look is taken up', async () => {
   let prepared = 0;
-  const watch = new LegWatch({ prepare: async () => void prepared++, prepared: () => undefined });
+  const watch = new HostAddressWatch({
+    prepare: async () => void prepared++,
+    prepared: () => undefined,
+  });
   for (const range of ['172.24.5', '172.24.5', '172.24.6']) {
     watch.look(modelOf(range));
     await watch.close();
@@ -23,7 +26,7 @@ test('a subnet that came between the start and the first look is taken up', asyn
 test('a refusal ends when the subnet is as it was before', async () => {
   let range = '';
   let problem: unknown;
-  const watch = new LegWatch({
+  const watch = new HostAddressWatch({
     prepare: async () => {
       if (range === '172.24.6') throw new Error('taken');
     },

@@ -29,7 +29,7 @@ beforeAll(async () => {
       { folder: `${lab.folder}/h`, hostname: 'h', namespace, tag: lab.tag, external: () => leg },
     ],
     prepare: async () => {
-      const next = await world.networks.publicLeg();
+      const next = await world.networks.hostAddress();
       if (next === taken)
         throw new Failure('conflict', 'taken', 'Taken', { facts: { advice: 'another' } });
       leg = next;
