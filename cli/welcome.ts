@@ -53,7 +53,7 @@ export function renderWelcome(
     ...trust(info),
     'To begin with:',
     `  . ${data}/openrc`,
-    `  swift upload first README.md && aws --endpoint-url ${endpoints.s3} s3 ls s3://first`,
+    `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${endpoints.s3} s3 ls s3://first`,
     `  ${self} volume create --name disk --size 1GiB --export --data ${data}`,
     ...(isStorage ? [] : [firstInCloud(lacks)]),
     '',
@@ -77,7 +77,7 @@ export function renderWelcome(
 const firstInCloud = (lacks: readonly MissingRequirement[]): string =>
   lacks.every(({ coming }) => coming)
     ? '  openstack server create --image pileus-guest --flavor m1.tiny --network public --wait web   # then: openstack console log show web'
-    : '  openstack image create --disk-format raw --container-format bare --file README.md first';
+    : '  openstack image create --disk-format raw --container-format bare --file hello.txt first';
 
 /** A running cloud of an older release reports no services. */
 export const renderOutages = ({ services = [] }: Partial<Facts>): string[] =>
@@ -98,9 +98,8 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
   ];
 }
 
-/** A line for each thing that this machine has not. */
 export const renderMissing = (lacks: readonly MissingRequirement[]): string[] =>
-  lacks.map(({ what, reason, advice }) => `Not here: ${what}, ${reason}; ${advice}`);
+  lacks.map(({ what, reason, advice }) => `Unavailable: ${what}: ${reason}; ${advice}`);
 
 /** The services behind the one address. */
 function paths({ endpoints }: CloudInfo): string {

@@ -144,12 +144,12 @@ export interface CopiesLine {
   }[];
 }
 
-/** What a machine has not and servers need. */
+/** Something that servers or networks need and this machine does not have. */
 export interface MissingRequirement {
   readonly what: string;
   readonly reason: string;
   readonly advice: string;
-  /** It comes by itself. */
+  /** It is being installed or built. */
   readonly coming: boolean;
 }
 
@@ -162,7 +162,9 @@ export interface CloudStatus {
   readonly failingWork: readonly NodeWork[];
   /** Of the ring in force. */
   readonly replicas: number;
-  /** Damage that was found and mended. */
+  /** Damage that was found and repaired. */
+  readonly repaired: readonly string[];
+  /** Alias of `repaired`. Commands read the aliases, because an older release may be running. */
   readonly mended: readonly string[];
   /** What is otherwise than one may expect, and works. */
   readonly notes: readonly string[];
@@ -182,6 +184,8 @@ export interface CloudStatus {
   readonly accelerators: Readonly<Record<string, string>>;
   /** The Open vSwitch datapath, by compute host. */
   readonly datapaths: Readonly<Record<string, 'kernel' | 'userspace'>>;
+  readonly missingRequirements: readonly MissingRequirement[];
+  /** Alias of `missingRequirements`. */
   readonly lacks: readonly MissingRequirement[];
   /** Each that failed or waits is among `problems` too. */
   readonly services: readonly ServiceLine[];
@@ -195,11 +199,14 @@ export interface NetworkStatus {
   readonly advice?: string;
   readonly drift?: {
     readonly in_sync: boolean;
+    readonly repaired: number;
+    readonly last_repaired_at: string | null;
+    /** Aliases of the two above. */
     readonly mended: number;
     readonly last_mended_at: string | null;
     readonly restarts: number;
     readonly last_error: string | null;
-    /** What OVN will not have; all else is there. */
+    /** Resources that OVN rejected. */
     readonly set_aside: readonly {
       readonly type: string;
       readonly id: string;

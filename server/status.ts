@@ -1,4 +1,4 @@
-/** How the cloud is: the devices' own words, and what follows for those who use it. */
+/** Collects the cloud's status from its devices, the replicator and the control plane. */
 
 import type { Cluster } from '#cluster';
 import { isFailure, messageOf } from '#common';
@@ -34,7 +34,7 @@ export interface StatusParts {
   readonly policies: readonly CodingPolicy[];
   failingWork(): Promise<readonly NodeWork[]>;
   readonly supervisor: Supervisor | undefined;
-  /** Files of the data folder that had rotted. */
+  /** Files of the data folder that were corrupt and have been restored. */
   restored(): readonly string[];
   notes(): readonly string[];
   control(): Promise<ControlStatus>;
@@ -58,10 +58,15 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const problems = devices.flatMap((device) => problemsOf(device, devices));
     problems.push(...parts.links.problems());
     const hopeless = parts.replicator.status().irreparable.length;
-    if (hopeless > 0) problems.push(`${hopeless} records have no good copy left`);
+    if (hopeless > 0)
+      problems.push(
+        `${hopeless} records have no intact replica. Remedy: bring back any missing device, or restore the data from a backup`,
+      );
     for (const { device, state } of parts.cluster.health().devices) {
       if (state === 'aside')
-        problems.push(`device ${nameOf(parts, device)} keeps failing and is not waited for`);
+        problems.push(
+          `device ${nameOf(parts, device)} keeps failing, so requests no longer wait for it`,
+        );
     }
     const containers = await movingContainers(parts, problems);
     problems.push(...control.faults);
@@ -72,6 +77,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       .toSorted((one, other) => rankOf(one) - rankOf(other))
       .slice(0, failingWorkShown);
     const outages = [...control.outages, ...downServices(control.services).map(outageText)];
+    const repaired = [...devices.flatMap(repairsOf), ...parts.restored(), ...control.repaired];
     const isImpaired =
       narrow.length + outages.length > 0 ||
       failingWork.some((work) => work.dependsOnProject !== true);
@@ -88,7 +94,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       ],
       failingWork,
       replicas: membership.map.ring.replicaCount,
-      mended: [...devices.flatMap(mendedOf), ...parts.restored(), ...control.mended],
+      repaired,
+      mended: repaired,
       notes: [...control.notes, ...parts.notes()],
       uptimeSeconds: Math.round((performance.now() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
@@ -100,7 +107,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       containers,
       accelerators: control.accelerators,
       datapaths: control.datapaths,
-      lacks: control.lacks,
+      missingRequirements: control.missingRequirements,
+      lacks: control.missingRequirements,
       services: control.services,
       endpoints: parts.endpoints,
     };
@@ -122,7 +130,7 @@ async function movingContainers(
     return await shards.moving();
   } catch (error) {
     if (!isFailure(error)) throw error;
-    problems.push(`the shards of containers cannot be read: ${messageOf(error)}`);
+    problems.push(`container shards cannot be read: ${messageOf(error)}`);
     return [];
   }
 }
@@ -134,7 +142,7 @@ async function lineOf(
   const place = { name, node: nodeName(parts.membership, id), zone, weight };
   try {
     const status = await parts.membership.devices.get(id)?.status();
-    if (status === undefined) throw new Error('no way to this device');
+    if (status === undefined) throw new Error('there is no connection to its storage node');
     const { state, usedBytes, freeBytes, rows, blobs, quarantined, healed = 0 } = status;
     const { done, partitions } = parts.replicator.status();
     const refilled = status.refilling === true ? { refilled: { done, partitions } } : {};
@@ -206,7 +214,7 @@ function reclaimOf(now: ReturnType<Replicator['status']>): CopiesLine['reclaim']
   };
 }
 
-function mendedOf({ name, state, notice }: DeviceLine): string[] {
+function repairsOf({ name, state, notice }: DeviceLine): string[] {
   return notice === undefined || state === 'failed' ? [] : [`device ${name}: ${notice}`];
 }
 
@@ -218,24 +226,26 @@ function adviceOn(device: DeviceLine, all: readonly DeviceLine[]): string {
   const others = all.filter((one) => one !== device);
   const areWhole = others.every(({ state, refilled }) => state === 'ok' && refilled === undefined);
   return areWhole
-    ? 'empty its folder and start the cloud again, and it is refilled'
-    : 'leave it as it is until all other devices are well';
+    ? 'empty its folder and restart the cloud to refill it'
+    : 'leave it unchanged until all other devices are healthy';
 }
 
 function problemsOf(device: DeviceLine, all: readonly DeviceLine[]): string[] {
   const problems: string[] = [];
   const found = device.error ?? device.notice;
-  const why = device.outdated === true ? `${found}: ${adviceOn(device, all)}` : found;
+  const why = device.outdated === true ? `${found}. Remedy: ${adviceOn(device, all)}` : found;
   if (device.state !== 'ok')
     problems.push(`device ${device.name} is ${device.state}${why === undefined ? '' : `: ${why}`}`);
   if (device.refilled !== undefined) {
     const { done, partitions } = device.refilled;
     const share = Math.floor((100 * done) / partitions);
-    problems.push(`device ${device.name} was put in place empty and is being refilled: ${share} %`);
+    problems.push(
+      `device ${device.name} was replaced by an empty disk and is being refilled: ${share} %`,
+    );
   }
   if (device.quarantined > 0)
     problems.push(
-      `device ${device.name} holds ${device.quarantined} corrupt records that wait for repair`,
+      `device ${device.name} holds ${device.quarantined} corrupt records awaiting repair`,
     );
   return problems;
 }

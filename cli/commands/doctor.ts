@@ -12,10 +12,13 @@ interface DoctorOptions extends DataOptions {
 export function doctorCommand(): Command {
   return new Command('doctor')
     .description(
-      'check the machine, the data folder and the cloud, and print what is wrong and how to mend it; exits 1 when something is wrong',
+      'check the machine, the data folder and the cloud, and print each problem with its remedy; exits 1 if there is a problem',
     )
     .addOption(dataOption())
-    .option('--bundle <file>', 'pack logs and state, without secrets, for a report (.tar.gz)')
+    .option(
+      '--bundle <file>',
+      'write logs and state, without secrets, to a support bundle (.tar.gz)',
+    )
     .addOption(jsonOption())
     .action(async (options: DoctorOptions) => {
       const folder = folderOf(options);
@@ -28,7 +31,7 @@ export function doctorCommand(): Command {
         const { writeBundle } = await import('../doctor/bundle.ts');
         await writeBundle(folder, options.bundle, found);
         if (options.json !== true)
-          print(`\n${options.bundle} is for a report; look through it before you send it.`);
+          print(`\nWrote the support bundle ${options.bundle}. Review it before you share it.`);
       }
       if (found.length > 0) process.exitCode = 1;
     });

@@ -1,4 +1,4 @@
-/** `pileus network …`: how networks are connected, and whether OVN is as it should be. */
+/** `pileus network …`: how networks are connected, and whether OVN is in sync. */
 import { Command } from 'commander';
 import type { NetworkStatus } from '#server/cloud-types';
 import { call } from '#server/control/client';
@@ -28,24 +28,24 @@ export function networkCommand(): Command {
 const words: Readonly<Record<NetworkStatus['state'], string>> = {
   ready: 'connected',
   starting: 'being connected',
-  off: 'not connected, since nothing needs it yet: the first port or router starts Open vSwitch and OVN',
+  off: 'not started yet: the first port or router starts Open vSwitch and OVN',
   missing: 'NOT CONNECTED',
 };
 
 export function renderNetworks(status: NetworkStatus): string {
   const lines = [`networks are ${words[status.state]}`];
-  if (status.reason !== undefined) lines.push(`  why: ${status.reason}`);
-  if (status.advice !== undefined) lines.push(`  do:  ${status.advice}`);
+  if (status.reason !== undefined) lines.push(`  cause:  ${status.reason}`);
+  if (status.advice !== undefined) lines.push(`  remedy: ${status.advice}`);
   for (const { host, reason } of status.hosts ?? []) lines.push(`  ! host ${host}: ${reason}`);
   const { drift } = status;
   if (drift === undefined) return lines.join('\n');
-  lines.push(`OVN is ${drift.in_sync ? 'as it should be' : 'being brought up to date'}`);
+  lines.push(`OVN is ${drift.in_sync ? 'in sync' : 'being updated'}`);
   lines.push(
-    `rows mended after others changed them: ${drift.mended}${drift.last_mended_at === null ? '' : ` (last ${drift.last_mended_at})`}`,
+    `rows and rules repaired: ${drift.mended}${drift.last_mended_at === null ? '' : ` (last ${drift.last_mended_at})`}`,
   );
-  lines.push(`daemons started again after they ended: ${drift.restarts}`);
+  lines.push(`daemon restarts: ${drift.restarts}`);
   for (const { type, id, reason } of drift.set_aside)
-    lines.push(`  ! refused by OVN, everything else is done: ${type} ${id}: ${reason}`);
+    lines.push(`  ! rejected by OVN: ${type} ${id}: ${reason}`);
   if (drift.last_error !== null) lines.push(`last error: ${drift.last_error}`);
   return lines.join('\n');
 }

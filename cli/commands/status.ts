@@ -1,4 +1,4 @@
-/** `pileus status`: is it well, and if not, what is wrong. */
+/** `pileus status`: the health of the cloud, and its problems. */
 import { Command } from 'commander';
 import type { CloudStatus, CopiesLine, ProcessLine } from '#server/cloud-types';
 import { self } from '#server/command-name';
@@ -26,7 +26,7 @@ export function renderStatus(status: CloudStatus): string {
     `${status.healthy ? 'healthy' : 'NOT HEALTHY'}, up for ${Math.round(status.uptimeSeconds)} s, pid ${status.pid}`,
   ];
   for (const problem of status.problems) lines.push(`  ! ${problem}`);
-  for (const mended of status.mended) lines.push(`  mended: ${mended}`);
+  for (const repair of status.mended) lines.push(`  repaired: ${repair}`);
   // An older release, which may still be running, does not list them.
   lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));
   lines.push('', 'device  zone  state      used        free        rows      blobs  quarantined');
@@ -77,12 +77,12 @@ function renderCopies(copies: CopiesLine): string {
   const { comparedSecondsAgo: ago, copiedRows, copiedBlobs, copiedBytes, healed } = copies;
   const compared = ago === undefined ? 'not yet compared' : `compared ${ago} s ago`;
   const lines = [
-    `copies  ${compared}; since the start ${copiedRows} rows and ${copiedBlobs} blobs copied (${renderBytes(copiedBytes)}), ${healed} bad ones replaced, ${copies.handedBack} handed back`,
+    `replicas: ${compared}; since the start ${copiedRows} rows and ${copiedBlobs} blobs copied (${renderBytes(copiedBytes)}), ${healed} corrupt records repaired, ${copies.handedBack} returned from handoff devices`,
   ];
   const { stripes, lacking, rebuilt } = copies.fragments;
   if (stripes > 0)
     lines.push(
-      `fragments of ${stripes} blobs: ${lacking} not where they belong, ${rebuilt} made anew since the start`,
+      `fragments of ${stripes} blobs: ${lacking} missing or misplaced, ${rebuilt} rebuilt since the start`,
     );
   lines.push(renderReclaim(copies.reclaim));
   for (const { what, name, device, reason } of copies.irreparable)
@@ -92,10 +92,10 @@ function renderCopies(copies: CopiesLine): string {
 
 function renderReclaim(reclaim: CopiesLine['reclaim']): string {
   const { searchedSecondsAgo: ago, suspects, freedBlobs, freedBytes, forgottenRows } = reclaim;
-  if (reclaim.mode === 'off') return 'orphans not searched for: replicator.reclaim is off';
-  const searched = ago === undefined ? 'not yet searched' : `searched ${ago} s ago`;
-  const due = reclaim.due === 0 ? '' : `, ${reclaim.due} of them due`;
+  if (reclaim.mode === 'off') return 'garbage collection: off (replicator.reclaim)';
+  const searched = ago === undefined ? 'no scan yet' : `last scan ${ago} s ago`;
+  const due = reclaim.due === 0 ? '' : `, ${reclaim.due} of them due for deletion`;
   const only = reclaim.mode === 'report' ? ' (report only)' : '';
-  const blocked = reclaim.blocked === undefined ? '' : `; held up: ${reclaim.blocked}`;
-  return `orphans ${searched}${only}, ${suspects} blobs under suspicion${due}; since the start ${freedBlobs} deleted (${renderBytes(freedBytes)}), ${forgottenRows} tombstones forgotten${blocked}`;
+  const blocked = reclaim.blocked === undefined ? '' : `; paused: ${reclaim.blocked}`;
+  return `garbage collection: ${searched}${only}, ${suspects} unreferenced blobs${due}; since the start ${freedBlobs} deleted (${renderBytes(freedBytes)}), ${forgottenRows} tombstones purged${blocked}`;
 }

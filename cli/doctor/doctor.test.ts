@@ -19,7 +19,7 @@ function madeFolder(cluster: object) {
 }
 const cluster = { formatVersion: 1, clusterId: 'cluster-1', portBase: 1024, host: '127.0.0.1' };
 const ofCloud = async (folder: ReturnType<typeof dataFolder>) =>
-  // What the machine of the test lacks is none of its business.
+  // Findings about the test machine itself are ignored.
   (await findings(folder)).filter(({ what }) => !/ are free|FORWARD|firewalld/.test(what));
 
 test('what must be right first is said first, with what to do', async () => {
@@ -41,7 +41,7 @@ test('what must be right first is said first, with what to do', async () => {
   fs.mkdirSync(folder.path('log'));
   fs.writeFileSync(folder.path('log/start.log'), 'starting: …\npileus: The disk is full\n');
   const last = (await ofCloud(folder)).at(-1);
-  expect(last?.what).toBe('The cloud does not run; its last start failed: The disk is full');
+  expect(last?.what).toBe('The cloud is not running; its last start failed: The disk is full');
   expect(last?.do).toContain(`up --data ${folder.root}`);
   expect(await ofCloud(dataFolder(join(scratch, 'none')))).toMatchObject([
     { what: expect.stringContaining('There is no cloud') },

@@ -1,4 +1,4 @@
-/** What is wrong with a cloud and its machine, in the order in which it has to be put right: what comes first may be the cause of the rest. */
+/** The problems of a cloud and its machine, ordered so that causes come before their effects. */
 import * as fs from 'node:fs';
 import { isFailure, systemDisk } from '#common';
 import { type DataFolder, findRunning } from '#membership/data-folder';
@@ -58,15 +58,15 @@ async function machineFindings(folder: DataFolder): Promise<Finding[]> {
   const memoryBytes = Number(memory?.[1] ?? Number.POSITIVE_INFINITY) * 1024;
   if (memoryBytes < memoryBytesMin)
     found.push({
-      what: `${renderBytes(memoryBytes)} of memory are free, and a cloud takes ${renderBytes(memoryBytesMin)}`,
+      what: `Only ${renderBytes(memoryBytes)} of memory are free, and the cloud needs ${renderBytes(memoryBytesMin)}`,
       do: 'stop other programs, or add memory',
     });
   if (!fs.existsSync(folder.root)) return found;
   const { freeBytes } = await systemDisk.space(folder.root);
   if (freeBytes < freeBytesWanted)
     found.push({
-      what: `${renderBytes(freeBytes)} are free on the disk of ${folder.root}`,
-      do: `see what takes the space: du -xh --max-depth 2 ${folder.root} | sort -h | tail`,
+      what: `Only ${renderBytes(freeBytes)} are free on the disk of ${folder.root}`,
+      do: `find what uses the space: du -xh --max-depth 2 ${folder.root} | sort -h | tail`,
     });
   return found;
 }
@@ -81,7 +81,7 @@ function folderFindings(folder: DataFolder): Finding[] {
   }
   const secrets = folder.path('secrets');
   if (fs.existsSync(secrets) && (fs.statSync(secrets).mode & 0o077) !== 0)
-    return [{ what: `Other users may read the keys in ${secrets}`, do: `chmod -R go= ${secrets}` }];
+    return [{ what: `Other users can read the keys in ${secrets}`, do: `chmod -R go= ${secrets}` }];
   try {
     readSettings(folder);
   } catch (error) {
@@ -92,12 +92,13 @@ function folderFindings(folder: DataFolder): Finding[] {
 
 const folderAdvice: Readonly<Record<string, string>> = {
   'newer-data': 'install that version again, or a newer one',
-  'data-damaged': 'put back a backup: docs/operator/backup.md',
+  'data-damaged': 'restore a backup: docs/operator/backup.md',
   'not-a-data-folder': 'name the right folder with --data',
 };
 
 const adviceFor = (error: unknown, folder: DataFolder): string =>
-  (isFailure(error) ? folderAdvice[error.code] : undefined) ?? `look at ls -la ${folder.root}`;
+  (isFailure(error) ? folderAdvice[error.code] : undefined) ??
+  `inspect the folder: ls -la ${folder.root}`;
 
 async function startFindings(folder: DataFolder): Promise<Finding[]> {
   const up = `${self} up --data ${folder.root}`;
@@ -106,10 +107,10 @@ async function startFindings(folder: DataFolder): Promise<Finding[]> {
   try {
     await checkStart(folder, {});
   } catch (error) {
-    found.push({ what: sentenceOf(error), do: 'put that right first' });
+    found.push({ what: sentenceOf(error), do: 'correct this before starting the cloud' });
   }
   const last = said === undefined ? '' : `; its last start failed: ${said}`;
-  return [...found, { what: `The cloud does not run${last}`, do: up }];
+  return [...found, { what: `The cloud is not running${last}`, do: up }];
 }
 
 /** The sentence with which a start ended; undefined when it came up. */
@@ -127,16 +128,16 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
     if (isFailure(error) && error.code === 'compute-host') return await firewallFindings('compute');
     const log = folder.path('log', 'pileus.log');
     return [
-      { what: `The cloud runs and does not answer: ${sentenceOf(error)}`, do: `tail ${log}` },
+      { what: `The cloud is running but not responding: ${sentenceOf(error)}`, do: `tail ${log}` },
     ];
   }
   for (const warning of [...speedWarnings(status), ...status.notes]) warn?.(warning);
   const found = status.problems.map(findingOf);
   for (const { what, reason, advice, coming } of status.lacks)
-    if (!coming) found.push({ what: `Not here: ${what}, ${reason}`, do: advice });
+    if (!coming) found.push({ what: `Unavailable: ${what}: ${reason}`, do: advice });
   if (status.version !== version)
     found.push({
-      what: `Version ${status.version} runs, and ${version} is installed`,
+      what: `Version ${status.version} is running, but ${version} is installed`,
       do: `${self} down --data ${folder.root} && ${self} up --data ${folder.root}`,
     });
   return [...found, ...documentFindings(await scanDocuments(folder))];
@@ -156,10 +157,6 @@ const remedyMark = '. Remedy: ';
 /** By the words of `status`; docs/operator/troubleshooting.md has the long answers. */
 const advices: readonly (readonly [RegExp, string])[] = [
   [/ is full\b/, 'delete data, or add a disk: docs/operator/disks.md'],
-  [
-    /Another disk has stood/,
-    'when all other devices are well, empty its folder and start the cloud again: it is refilled',
-  ],
   [
     / is (read-only|failed)|keeps failing/,
     'dmesg | tail; then replace the disk: docs/operator/disks.md',

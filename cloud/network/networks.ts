@@ -85,7 +85,11 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       join: (host) => backend?.join(new RemoteHost(host)) ?? (() => undefined),
       southAs: async (chassis) => {
         if (backend !== undefined) return await backend.southAs(chassis);
-        throw new Failure('unreachable', 'no-network', 'This cloud carries no networks');
+        throw new Failure(
+          'unreachable',
+          'no-network',
+          'Networking is disabled in this cloud: set network.backend to auto',
+        );
       },
     },
     metadata: {
@@ -96,7 +100,8 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
       answer: async ({ networkId, address, host }, request, response) => {
         const who = await whoIs(core, networkId, address, host);
         if (who === undefined) response.writeHead(404).end('404 Not Found\n');
-        else if (handler === undefined) response.writeHead(503).end('No metadata service yet\n');
+        else if (handler === undefined)
+          response.writeHead(503).end('The metadata service is starting. Try again shortly.\n');
         else handler(request, response, who);
       },
     },

@@ -395,7 +395,7 @@ describe('what is lost heals', () => {
     await eventually('nothing is under way', inSync);
     const before = countOf(tables);
     expect(before).toBeGreaterThan(10);
-    const mended = world.networks.status().drift?.mended ?? 0;
+    const repaired = world.networks.status().drift?.repaired ?? 0;
     nb('ls-add', 'stranger');
     for (const table of tables.slice(0, 6)) nb('--all', 'destroy', table);
     await eventually('the rows are back', async () => {
@@ -404,7 +404,7 @@ describe('what is lost heals', () => {
     await eventually('guests talk again', () =>
       guest('a').guest.reaches(addressOf(guest('b').port)),
     );
-    expect(world.networks.status().drift?.mended).toBeGreaterThan(mended);
+    expect(world.networks.status().drift?.repaired).toBeGreaterThan(repaired);
   });
 
   test('rows of the southbound database', async () => {

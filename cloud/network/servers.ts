@@ -250,9 +250,14 @@ function waitUp(up: UpSource, portIds: readonly string[], signal: AbortSignal): 
     const refuse = () => {
       stop();
       reject(
-        new Failure('unreachable', 'ports-down', 'Ports were not connected in time', {
-          facts: { ports: [...missing].join(' ') },
-        }),
+        new Failure(
+          'unreachable',
+          'ports-down',
+          'The ports of the server did not become ACTIVE in time: check `pileus network status`',
+          {
+            facts: { ports: [...missing].join(' ') },
+          },
+        ),
       );
     };
     const stop = up.watch(({ portId, up: isUp }) => {

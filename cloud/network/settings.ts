@@ -7,10 +7,10 @@ const quota = (what: string, byDefault: number) =>
     default: byDefault,
     min: -1,
     max: 1_000_000,
-    about: `${what} of a project unless its quota says otherwise; -1 is without limit.`,
+    about: `${what} per project, unless the project has its own quota. -1 means unlimited.`,
   }) as const;
 
-/** An IPv4 network with room for a gateway and one more. */
+/** An IPv4 network large enough for a gateway and one more address. */
 const range = {
   pattern: /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(?:\.(?!\/)|(?=\/))){4}\/(?:[1-9]|[12]\d|30)$/,
   example: '172.24.4.0/24',
@@ -22,7 +22,7 @@ export const networkSettings = declareSettings({
     default: 'auto',
     choices: ['auto', 'none'],
     about:
-      '`auto` starts Open vSwitch and OVN as soon as something needs them, when this is root; `none` serves the API alone.',
+      '`auto` starts Open vSwitch and OVN for the first port or router, which requires root. `none` serves only the API.',
   },
   datapath: {
     type: 'choice',
@@ -36,14 +36,13 @@ export const networkSettings = declareSettings({
     default: '172.24.4.0/24',
     ...range,
     about:
-      'Addresses of the external network `public` that is made at first start; the next range that this machine does not use yet is taken. The first address is the machine itself. A later start on a machine that has the range otherwise by then is refused (`pileus network status` says so).',
+      'CIDR of the external network `public`, which the first start creates. If the host already uses the range, the next free one is taken. The host gets the first address. If the range is in use at a later start, networks stay disconnected and `pileus network status` reports it.',
   },
   tunnelRange: {
     type: 'text',
     default: '10.255.255.0/24',
     ...range,
-    about:
-      'Addresses that compute hosts in other processes have among themselves for the tunnels of networks; the first is this machine.',
+    about: 'CIDR of the tunnel endpoints of compute hosts. The controller gets the first address.',
   },
   tunnelNic: {
     formerly: 'tunnelCard',
@@ -52,7 +51,7 @@ export const networkSettings = declareSettings({
     pattern: /^[^\s/]{0,15}$/,
     example: 'eth1',
     about:
-      'Network card by which compute hosts on other machines are reached, for those tunnels. It must have no address of this machine: a VLAN of a card will do. Not needed while all hosts are on one machine.',
+      'NIC that carries tunnels to compute hosts on other machines. It must have no IP address, and can be a VLAN interface. Not needed on a single machine.',
   },
   guestPorts: {
     type: 'text',
@@ -60,22 +59,23 @@ export const networkSettings = declareSettings({
     pattern: /^(|all|(api|\d+)(,(api|\d+))*)$/,
     example: 'api,5432',
     about:
-      "TCP ports of this machine that guests may reach through `public` (comma-separated); `api` are those of the cloud's APIs and object storage; `all` leaves every port open to them and needs no nftables.",
+      'TCP ports of this host that servers can reach through `public`, separated by commas. `api` stands for the ports of the APIs and object storage. `all` disables the filter and needs no nftables.',
   },
   externalNetwork: {
     type: 'switch',
     default: true,
-    about: 'An external network `public` is made at first start, reachable from this machine.',
+    about:
+      'Create the external network `public` at the first start. It is reachable from this host.',
   },
   dnsDomain: {
     type: 'text',
     default: 'openstacklocal.',
-    about: 'Domain of ports whose network has none; ends in a dot.',
+    about: 'Default DNS domain of ports, with a trailing dot.',
   },
   dnsServers: {
     type: 'text',
     default: '',
-    about: 'Name servers of subnets that have none of their own (comma-separated).',
+    about: 'Default DNS servers of subnets, separated by commas.',
   },
   mtu: {
     type: 'integer',
@@ -83,13 +83,13 @@ export const networkSettings = declareSettings({
     min: 576,
     max: 9_216,
     about:
-      'MTU of the network that connects the hosts; tenant networks have less, by the headers of their tunnels.',
+      'MTU of the network between the hosts. Tenant networks get this MTU minus the tunnel overhead.',
   },
   vlanRanges: {
     type: 'text',
     default: '',
     about:
-      'Physical networks that VLAN networks may be allocated on: `physnet:first:last`, comma-separated; a name alone only takes what administrators name.',
+      'VLAN IDs for tenant networks, as `physnet:first:last`, separated by commas. A physical network without a range allows only provider networks.',
   },
   physicalNetworks: {
     type: 'text',
@@ -97,48 +97,48 @@ export const networkSettings = declareSettings({
     pattern: /^(|[\w.-]+:[\w.-]{1,15}(,[\w.-]+:[\w.-]{1,15})*)$/,
     example: 'physnet1:br-data',
     about:
-      'Bridges through which flat and VLAN networks leave this host: `physnet:bridge`, comma-separated. Put the network card into the bridge; a bridge that is missing is made, empty, and stays.',
+      'Linux bridges for flat and VLAN networks, as `physnet:bridge`, separated by commas. Add the NIC to the bridge yourself. A missing bridge is created empty and is never deleted.',
   },
   tunnelIdsMax: {
     type: 'integer',
     default: 65_536,
     min: 1,
     max: 16_777_215,
-    about: 'Tunnel ids that tenant networks are allocated from, beginning at 1.',
+    about: 'Highest tunnel ID that is allocated to a tenant network.',
   },
   tenantNetworkType: {
     type: 'choice',
     default: 'geneve',
     choices: ['geneve', 'vxlan', 'gre', 'vlan'],
-    about: 'Type of a new network when the request names none.',
+    about: 'Default type of new networks.',
   },
   dhcpLeaseS: {
     type: 'integer',
     default: 43_200,
     min: 60,
     max: 31_536_000,
-    about: 'How long a DHCP lease is good.',
+    about: 'DHCP lease time.',
   },
   limitMax: {
     type: 'integer',
     default: 1_000_000,
     min: 1,
     max: 1_000_000,
-    about: 'Entries of a page at most.',
+    about: 'Maximum number of entries in one page of a listing.',
   },
   bulkMax: {
     type: 'integer',
     default: 256,
     min: 1,
     max: 4_096,
-    about: 'Resources of one bulk request.',
+    about: 'Maximum number of resources in one bulk request.',
   },
   reconcileMs: {
     type: 'integer',
     default: 10_000,
     min: 100,
     max: 3_600_000,
-    about: 'How often OVN is compared with what should be there when nothing has changed.',
+    about: 'Interval between checks for drift in OVN.',
   },
   networksMax: quota('Networks', 100),
   subnetsMax: quota('Subnets', 100),

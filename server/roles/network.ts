@@ -171,11 +171,11 @@ const rangeTaken = (range: string): Failure =>
   new Failure(
     'conflict',
     'external-range-taken',
-    `This machine has addresses in ${range} already, the range of this cloud's network \`public\`: another cloud's, perhaps`,
+    `The range ${range} of the network \`public\` is already in use on this machine, possibly by another cloud`,
     {
       facts: {
         advice:
-          'stop the other cloud, or delete the subnet of `public` and make another one there (network.externalRange sets it at the first start)',
+          'stop the other cloud, or replace the subnet of `public` with another range (network.externalRange sets it at the first start)',
       },
     },
   );

@@ -79,9 +79,9 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly outages: readonly string[];
   /** These are listed as problems, and do not affect health. */
   readonly problems: readonly string[];
-  readonly mended: readonly string[];
+  readonly repaired: readonly string[];
   readonly notes: readonly string[];
-  readonly lacks: readonly MissingRequirement[];
+  readonly missingRequirements: readonly MissingRequirement[];
   readonly services: readonly ServiceLine[];
   readonly processes: readonly ProcessLine[];
 }
@@ -92,11 +92,11 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     faults: parts.flatMap((part) => part.faults ?? []),
     outages: parts.flatMap((part) => part.outages ?? []),
     problems: parts.flatMap((part) => part.problems ?? []),
-    mended: parts.flatMap((part) => part.mended ?? []),
+    repaired: parts.flatMap((part) => part.repaired ?? []),
     notes: parts.flatMap((part) => part.notes ?? []),
     accelerators: Object.assign({}, ...parts.map((part) => part.accelerators)),
     datapaths: Object.assign({}, ...parts.map((part) => part.datapaths)),
-    lacks: parts.flatMap((part) => part.lacks ?? []),
+    missingRequirements: parts.flatMap((part) => part.missingRequirements ?? []),
     services: parts.flatMap((part) => part.services ?? []),
     processes: parts.flatMap((part) => part.processes ?? []),
   };

@@ -46,7 +46,12 @@ export const open: OpenService<'compute'> = async (parts) => {
         }),
     },
     status: async () => ({
-      lacks: await missingRequirementsOf({ settings, networks, images: images.local, operations }),
+      missingRequirements: await missingRequirementsOf({
+        settings,
+        networks,
+        images: images.local,
+        operations,
+      }),
       ...(await hostStatus(controller.state)),
     }),
     startWork: async () => {

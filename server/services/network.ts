@@ -28,14 +28,14 @@ export const open: OpenService<'network'> = async (parts) => {
     apis: { '/network': networks.service },
     calls: networkCalls(networks, settings.network),
     status: async () => ({
-      // The cause and the remedy are among the lacks.
+      // The cause and the remedy are among the missing requirements.
       faults:
         networkBar() === undefined && refusedNetworks(networks).length > 0
           ? ['networks are needed and not connected']
           : [],
       problems: networkProblems(networks),
       datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
-      mended: networkRepairs(networks),
+      repaired: networkRepairs(networks),
     }),
   };
 };

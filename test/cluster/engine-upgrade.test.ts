@@ -91,5 +91,5 @@ test('networks, suspended and running servers outlive an upgrade of the engines'
   await until(() => reached(running), Boolean);
   await network('after', '10.2.0.0/24');
   await serverAt('new', 'after');
-  expect(await cloud.pileus(['network', 'status'])).toContain('OVN is as it should be');
+  expect(await cloud.pileus(['network', 'status'])).toContain('OVN is in sync');
 }, 1_800_000);

@@ -198,7 +198,7 @@ test('a storage folder has encrypted volumes, explains what it lacks, is restore
     cloud.pileus(['backup', file], { input }),
   ]);
   for (const { stderr } of [images, hosts]) expect(stderr).toMatch(remedy);
-  expect(doctor.stdout).not.toMatch(/service|Not here/);
+  expect(doctor.stdout).not.toMatch(/service|Unavailable/);
   expect(up.stdout).toMatch(/All 3 copies of the data are on one disk: 1 GiB takes 3 GiB/);
   expect(all.stderr).toMatch(/runs with --only storage: stop it first/);
 

@@ -38,9 +38,9 @@ test('serves objects and volumes, and says in one sentence why there are no netw
   await writeVolume((JSON.parse(volume) as { nbd: string }).nbd, scratch);
   const status = await container.runOk('pileus', 'status');
   expect(status).toMatch(/^healthy/);
-  expect(status.match(/^Not here: .*/gm)).toEqual([
+  expect(status.match(/^Unavailable: .*/gm)).toEqual([
     expect.stringMatching(
-      /^Not here: networks, this container may not .*; start it with --cap-add/,
+      /^Unavailable: networks: this container does not .*; start it with --cap-add/,
     ),
   ]);
   await container.stop();

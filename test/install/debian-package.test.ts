@@ -47,7 +47,7 @@ test('installs without anything beside it, serves objects and volumes, and goes'
   await debian.runOk('dpkg', '--remove', 'pileus');
   expect(fs.existsSync(`/proc/${info.pid}`)).toBe(false);
   const purged = await debian.run('dpkg', ['--purge', 'pileus']);
-  expect(purged.stderr).toContain("/var/lib/pileus has a cloud's data and stays");
+  expect(purged.stderr).toContain('/var/lib/pileus contains data and was kept');
   expect(fs.existsSync(debian.path('var/lib/pileus/pileus.json'))).toBe(true);
   const left = (await debian.runOk('find', '/usr', '/etc', '/lib/')).split('\n');
   const known = new Set(before.split('\n'));

@@ -47,7 +47,7 @@ install_packages() {
   local from packages
   from=$(archive)
   [ -n "$from" ] || { apt-get -qq update; from=$(archive); }
-  [ -n "$from" ] || die "apt knows no archive of Debian's"
+  [ -n "$from" ] || die "apt has no Debian archive: add one to its sources"
   packages=$(sed 's/#.*//; /^ *$/d' "$HERE/packages.list" ${MORE:+"$MORE/packages.list"} | paste -sd,)
   step "installing Debian $RELEASE"
   mmdebstrap --quiet --variant=minbase --include="$packages" \

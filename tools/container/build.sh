@@ -16,8 +16,8 @@ step() { echo "build.sh: $*" >&2; }
 ENGINES=1
 [ "${1:-}" != --objects ] || { ENGINES=; shift; }
 [ $# -eq 1 ] || die "usage: build.sh [--objects] FOLDER"
-[ "$(id -u)" = 0 ] || die "must be root: it lays out a system with files of several users"
-for program in mmdebstrap umoci; do command -v $program >/dev/null || die "$program is missing"; done
+[ "$(id -u)" = 0 ] || die "run this as root: the image contains files of several users"
+for program in mmdebstrap umoci; do command -v $program >/dev/null || die "$program is missing: apt-get install $program"; done
 HERE=$(dirname "$(readlink -f "$0")")
 OUT=$(readlink -m "$1")
 mkdir -p "$OUT"
@@ -31,13 +31,13 @@ VERSION=$(dpkg-deb -f "$DEB" Version)
 INCLUDE=adduser,ca-certificates,tini
 [ -z "$ENGINES" ] || INCLUDE=$INCLUDE,$(dpkg-deb -f "$DEB" Recommends | tr -d ' ')
 
-step "a Debian with the package"
+step "installing Debian and the package"
 quietly mmdebstrap --verbose --variant=minbase --include="$INCLUDE" --dpkgopt=force-unsafe-io --dpkgopt=path-exclude='/usr/share/doc/*' \
   --customize-hook="cp '$DEB' \"\$1/tmp/pileus.deb\"" \
   --customize-hook='chroot "$1" dpkg --install /tmp/pileus.deb && rm "$1/tmp/pileus.deb"' \
   bookworm "$WORK/root" http://deb.debian.org/debian
 
-step "the image"
+step "writing the image"
 [ -e "$OUT/index.json" ] || { mkdir "$WORK/new" && umoci init --layout "$WORK/new/image" && mv "$WORK"/new/image/* "$OUT/"; }
 umoci new --image "$OUT:$VERSION" 2>/dev/null || { umoci rm --image "$OUT:$VERSION" && umoci new --image "$OUT:$VERSION"; }
 quietly umoci insert --image "$OUT:$VERSION" "$WORK/root" /

@@ -16,7 +16,7 @@ pileus \\- private cloud in one program
 ${escaped(root.description())}
 .B pileus up
 starts a cloud in a data folder and prints how to use it.
-Commands that speak to a cloud find it in the folder that
+Other commands find the cloud in the folder that
 .B \\-\\-data
 or
 .B PILEUS_DATA
@@ -35,10 +35,10 @@ in that folder sets it.
 The data folder of the service.
 .TP
 .I /var/lib/pileus/settings.yaml
-Settings; those in force are printed by
+Settings. The effective values are printed by
 .BR "pileus settings show" .
 .SH EXIT STATUS
-0 for success, 1 for a cloud that is not healthy, 2 for a wrong command line; else by kind of failure:
+0 on success, 1 if the cloud is unhealthy, 2 for a usage error. Other codes give the kind of failure:
 ${Object.entries(exitCodes)
   .map(([kind, code]) => `${code} ${kind}`)
   .join(', ')}.

@@ -10,7 +10,7 @@ export LC_ALL=C
 umask 022
 [ $# = 2 ] || { echo "usage: unpack.sh FOLDER RELEASE" >&2; exit 1; }
 from=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Component: main' | sed -n 1p)
-[ -n "$from" ] || { echo "unpack.sh: apt knows no archive of Debian's: apt-get update" >&2; exit 1; }
+[ -n "$from" ] || { echo "unpack.sh: apt has no Debian package lists: run apt-get update" >&2; exit 1; }
 # What the program calls beside its engines.
 tools=iproute2,nftables,ethtool,procps,kmod,util-linux,openssl,libstdc++6,libatomic1
 mmdebstrap --quiet --variant=extract --include=qemu-system-x86,qemu-utils,ovn-host,ovn-central,openvswitch-switch,$tools \

@@ -61,7 +61,9 @@ export class Guest {
       if (found) return found;
       await sleep(50);
     }
-    throw new Error(`the console never said ${pattern}; it said:\n${this.#console}`);
+    throw new Error(
+      `timed out waiting for ${pattern} on the console, which shows:\n${this.#console}`,
+    );
   }
 
   async login(): Promise<void> {

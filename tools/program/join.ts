@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, '../..');
 const real = fs.realpathSync(root);
 
 const [target, main = 'cli/main.ts'] = process.argv.slice(2);
-if (target === undefined) throw new Error('name the folder');
+if (target === undefined) throw new Error('usage: join.ts OUTPUT_FOLDER');
 
 /** What a thread or a process is started with. */
 const entries = [
@@ -31,7 +31,7 @@ const entries = [
 
 const thread = /new URL\('(\.[^']+)\.ts', import\.meta\.url\)/g;
 
-/** A source that asks where it lies is told where it lay; a thread is started from the joined files. */
+/** `import.meta` keeps each source's original location; worker threads start from the bundle. */
 const places = (folder: string): Plugin => ({
   name: 'places',
   setup(made) {
@@ -41,7 +41,10 @@ const places = (folder: string): Plugin => ({
         .readFileSync(path, 'utf8')
         .replaceAll(thread, (_, name: string) => {
           const entry = relative(root, join(dirname(place), `${name}.ts`));
-          if (!entries.includes(entry)) throw new Error(`${entry} is missing in the entries`);
+          if (!entries.includes(entry))
+            throw new Error(
+              `${entry} is not an entry point: add it to the list in tools/program/join.ts`,
+            );
           const joined = join(folder, entry.replace(/\.ts$/, '.js'));
           return `new URL(${JSON.stringify(pathToFileURL(joined))})`;
         })
@@ -72,7 +75,7 @@ const packages: Plugin = {
       if (kind === 'entry-point') return undefined;
       // What is asked for later comes as it is: joined, one written for `require` would have a default export alone.
       if (kind === 'dynamic-import') return { path, external: true };
-      // Packages lie in the program's folder, or beside it.
+      // Packages are in the program's folder, or beside it.
       const isOurs = !/^(\.\.|node_modules)\//.test(relative(real, importer));
       const isJoined = isOurs ? joinedPackages.has(nameOf(path)) : !apart.has(nameOf(path));
       return isJoined ? undefined : { path, external: true };
@@ -86,7 +89,7 @@ async function joinInto(target: string): Promise<void> {
   const folder = join(target, name);
   fs.mkdirSync(folder, { recursive: true });
   fs.writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n');
-  // Packages lie in the program's folder, or beside it where npm installed it.
+  // Packages are in the program's folder, or beside it where npm installed it.
   for (const [place, packages] of [
     [folder, join(root, 'node_modules')],
     [target, join(root, '../node_modules')],

@@ -103,7 +103,7 @@ export function overlaps(one: Cidr, other: Cidr): boolean {
 /** The prefix of a subnet that has passed its checks. */
 export function cidrOf(text: string): Cidr {
   const cidr = parseCidr(text);
-  if (cidr === undefined) throw new TypeError(`${text} is no prefix`);
+  if (cidr === undefined) throw new TypeError(`${text} is not a valid CIDR prefix`);
   return cidr;
 }
 

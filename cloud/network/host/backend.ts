@@ -1,5 +1,5 @@
 /**
- * OVN and its hosts as one thing that the service stands on.
+ * The backend of the network service: OVN and its hosts.
  *
  *  1. Nothing runs until something needs it: the first port or router, or a compute host that asks.
  *  2. Then packages are made sure of, the daemons are started or found running, and the databases are followed.
@@ -81,9 +81,9 @@ export class Backend {
   private isClosed = false;
   private restarts = 0;
   private reachedAtMs = Number.NEGATIVE_INFINITY;
-  private mendedBefore = 0;
+  private repairedBefore = 0;
   private renewalsBefore = 0;
-  private mendedHereAtUs: number | undefined;
+  private repairedHereAtUs: number | undefined;
   handler: MetadataHandler | undefined;
 
   constructor(options: BackendOptions) {
@@ -113,7 +113,10 @@ export class Backend {
       everyMs: superviseMs,
       looked: (started) => this.looked(started),
       failed: (error) =>
-        log.error({ err: error }, `a daemon cannot be started: ${messageOf(error)}`),
+        log.error(
+          { err: error },
+          `failed to start or configure Open vSwitch or OVN: ${messageOf(error)}`,
+        ),
     });
   }
 
@@ -125,7 +128,10 @@ export class Backend {
       this.problem =
         isFailure(error) && typeof advice === 'string'
           ? { reason: error.sentence, advice }
-          : { reason: messageOf(error), advice: 'see the log' };
+          : {
+              reason: messageOf(error),
+              advice: 'see log/pileus.log and the logs in run/net of the data folder',
+            };
   }
 
   /** OVN's southbound database, as a host in another process that is this chassis may use it. */
@@ -235,7 +241,11 @@ export class Backend {
     const until = clock.monotonicMs() + syncMs;
     while (!(this.northbound?.synced === true && this.southbound?.synced === true)) {
       if (clock.monotonicMs() > until)
-        throw new Failure('unreachable', 'ovn-silent', "OVN's databases do not answer");
+        throw new Failure(
+          'unreachable',
+          'ovn-silent',
+          'The OVN databases are not responding: check the logs in run/net/c of the data folder',
+        );
       await clock.sleep(20);
     }
   }
@@ -264,7 +274,10 @@ export class Backend {
       await end.ensure();
       this.reconciler?.wake();
     } catch (error) {
-      this.options.log.warn({ host: end.hostname }, `network of a host: ${messageOf(error)}`);
+      this.options.log.warn(
+        { host: end.hostname },
+        `failed to set up a host's network: ${messageOf(error)}`,
+      );
     }
   }
 
@@ -288,7 +301,7 @@ export class Backend {
       running.catch((error: unknown) =>
         this.options.log.warn(
           { err: error, host: end.hostname },
-          `metadata and overlays: ${messageOf(error)}`,
+          `failed to configure metadata and overlay networks: ${messageOf(error)}`,
         ),
       );
     }
@@ -297,10 +310,10 @@ export class Backend {
   /** After each look at the central part or at a host of this process. */
   private looked(started: readonly string[]): void {
     const { log, clock } = this.options;
-    const mended = this.mendedHere > this.mendedBefore;
-    this.mendedBefore = this.mendedHere;
-    if (mended) this.mendedHereAtUs = clock.nowUs();
-    if (started.length > 0) log.warn({ started }, 'daemons had ended and were started again');
+    const repaired = this.repairedHere > this.repairedBefore;
+    this.repairedBefore = this.repairedHere;
+    if (repaired) this.repairedHereAtUs = clock.nowUs();
+    if (started.length > 0) log.warn({ started }, 'restarted network daemons that had exited');
     this.restarts += started.length;
     const renewals = this.local.reduce((sum, host) => sum + host.renewals, 0);
     if (renewals > this.renewalsBefore || started.length > 0) this.reconciler?.wake();
@@ -331,7 +344,10 @@ export class Backend {
       try {
         found.set(name, await end.crossings());
       } catch (error) {
-        this.options.log.debug({ host: name }, `no counts of a host: ${messageOf(error)}`);
+        this.options.log.debug(
+          { host: name },
+          `failed to read a host's traffic counters: ${messageOf(error)}`,
+        );
       }
     return found;
   }
@@ -372,18 +388,18 @@ export class Backend {
   get drift(): (Drift & { readonly restarts: number }) | undefined {
     const drift = this.reconciler?.drift;
     if (drift === undefined) return undefined;
-    const times = [drift.lastMendedAtUs, this.mendedHereAtUs].filter((at) => at !== undefined);
+    const times = [drift.lastRepairedAtUs, this.repairedHereAtUs].filter((at) => at !== undefined);
     return {
       ...drift,
-      mended: drift.mended + this.mendedHere,
-      lastMendedAtUs: times.length === 0 ? undefined : Math.max(...times),
+      repaired: drift.repaired + this.repairedHere,
+      lastRepairedAtUs: times.length === 0 ? undefined : Math.max(...times),
       restarts: this.restarts,
     };
   }
 
   /** Of this machine's switches. */
-  private get mendedHere(): number {
-    return this.local.reduce((sum, host) => sum + host.mended, 0);
+  private get repairedHere(): number {
+    return this.local.reduce((sum, host) => sum + host.repaired, 0);
   }
 
   private anyRuns(): boolean {
@@ -444,7 +460,7 @@ export class Backend {
 }
 
 const silence = (address: string): string =>
-  `nobody answers at ${address}, where the tunnels to it end, so its servers reach no others: the cards that network.tunnelNic names on each machine must be in one network`;
+  `the tunnel endpoint ${address} is unreachable, so its servers cannot reach other hosts. Remedy: connect the NICs named by network.tunnelNic on all machines to one network`;
 
 async function isNeeded(core: NetworkCore): Promise<boolean> {
   const row = await core.db

@@ -131,9 +131,14 @@ export class Daemon {
     if (await this.gone(pid, endMs)) return;
     process.kill(pid, 'SIGKILL');
     if (!(await this.gone(pid, endMs)))
-      throw new Failure('busy', 'daemon-stays', `${this.plan.program} does not end`, {
-        facts: { pid },
-      });
+      throw new Failure(
+        'busy',
+        'daemon-stays',
+        `${this.plan.program} did not exit after SIGKILL: check dmesg for a blocked process`,
+        {
+          facts: { pid },
+        },
+      );
   }
 
   /** It might start another. It hears no other signal while it waits. */

@@ -1,7 +1,4 @@
-/**
- * Follows the subnet of the external network `public`. With another one the machine is prepared anew: only then is its leg another, and what
- * refuses that stands in the status until it holds no more.
- */
+/** Prepares the machine again when the subnet of `public` changes. A failure is shown in the status until a retry succeeds. */
 import type { Model } from '../ovn/model.ts';
 import { hostAddressOf } from '../resources/public-network.ts';
 
@@ -23,7 +20,7 @@ export class HostAddressWatch {
 
   look(model: Pick<Model, 'network' | 'subnet'>): void {
     const leg = hostAddressOf(model.network.values(), model.subnet.values());
-    // The machine was prepared before the model was read: nobody knows for which leg, so the first look prepares it again.
+    // The machine was prepared before the model was read: its address is unknown here, so the first check prepares it again.
     if (this.running !== undefined || (this.done !== undefined && this.done.leg === leg)) return;
     this.running = this.prepare(leg).finally(() => {
       this.running = undefined;
@@ -31,7 +28,7 @@ export class HostAddressWatch {
   }
 
   private async prepare(leg: string | undefined): Promise<void> {
-    // Should this be refused, the leg before it is prepared for anew: only that ends the refusal.
+    // After a failure even the previous address must be prepared again, because that clears the failure.
     this.done = undefined;
     try {
       await this.parts.prepare();

@@ -69,8 +69,8 @@ export class LocalHost implements HostEnd {
   /** The switch's, when all was last as it should be. */
   private settledIn = '';
   private readonly log: Logger;
-  /** Bridges, ports and settings that others took out of the switch. */
-  mended = 0;
+  /** Bridges, ports, settings and firewall rules that were restored. */
+  repaired = 0;
   /** Counts up when what it was told to have may be gone: it is to be told again. */
   renewals = 0;
   problem: string | undefined;
@@ -115,10 +115,11 @@ export class LocalHost implements HostEnd {
     // Before the first port is plugged in by this process: what an earlier one was about to plug in when it was killed.
     if (!this.swept) await removeStrayTaps(this.host);
     this.swept = true;
-    const mended = await this.upkeep.look();
-    if (mended > 0) this.log.warn({ mended }, 'the switch was other than it should be; mended');
+    const repaired = await this.upkeep.look();
+    if (repaired > 0)
+      this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
     const { life } = this.host;
-    const isNew = life !== this.settledIn || mended > 0;
+    const isNew = life !== this.settledIn || repaired > 0;
     // With a new database there are none.
     if (isNew) this.overlaid = undefined;
     try {
@@ -126,7 +127,7 @@ export class LocalHost implements HostEnd {
       if (isNew) await this.outside.renew();
       this.settledIn = life;
     } finally {
-      this.mended += mended;
+      this.repaired += repaired;
       if (isNew) this.renewals++;
     }
     await this.tunnelAddress.look(this.peers);

@@ -92,6 +92,6 @@ export function readCall<T extends TSchema>(shape: T, value: unknown): Static<T>
   throw new Failure(
     'invalid',
     'bad-call',
-    `A call between hosts is malformed: ${first?.instancePath ?? ''} ${first?.message ?? ''}`,
+    `Malformed network message between the controller and a compute host; check that their versions match: ${first?.instancePath ?? ''} ${first?.message ?? ''}`,
   );
 }

@@ -79,7 +79,7 @@ export class MetadataPlaces {
       } catch (error) {
         this.parts.log.warn(
           { err: error, network: place.network.id },
-          `no metadata in a network: ${messageOf(error)}`,
+          `failed to set up a network's metadata service: ${messageOf(error)}`,
         );
       }
     }
@@ -148,7 +148,7 @@ export class MetadataPlaces {
     const handed = await handedSocket(this.namespaceOf(networkId), this.parts.clock);
     const server = serverForGuests((request, response) => {
       this.answer(networkId, request, response).catch((error: unknown) => {
-        this.parts.log.warn({ err: error }, `metadata: ${messageOf(error)}`);
+        this.parts.log.warn({ err: error }, `metadata request failed: ${messageOf(error)}`);
         if (!response.headersSent) response.writeHead(500);
         response.end();
       });
@@ -169,7 +169,8 @@ export class MetadataPlaces {
     const who = await this.parts.whoIs(networkId, source);
     const handler = this.parts.handler();
     if (who === undefined) response.writeHead(404).end('404 Not Found\n');
-    else if (handler === undefined) response.writeHead(503).end('No metadata service yet\n');
+    else if (handler === undefined)
+      response.writeHead(503).end('The metadata service is starting. Try again shortly.\n');
     else handler(request, response, who);
   }
 
@@ -253,7 +254,11 @@ function handedSocket(namespace: string, clock: Clock): Promise<Server> {
     });
     const fail = (why: string) =>
       reject(
-        new Failure('unreachable', 'metadata-socket', `Cannot listen in ${namespace}: ${why}`),
+        new Failure(
+          'unreachable',
+          'metadata-socket',
+          `The metadata service cannot listen in namespace ${namespace} and will retry: ${why}`,
+        ),
       );
     const timer = clock.after(handMs, () => child.kill('SIGKILL'));
     child.on('message', (message, handle) => {
@@ -264,7 +269,7 @@ function handedSocket(namespace: string, clock: Clock): Promise<Server> {
     child.on('error', (error) => fail(error.message));
     child.on('exit', (code) => {
       timer.cancel();
-      if (code !== 0) fail(`the helper ended with ${code}`);
+      if (code !== 0) fail(`the helper process exited with code ${code}`);
     });
   });
 }

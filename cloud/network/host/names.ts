@@ -3,7 +3,7 @@
 export interface DeviceNames {
   /** OVN's integration bridge. */
   readonly integration: string;
-  /** The bridge of the external network, whose own device is the machine's leg in it. */
+  /** The bridge of the external network, whose own device is the machine's external interface. */
   readonly external: string;
   /** The bridge that holds the device that leads to other hosts. */
   readonly uplink: string;

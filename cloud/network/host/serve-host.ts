@@ -58,9 +58,13 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
     log,
     everyMs: superviseMs,
     looked: (started) => {
-      if (started.length > 0) log.warn({ started }, 'daemons had ended and were started again');
+      if (started.length > 0) log.warn({ started }, 'restarted network daemons that had exited');
     },
-    failed: (error) => log.error({ err: error }, `network: ${messageOf(error)}`),
+    failed: (error) =>
+      log.error(
+        { err: error },
+        `failed to start or configure Open vSwitch or OVN: ${messageOf(error)}`,
+      ),
   });
   const supervise = () => {
     if (isSupervised) return;

@@ -2,9 +2,9 @@
  * How compute hosts elsewhere reach OVN's southbound database: each as the chassis it is, with OVN's own role `ovn-controller`, so that one that
  * was taken over changes what is a controller's to change and nothing of another chassis. The northbound database is not served to them at all.
  *
- *  1. The database's server has a certificate of an authority that is used for nothing else.
- *  2. It listens on the loopback for whoever has a certificate of that authority, and takes its name for the chassis that asks.
- *  3. The controller alone issues those: whoever has come through its own door by a certificate of its own is connected by one that names its chassis.
+ *  1. The database server has a certificate from a CA that is used for nothing else.
+ *  2. It listens on loopback, requires a client certificate from that CA, and takes the certificate's name as the chassis.
+ *  3. Only the controller issues these certificates. It connects each host that its own listener has authenticated with one that names the host's chassis.
  */
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -110,7 +110,7 @@ export class SouthAccess {
       cert: certificate,
       key,
       ca: authority.certificate,
-      // It is named by its authority, which names nothing else.
+      // The CA signs no other server, so the name needs no check.
       checkServerIdentity: () => undefined,
     });
     await new Promise<void>((resolve, reject) => {
@@ -129,7 +129,11 @@ export class SouthAccess {
       const port = Number(said.replaceAll('"', ''));
       if (Number.isInteger(port) && port > 0) return port;
       if (clock.monotonicMs() > until)
-        throw new Failure('unreachable', 'southbound-silent', 'OVN does not listen for hosts');
+        throw new Failure(
+          'unreachable',
+          'southbound-silent',
+          'The OVN southbound database is not accepting compute hosts yet: check `pileus network status`',
+        );
       await this.ask();
       await clock.sleep(50);
     }

@@ -30,7 +30,7 @@ export interface SwitchOptions {
   readonly ownNamespace?: boolean;
   /** The address and device by which other hosts are reached; without one there are no others. */
   readonly uplink?: Uplink;
-  /** The machine's own leg in the external network `public`, as it is by now: `172.24.4.1/24`. */
+  /** The machine's current address in the external network `public`: `172.24.4.1/24`. */
   readonly external?: (() => string | undefined) | undefined;
   /** Physical networks that this host is in, beside the external one. */
   readonly physical?: readonly PhysicalNetwork[];
@@ -46,7 +46,7 @@ export interface Uplink {
   readonly prefixLength: number;
   /** A bridge of the machine that leads to other hosts: made when it is not there, and the device a wire into it. */
   readonly bridge?: string;
-  /** The network card that is put into that bridge. */
+  /** The NIC that is added to that bridge. */
   readonly nic?: string;
 }
 
@@ -73,7 +73,7 @@ export class HostSwitch {
   private setUps = 0;
   private chosenDatapath: Datapath | undefined;
   private readonly filter: InputFilter;
-  /** The machine's leg as it was last made. */
+  /** The external address that was last configured. */
   private configuredAddress: string | undefined;
 
   constructor(options: SwitchOptions) {
@@ -180,7 +180,7 @@ export class HostSwitch {
 
   /** Bridges and what the controller must know; may be repeated. */
   async setUp(): Promise<void> {
-    // Once, and first: a leg that changes meanwhile differs from this one at the next look.
+    // Read once and first, so that the next check notices a concurrent change.
     const { names, externalAddress } = this;
     this.told = new Map();
     const bridge = (name: string, ...more: readonly string[]) => [
@@ -237,7 +237,7 @@ export class HostSwitch {
   private get settings(): ReadonlyMap<string, string> {
     const { tag, hostname, central } = this.options;
     const bridges = [
-      // Only a host with a leg in it reaches it, and is a gateway to it.
+      // Only a host with an address in it reaches it, and is a gateway to it.
       ...(this.externalAddress === undefined ? [] : [['public', this.names.external] as const]),
       ...physicalBridges(this),
       ...this.overlays,
@@ -288,7 +288,7 @@ export class HostSwitch {
     await this.tool('ip', 'link', 'set', uplink.device, 'arp', 'off', 'up');
   }
 
-  /** Whoever sets a card up anew takes it out of its bridge. */
+  /** Reconfiguring a NIC removes it from its bridge. */
   async keepNic(): Promise<void> {
     const { bridge, nic } = this.uplink ?? {};
     if (bridge !== undefined && nic !== undefined) await addNic(bridge, nic);
@@ -395,7 +395,7 @@ export class HostSwitch {
 
   private async dropAddressesBut(kept: string | undefined): Promise<void> {
     const { device, namespace } = this.externalInterface;
-    // A host that never had a leg has no wire either.
+    // A host that never had an external address has no such device.
     if (!(await hasDevice(device, namespace))) return;
     const show = ['-br', '-4', 'address', 'show', 'dev', device];
     const [, , ...addresses] = (await run('ip', show, { namespace })).trim().split(/\s+/);
@@ -404,7 +404,7 @@ export class HostSwitch {
         await run('ip', ['address', 'delete', address, 'dev', device], { namespace });
   }
 
-  /** The bridge's own device, or a wire from it, is the machine's leg in the external network; nothing leads on from there. */
+  /** The machine's external interface is the bridge's own device or a veth pair from it. Forwarding is left to the operator. */
   private async addExternalInterface(address: string | undefined): Promise<void> {
     const bridge = this.names.external;
     const { ownNamespace } = this.options;

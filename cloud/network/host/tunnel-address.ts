@@ -1,7 +1,7 @@
 /**
  * This host's address among the others, where their tunnels end.
  *
- * The switch in userspace keeps the MAC of another host for as long as a tunnel to it is in use, and does not ask again. A host that was set up anew has another one: its
+ * The switch in userspace keeps the MAC of another host for as long as a tunnel to it is in use, and does not ask again. A host that was reinstalled has another one: its
  * servers would run, and nobody elsewhere would reach them. So each host says where its address is, at first, when its MAC is another, and again and again, as a frame may be lost.
  */
 import { Type } from 'typebox';

@@ -1,12 +1,9 @@
-/**
- * What others' hands take out of a host's switch is put back: its firewall rules, its bridges, what OVN's controller was told, the ports of guests and of metadata
- * addresses. Daemons that end are started again elsewhere; this is for what they hold.
- */
+/** Restores what other programs remove from a host: firewall rules, bridges, ovn-controller's settings, and the ports of guests and metadata namespaces. */
 import { hasDevice } from './commands.ts';
 import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 
-/** Looks come every second. */
+/** `look` is called every second. */
 const looksBetween = 5;
 
 type Row = readonly (string | readonly ['map', readonly (readonly [string, string])[]])[];
@@ -20,7 +17,7 @@ export class SwitchUpkeep {
     this.host = host;
   }
 
-  /** How many things it put back. */
+  /** Returns the number of repairs. */
   async look(): Promise<number> {
     if (this.looks++ % looksBetween !== 0) return 0;
     const rules = await this.host.restoreFirewall();
@@ -34,16 +31,16 @@ export class SwitchUpkeep {
     const lost = [...told].filter(([name, value]) => present.told[name] !== value);
     const bridges = this.host.bridges.filter((bridge) => !present.bridges.has(bridge));
     if (lost.length + bridges.length > 0) await this.host.setUp();
-    let mended = rules + lost.length + bridges.length;
+    let repaired = rules + lost.length + bridges.length;
     for (const [device, port] of attached) {
       // Unplugged since this look began.
       if (present.ports.get(device)?.id === port.id || !this.host.attached.has(device)) continue;
       if (await hasDevice(device, namespace)) {
         await attach(this.host, device, port);
-        mended++;
+        repaired++;
       } else this.host.attached.delete(device);
     }
-    return mended;
+    return repaired;
   }
 
   /** Those that an earlier process attached. */

@@ -1,4 +1,4 @@
-/** Wires from a host's switch into bridges of the machine, to which other hosts on it are wired too, and a network card may be. */
+/** Veth pairs from a host's switch into Linux bridges, which connect it to other hosts on the machine and optionally to a NIC. */
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { Type } from 'typebox';
@@ -42,13 +42,13 @@ const Shown = Type.Array(
   }),
 );
 
-/** A network card of the machine, which leads out of it by that bridge; may be repeated. In a bridge, a card's own addresses would answer nobody. */
+/** Adds a NIC to a bridge; idempotent. Refuses a NIC with an address, which would stop working there. */
 export async function addNic(bridge: string, card: string): Promise<void> {
   if (!(await hasDevice(card)))
     throw new Failure(
       'missing',
       'no-such-card',
-      `This machine has no network card ${card}, which network.tunnelNic names`,
+      `The NIC ${card} does not exist on this machine: correct network.tunnelNic`,
     );
   const shown: unknown = JSON.parse(await run('ip', ['-json', 'address', 'show', 'dev', card]));
   const [found] = Value.Check(Shown, shown) ? shown : [];
@@ -58,7 +58,7 @@ export async function addNic(bridge: string, card: string): Promise<void> {
     throw new Failure(
       'conflict',
       'card-has-address',
-      `${card} has the address ${own.local} of this machine, which it would lose: name another card in network.tunnelNic, or a VLAN of this one`,
+      `The NIC ${card} has the address ${own.local}, which would stop working in the tunnel bridge: set network.tunnelNic to an unused NIC or a VLAN interface`,
     );
   await run('ip', ['link', 'set', card, 'master', bridge, 'up']);
 }

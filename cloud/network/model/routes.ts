@@ -118,7 +118,9 @@ async function createResources<K extends Kind>(
   if (!Array.isArray(given) || given.length === 0 || given[0] === undefined)
     throw badRequest(many ? 'Resources required' : `Unable to find '${member}' in request body`);
   if (given.length > core.settings.bulkMax)
-    throw badRequest(`At most ${core.settings.bulkMax} resources in one request`);
+    throw badRequest(
+      `A bulk request can create at most ${core.settings.bulkMax} resources. Split the request.`,
+    );
   // Several may come each in a name of its own, as one does.
   const bare = (one: unknown): unknown =>
     many && typeof one === 'object' && one !== null && Object.keys(one).join() === member
@@ -157,7 +159,8 @@ async function createOne<K extends Kind>(
   const values = { ...read.values, project_id: projectId };
   const target = await targetOfValues(resource, tx, { ...values, ...params }, asker);
   enforceChange(resource, 'create', target, read.explicit, asker);
-  if (resource.create === undefined) throw badRequest('Cannot be created');
+  if (resource.create === undefined)
+    throw badRequest(`A ${resource.member} cannot be created through this API.`);
   const document = await resource.create(tx, values, { asker, explicit: read.explicit }, params);
   await announce(core, tx, resource, document, asker, 'create');
   return document;
@@ -206,7 +209,8 @@ async function updateResource<K extends Kind>(
         enforceChange(resource, 'update', { ...target, ...values }, explicit, asker),
       );
       checkRevision(request, document);
-      if (resource.update === undefined) throw badRequest('Cannot be updated');
+      if (resource.update === undefined)
+        throw badRequest(`A ${resource.member} cannot be updated. Delete it and create a new one.`);
       const changed = await resource.update(tx, document, values, { asker, explicit });
       await announce(core, tx, resource, changed, asker, 'update');
       return changed;
@@ -238,7 +242,7 @@ async function removeResource<K extends Kind>(
   return { status: 204 };
 }
 
-/** Who may not change what is another project's is told that there is no such thing, even when he may see it: clients know upstream so. */
+/** As in Neutron, a forbidden change of another project's resource answers 404, even if the caller can read it. */
 function unlessForeign<K extends Kind>(
   resource: Resource<K>,
   { document, target }: { readonly document: Kinds[K]; readonly target: View },
@@ -259,7 +263,8 @@ export function checkRevision(request: Request, document: { revision: number }):
   const given = request.headers['if-match'];
   if (given === undefined) return;
   const wanted = /^"?revision_number=(-?\d{1,15})"?$/.exec(given)?.[1];
-  if (wanted === undefined) throw badRequest(`Invalid value for If-Match: ${given.slice(0, 64)}`);
+  if (wanted === undefined)
+    throw badRequest(`Invalid value for If-Match: ${given.slice(0, 64)}. Use revision_number=N.`);
   if (Number(wanted) !== document.revision)
     throw fail(
       'revision-number-constraint-failed',

@@ -1,4 +1,4 @@
-/** Tags of any resource: words that users put on things to find them again. */
+/** Tags, for every type of resource. */
 import Type from 'typebox';
 import type { Caller, Route } from '#cloud/api';
 import { askerOf, type Request, route } from '../caller.ts';
@@ -111,7 +111,11 @@ async function changeTags<K extends Kind>(
         `rule:update_${resource.rule}_tags is disallowed by policy`,
       );
     const tags = [...next(tagsOf(document))].sort();
-    if (tags.length > tagsMax) throw fail('tag-not-allowed', `At most ${tagsMax} tags.`);
+    if (tags.length > tagsMax)
+      throw fail(
+        'tag-not-allowed',
+        `A resource can have at most ${tagsMax} tags. Remove some first.`,
+      );
     // The tags are a member of every document.
     await core.update(tx, resource.kind, document, { tags } as unknown as Partial<Kinds[K]>);
     return tags;

@@ -96,7 +96,11 @@ export class Applier {
   private difference(desired: Desired, heldBack: ReadonlySet<string>): Difference {
     const { schema } = this;
     if (schema === undefined)
-      throw new Failure('unreachable', 'ovsdb-silent', 'The database has not said what it holds');
+      throw new Failure(
+        'unreachable',
+        'ovsdb-silent',
+        'The OVN northbound database has not sent its schema yet; the change will be retried',
+      );
     const aside = new Set([...this.aside.keys(), ...heldBack]);
     return differenceOf(desired, this.database, { schema, aside });
   }
@@ -143,9 +147,14 @@ export class Applier {
   private setAside(row: DesiredRow, reason: string): void {
     const { subject, table, key } = row;
     if (subject === undefined)
-      throw new Failure('bug', 'ovn-own-row-refused', `OVN refuses a row of the cloud's own`, {
-        facts: { key, reason },
-      });
+      throw new Failure(
+        'bug',
+        'ovn-own-row-refused',
+        'OVN rejected a row that all networks need: check that the installed OVN version is supported',
+        {
+          facts: { key, reason },
+        },
+      );
     this.aside.set(key, {
       subject,
       table,

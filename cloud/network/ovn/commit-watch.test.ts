@@ -16,7 +16,7 @@ test('changes that northd does not commit are a problem after a while, until it 
   // Slow, but not stuck.
   row = { nb_cfg: 7, sb_cfg: 5 };
   expect(await later(commitMaxMs)).toBeUndefined();
-  expect(await later(commitMaxMs)).toContain('ovn-northd does not bring changes into effect');
+  expect(await later(commitMaxMs)).toContain('ovn-northd is not applying changes');
   row = { nb_cfg: 7, sb_cfg: 7 };
   expect(watch.look()).toBeUndefined();
 });

@@ -36,6 +36,6 @@ export class CommitWatch {
     const now = this.clock.monotonicMs();
     if (this.waiting?.committed !== committed) this.waiting = { committed, sinceMs: now };
     if (now - this.waiting.sinceMs < commitMaxMs) return undefined;
-    return 'ovn-northd does not bring changes into effect: northd.log and south.log in the folder of the networks say why';
+    return 'ovn-northd is not applying changes: see northd.log and south.log in run/net/c of the data folder';
   }
 }

@@ -75,7 +75,7 @@ export function differenceOf(
 
 function rowOf(desired: Desired, key: string): DesiredRow {
   const row = desired.rows.get(key);
-  if (row === undefined) throw new Error(`no row is desired under ${key}`);
+  if (row === undefined) throw new Error(`reference to the unknown OVN row ${key}`);
   return row;
 }
 

@@ -1,4 +1,4 @@
-/** What counts as mended: what others did to OVN, and nothing that was meant; and what is said when OVN takes nothing up. */
+/** What counts as repaired: what others did to OVN, and nothing that was meant; and what is said when OVN takes nothing up. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -89,22 +89,22 @@ test('a change that is seen before it is announced is no drift; what others do i
   const group = await addGroup('one', ['10.0.0.0/8']);
   await expect.poll(sets).toEqual(['as_ip4_one', 'as_ip6_one']);
   await inSync();
-  expect(reconciler.drift.mended).toBe(0);
+  expect(reconciler.drift.repaired).toBe(0);
   await northbound.transact([
     { op: 'delete', table: 'Address_Set', where: [['name', '==', 'as_ip4_one']] },
   ]);
-  await expect.poll(() => reconciler.drift.mended).toBe(1);
+  await expect.poll(() => reconciler.drift.repaired).toBe(1);
   expect(sets()).toEqual(['as_ip4_one', 'as_ip6_one']);
   await core.change((tx) => core.remove(tx, group));
   await expect.poll(sets).toEqual([]);
-  expect(reconciler.drift.mended).toBe(1);
+  expect(reconciler.drift.repaired).toBe(1);
 });
 
 test('changes that no northd commits are told, until it does', async () => {
   // There is none here, as if it ran and could not: its part is played below.
   await northbound.transact([{ op: 'insert', table: 'NB_Global', row: { nb_cfg: 1 } }]);
   const lastError = () => reconciler.drift.lastError;
-  await expect.poll(lastError).toContain('ovn-northd does not bring changes into effect');
+  await expect.poll(lastError).toContain('ovn-northd is not applying changes');
   expect(reconciler.drift.inSync).toBe(false);
   await northbound.transact([
     { op: 'update', table: 'NB_Global', where: [], row: { sb_cfg: 1_000 } },

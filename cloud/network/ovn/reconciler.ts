@@ -1,6 +1,6 @@
 /**
  * Keeps OVN as the model says: compares whole with whole, whenever either changed and now and then besides. What it does depends
- * on nothing but the two, so that whatever was lost, or done by others' hands, is mended by the next look.
+ * on nothing but the two, so that whatever was lost, or changed by another program, is repaired by the next pass.
  */
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import type { NetworkCore } from '../core.ts';
@@ -18,8 +18,8 @@ const settleMs = 20;
 
 export interface Drift {
   /** Rows that were missing, other, or nobody's while all that they follow from was as at the look before. */
-  readonly mended: number;
-  readonly lastMendedAtUs: number | undefined;
+  readonly repaired: number;
+  readonly lastRepairedAtUs: number | undefined;
   readonly lastError: string | undefined;
   /** The last look found nothing to do, and nothing set aside. */
   readonly inSync: boolean;
@@ -54,8 +54,8 @@ export class Reconciler {
   /** What OVN was last made to be like: which model, and which hosts. */
   private applied: string | undefined;
   private state: Drift = {
-    mended: 0,
-    lastMendedAtUs: undefined,
+    repaired: 0,
+    lastRepairedAtUs: undefined,
     lastError: undefined,
     inSync: false,
     setAside: [],
@@ -136,7 +136,7 @@ export class Reconciler {
       this.parts.rendered(model);
     } catch (error) {
       this.state = { ...this.state, lastError: messageOf(error), inSync: false };
-      log.warn({ err: error }, `OVN could not be brought up to date: ${messageOf(error)}`);
+      log.warn({ err: error }, `failed to update OVN: ${messageOf(error)}`);
     }
   }
 
@@ -154,19 +154,19 @@ export class Reconciler {
     const before = new Set(this.state.setAside.map(lineOf));
     for (const one of setAside)
       if (!before.has(lineOf(one)))
-        this.parts.log.error({ ...one.subject }, `OVN will not have it: ${lineOf(one)}`);
+        this.parts.log.error({ ...one.subject }, `OVN rejected a row: ${lineOf(one)}`);
     this.state = { ...this.state, setAside };
   }
 
   private note({ touched, removed }: Difference): void {
-    const mended = touched.length + removed;
-    if (mended === 0) return;
+    const repaired = touched.length + removed;
+    if (repaired === 0) return;
     this.state = {
       ...this.state,
-      mended: this.state.mended + mended,
-      lastMendedAtUs: this.parts.clock.nowUs(),
+      repaired: this.state.repaired + repaired,
+      lastRepairedAtUs: this.parts.clock.nowUs(),
     };
-    this.parts.log.info({ mended, removed }, 'OVN was other than it should be; mended');
+    this.parts.log.info({ repaired, removed }, 'repaired drift in OVN');
   }
 }
 

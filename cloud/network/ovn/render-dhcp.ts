@@ -8,7 +8,7 @@ export const dhcpKey = (subnet: Subnet) => `dhcp ${subnet.id}`;
 
 const metadataAddress = '169.254.169.254';
 
-/** A MAC that is always the same for the same thing. */
+/** A MAC derived from an id. */
 const macFrom = (id: string) =>
   `fa:16:3e:${id.replaceAll('-', '').slice(0, 6).match(/../g)?.join(':')}`;
 

@@ -13,7 +13,7 @@ interface Place {
   readonly priority: number;
   /** An address on the port's far side that alone is meant. */
   readonly address?: string;
-  /** The router's leg at whose host it is done. */
+  /** The router interface whose chassis applies the rule. */
   readonly leg?: string;
 }
 

@@ -1,4 +1,4 @@
-/** Routers, their legs, gateways, NAT, routes and port forwardings. */
+/** Routers, their interfaces, gateways, NAT, routes and port forwardings. */
 import type { Port, Router, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { bounds } from '../resources/port-forwardings.ts';

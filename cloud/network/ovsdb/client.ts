@@ -68,13 +68,18 @@ export class OvsdbClient {
       (one) => one?.error !== undefined,
     );
     if (failed !== undefined)
-      throw new Failure('conflict', 'ovsdb-refused', 'The database refused a change', {
-        facts: {
-          database: this.options.database,
-          error: failed?.error ?? '',
-          details: failed?.details ?? '',
+      throw new Failure(
+        'conflict',
+        'ovsdb-refused',
+        'The OVN database rejected a transaction; see `pileus network status`',
+        {
+          facts: {
+            database: this.options.database,
+            error: failed?.error ?? '',
+            details: failed?.details ?? '',
+          },
         },
-      });
+      );
     return results as unknown[];
   }
 
@@ -111,7 +116,13 @@ export class OvsdbClient {
     const wasSynced = this.isSynced;
     this.isSynced = false;
     for (const { reject } of this.waiting.values())
-      reject(new Failure('unreachable', 'ovsdb-gone', 'The connection to the database ended'));
+      reject(
+        new Failure(
+          'unreachable',
+          'ovsdb-gone',
+          'The connection to the OVN database was closed and will be reopened',
+        ),
+      );
     this.waiting.clear();
     if (wasSynced) this.options.changed();
     if (!this.isClosed) this.options.clock.after(retryMs, () => this.connect());
@@ -146,9 +157,14 @@ export class OvsdbClient {
       this.waiting.delete(id);
       if (error !== null && error !== undefined)
         waiting?.reject(
-          new Failure('conflict', 'ovsdb-refused', 'The database refused a request', {
-            facts: { error: JSON.stringify(error).slice(0, 500) },
-          }),
+          new Failure(
+            'conflict',
+            'ovsdb-refused',
+            'The OVN database rejected a request; see the logs in run/net/c',
+            {
+              facts: { error: JSON.stringify(error).slice(0, 500) },
+            },
+          ),
         );
       else waiting?.resolve(result);
     }
@@ -173,9 +189,14 @@ export class OvsdbClient {
       const timer = this.options.clock.after(callTimeoutMs, () => {
         this.waiting.delete(id);
         reject(
-          new Failure('unreachable', 'ovsdb-silent', 'The database does not answer', {
-            facts: { method },
-          }),
+          new Failure(
+            'unreachable',
+            'ovsdb-silent',
+            'The OVN database is not responding; see the logs in run/net/c',
+            {
+              facts: { method },
+            },
+          ),
         );
       });
       this.waiting.set(id, {

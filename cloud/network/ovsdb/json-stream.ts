@@ -20,7 +20,7 @@ export class JsonStream {
       throw new Failure(
         'invalid',
         'ovsdb-message-too-long',
-        'The database sends too long a message',
+        'A message from the OVN database exceeds the size limit; see the logs in run/net/c',
       );
     const whole: unknown[] = [];
     for (; this.at < this.text.length; this.at++) {

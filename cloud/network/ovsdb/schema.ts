@@ -45,10 +45,10 @@ export class Schema {
   /** Why the database would refuse this, as far as its schema tells. */
   problemOf(table: string, columns: Readonly<Record<string, Value>>): string | undefined {
     const known = this.tables.get(table);
-    if (known === undefined) return `this database has no table ${table}`;
+    if (known === undefined) return `the installed OVN schema has no table ${table}`;
     for (const [name, value] of Object.entries(columns)) {
       const column = known.columns.get(name);
-      if (column === undefined) return `this database has no column ${table}.${name}`;
+      if (column === undefined) return `the installed OVN schema has no column ${table}.${name}`;
       const problem = problemOfValue(column, value);
       if (problem !== undefined) return `${table}.${name}: ${problem}`;
     }
@@ -98,10 +98,10 @@ function problemOfValue(column: Column, value: Value): string | undefined {
   if (count < column.min || count > column.max)
     return `holds ${column.min} to ${column.max} values, not ${count}`;
   if (typeof value !== 'object') return problemOfAtom(column.key, value);
-  if ('refs' in value) return column.key.type === 'uuid' ? undefined : 'holds no references';
+  if ('refs' in value) return column.key.type === 'uuid' ? undefined : 'is not a reference column';
   if ('set' in value) return first(value.set, (one) => problemOfAtom(column.key, one));
   const { value: base } = column;
-  if (base === undefined) return 'holds no map';
+  if (base === undefined) return 'is not a map column';
   return first(
     Object.entries(value.map),
     ([key, one]) => problemOfAtom(column.key, key) ?? problemOfAtom(base, one),
@@ -124,9 +124,9 @@ function first<T>(all: readonly T[], problem: (one: T) => string | undefined): s
 
 function problemOfAtom(base: BaseType, atom: Atom): string | undefined {
   const shown = JSON.stringify(atom).slice(0, 100);
-  if (!isOfType(base.type, atom)) return `${shown} is no ${base.type}`;
+  if (!isOfType(base.type, atom)) return `${shown} is not of type ${base.type}`;
   if (base.values !== undefined && !base.values.has(atom))
-    return `${shown} is none of ${[...base.values].join(', ')}`;
+    return `${shown} is not one of ${[...base.values].join(', ')}`;
   const measure = typeof atom === 'string' ? [...atom].length : Number(atom);
   if (base.min !== undefined && measure < base.min) return `${shown} is below ${base.min}`;
   if (base.max !== undefined && measure > base.max) return `${shown} is above ${base.max}`;

@@ -3,10 +3,10 @@ import { networkBar } from '../hosts/network-host.ts';
 import { networkProblems, networkRepairs, networkStatus } from './network-calls.ts';
 
 const drift = {
-  mended: 0,
+  repaired: 0,
   restarts: 0,
   inSync: true,
-  lastMendedAtUs: undefined,
+  lastRepairedAtUs: undefined,
   lastError: undefined,
   setAside: [],
 };
@@ -20,17 +20,17 @@ test('networks that nobody touched are not spoken of', () => {
   expect(networkProblems(having({}))).toEqual([]);
 });
 
-test('what was mended is, with when', () => {
-  const changed = having({ mended: 3, lastMendedAtUs: 1_000_000, restarts: 2 });
+test('what was repaired is, with when', () => {
+  const changed = having({ repaired: 3, lastRepairedAtUs: 1_000_000, restarts: 2 });
   expect(networkRepairs(changed)).toEqual([
-    'networks: 3 rows that others had changed, last at 1970-01-01T00:00:01.000Z',
-    'networks: 2 daemons that had ended',
+    'networks: 3 rows or rules changed by another program, last at 1970-01-01T00:00:01.000Z',
+    'networks: 2 daemons restarted',
   ]);
 });
 
 test('what could not be done is a problem', () => {
   const lines = networkProblems(having({ lastError: 'OVN is silent' }));
-  expect(lines).toEqual(['networks are as they were before the last changes: OVN is silent']);
+  expect(lines).toEqual(['networks could not be updated: OVN is silent']);
 });
 
 test('hosts that nobody reaches are a problem', () => {

@@ -26,15 +26,18 @@ export function networkStatus(
   if (status.state === 'starting' && packages !== undefined)
     return { state: 'starting', reason: packages };
   if (drift === undefined) return status;
-  const { mended, restarts, inSync, lastError, lastMendedAtUs, setAside } = drift;
-  const at = lastMendedAtUs === undefined ? null : new Date(lastMendedAtUs / 1_000).toISOString();
+  const { repaired, restarts, inSync, lastError, lastRepairedAtUs, setAside } = drift;
+  const at =
+    lastRepairedAtUs === undefined ? null : new Date(lastRepairedAtUs / 1_000).toISOString();
   return {
     ...status,
     drift: {
-      mended,
+      repaired,
       restarts,
       in_sync: inSync,
       last_error: lastError ?? null,
+      last_repaired_at: at,
+      mended: repaired,
       last_mended_at: at,
       set_aside: setAside.map(({ subject, reason }) => ({
         type: subject.kind,
@@ -45,37 +48,38 @@ export function networkStatus(
   };
 }
 
-/** What of networks is not as their owners said. */
+/** Hosts and resources whose configuration is not in effect. */
 export function networkProblems(networks: Pick<Networks, 'status'>): string[] {
   const { drift, hosts = [] } = networks.status();
   const { setAside = [], lastError } = drift ?? {};
   const problems = hosts.map(({ host, reason }) => `the network of host ${host}: ${reason}`);
   if (setAside.length > 0)
     problems.push(
-      `${setAside.length} parts of networks are not as their owners said, since OVN refuses them: pileus network status`,
+      `${setAside.length} network changes were rejected by OVN. Remedy: change or delete the resources that \`pileus network status\` lists`,
     );
-  if (lastError !== undefined)
-    problems.push(`networks are as they were before the last changes: ${lastError}`);
+  if (lastError !== undefined) problems.push(`networks could not be updated: ${lastError}`);
   return problems;
 }
 
-/** What others changed, or what ended, since the start; it is as it should be again. */
+/** Repairs and daemon restarts since the start. */
 export function networkRepairs(networks: Pick<Networks, 'status'>): string[] {
-  const { mended = 0, restarts = 0, lastMendedAtUs } = networks.status().drift ?? {};
+  const { repaired = 0, restarts = 0, lastRepairedAtUs } = networks.status().drift ?? {};
   const last =
-    lastMendedAtUs === undefined
+    lastRepairedAtUs === undefined
       ? ''
-      : `, last at ${new Date(lastMendedAtUs / 1_000).toISOString()}`;
+      : `, last at ${new Date(lastRepairedAtUs / 1_000).toISOString()}`;
   return [
-    ...(mended === 0 ? [] : [`networks: ${mended} rows that others had changed${last}`]),
-    ...(restarts === 0 ? [] : [`networks: ${restarts} daemons that had ended`]),
+    ...(repaired === 0
+      ? []
+      : [`networks: ${repaired} rows or rules changed by another program${last}`]),
+    ...(restarts === 0 ? [] : [`networks: ${restarts} daemons restarted`]),
   ];
 }
 
 export function meterNetworks(networks: Networks, metrics: Metrics): void {
   new Gauge({
     name: 'pileus_network_in_sync',
-    help: "1 when OVN's northbound database was as the model says at the last look, 0 when not or when OVN is off.",
+    help: '1 if the OVN northbound database was in sync at the last check; 0 if it was not, or if OVN is not running.',
     registers: [metrics],
     collect() {
       this.set(networks.status().drift?.inSync === true ? 1 : 0);
@@ -83,7 +87,7 @@ export function meterNetworks(networks: Networks, metrics: Metrics): void {
   });
   new Gauge({
     name: 'pileus_network_rows_refused',
-    help: 'Rows that OVN does not take and that are set aside; `pileus network status` names them.',
+    help: 'Rows that OVN rejected; `pileus network status` lists them.',
     registers: [metrics],
     collect() {
       this.set(networks.status().drift?.setAside.length ?? 0);
@@ -100,13 +104,13 @@ export function meterNetworks(networks: Networks, metrics: Metrics): void {
       },
     });
   count(
-    'pileus_network_rows_mended_total',
-    'Rows of OVN that others had changed and that were mended.',
-    () => networks.status().drift?.mended ?? 0,
+    'pileus_network_rows_repaired_total',
+    'OVN rows, switch settings and firewall rules that were repaired after another program changed them.',
+    () => networks.status().drift?.repaired ?? 0,
   );
   count(
     'pileus_network_daemon_restarts_total',
-    'Daemons of Open vSwitch and OVN that had ended and were started again.',
+    'Restarts of Open vSwitch and OVN daemons.',
     () => networks.status().drift?.restarts ?? 0,
   );
 }

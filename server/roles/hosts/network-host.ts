@@ -11,21 +11,20 @@ const folderLengthMax = 85;
 
 /** Not the folder of whoever reads it: what root has written there its owner could not use any more. */
 export const needsRoot = {
-  reason: 'Open vSwitch and OVN, which connect them, may only be started by root',
-  advice: `as root, a cloud of its own, which installs what it needs: ${self} up --data /srv/pileus`,
+  reason: 'Open vSwitch and OVN require root',
+  advice: `start a separate cloud as root: ${self} up --data /srv/pileus`,
 } as const;
 
 const needsRights = {
-  reason:
-    'this container may not connect them, because it has no rights over the network devices of its own',
+  reason: 'this container does not have the capabilities NET_ADMIN and SYS_ADMIN',
   advice:
     'start it with --cap-add NET_ADMIN --cap-add SYS_ADMIN --device /dev/net/tun (and --device /dev/kvm for fast servers)',
 } as const;
 
 const needsTun = {
-  reason: 'the device /dev/net/tun, by which guests are connected, cannot be opened',
+  reason: 'the device /dev/net/tun cannot be opened',
   advice:
-    'start the container with --device /dev/net/tun; on a machine of its own, as root: modprobe tun',
+    'start the container with --device /dev/net/tun; outside a container, as root: modprobe tun',
 } as const;
 
 /** CAP_NET_ADMIN and CAP_SYS_ADMIN, as bits. */
@@ -65,7 +64,7 @@ export async function prepareNetworkHost(folder: string): Promise<void> {
     );
   const bar = networkBar();
   if (bar !== undefined)
-    throw new Failure('denied', 'network-needs-root', `Networks are not here: ${bar.reason}`, {
+    throw new Failure('denied', 'network-needs-root', `Networks are unavailable: ${bar.reason}`, {
       facts: { advice: bar.advice },
     });
   if (hasNetworkPrograms()) return;
@@ -73,7 +72,7 @@ export async function prepareNetworkHost(folder: string): Promise<void> {
     throw new Failure(
       'missing',
       'network-packages',
-      'Open vSwitch and OVN are not installed and could not be',
+      'Open vSwitch and OVN are missing and could not be installed',
       {
         facts: { advice: installAdvice('networks') },
         cause: error,

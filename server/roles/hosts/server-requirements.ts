@@ -1,4 +1,4 @@
-/** What this machine lacks to run servers, before anybody has to find out by a server that fails. */
+/** Reports missing requirements for servers before a server fails because of them. */
 
 import type { LocalImages } from '#cloud/image';
 import type { Networks } from '#cloud/network';
@@ -36,17 +36,17 @@ export async function missingRequirementsOf({
   operations,
   networks,
 }: RequirementParts): Promise<MissingRequirement[]> {
-  const lacks: MissingRequirement[] = [];
+  const missing: MissingRequirement[] = [];
   const { qemuProgram } = settings.compute;
   if (isQemuMissing(settings) && qemuProgram !== '')
-    lacks.push({
+    missing.push({
       what: 'servers',
       reason: `${qemuProgram} does not exist`,
       advice: 'correct the setting compute.qemuProgram',
       coming: false,
     });
   else if (isQemuMissing(settings))
-    lacks.push({
+    missing.push({
       what: 'servers',
       ...preparation({
         reason: 'QEMU is not installed',
@@ -57,17 +57,17 @@ export async function missingRequirementsOf({
       }),
     });
   const bar = settings.network.backend === 'auto' ? networkBar() : undefined;
-  if (bar !== undefined) lacks.push({ what: 'networks', ...bar, coming: false });
+  if (bar !== undefined) missing.push({ what: 'networks', ...bar, coming: false });
   else if (settings.network.backend === 'auto' && !mayInstall() && !hasNetworkPrograms())
-    lacks.push({
+    missing.push({
       what: 'networks',
       reason: 'Open vSwitch and OVN are not installed',
       advice: installAdvice('networks'),
       coming: false,
     });
-  else lacks.push(...refusedNetworks(networks));
+  else missing.push(...refusedNetworks(networks));
   if (settings.image.guest && !isGuestBuilt() && (await images.find(guestId))?.status !== 'active')
-    lacks.push({
+    missing.push({
       what: `image ${guestName}`,
       ...preparation({
         reason: canBuildGuest()
@@ -79,7 +79,7 @@ export async function missingRequirementsOf({
         byHand: guestAdvice,
       }),
     });
-  return lacks;
+  return missing;
 }
 
 /** Networks that were needed and could not be connected, in the words of who tried. */
@@ -95,10 +95,7 @@ export async function hostStatus(state: State): Promise<Partial<ControlStatus>> 
   const hosts = await hostSummaries(state);
   const notes = hosts
     .filter(({ unlimited }) => unlimited !== null)
-    .map(
-      ({ name, unlimited }) =>
-        `servers on ${name} have no limits of processor time and memory: ${unlimited}`,
-    );
+    .map(({ name, unlimited }) => `servers on ${name} have no CPU and memory limits: ${unlimited}`);
   return {
     notes,
     // A missing QEMU is listed among the missing requirements instead.

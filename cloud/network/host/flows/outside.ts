@@ -54,7 +54,7 @@ export class OutsideCounter {
     this.wanted = wanted;
   }
 
-  /** A switch that was started anew has none of them. */
+  /** A switch that was restarted has none of them. */
   async renew(): Promise<void> {
     this.written = undefined;
     if (this.wanted.macs.length > 0) await this.apply(this.wanted);
