@@ -57,9 +57,9 @@ function versionOfQuery(header: string, question: number): string {
   return decodePercent(version[1] ?? '');
 }
 
-/** A percent sign that begins no escape stands for itself: some clients send names as they are. */
+/** Amazon decodes the header like a form value, so `+` is a space. A percent sign that begins no escape is literal. */
 function wellEncoded(path: string): string {
-  return path.replace(/%(?![0-9A-Fa-f]{2})/g, '%25');
+  return path.replace(/%(?![0-9A-Fa-f]{2})/g, '%25').replaceAll('+', '%20');
 }
 
 function malformed(header: string, message: string): S3Failure {
