@@ -1,6 +1,6 @@
 /** The checksum of an object made of parts: of its bytes (`FULL_OBJECT`), or of its parts' checksums (`COMPOSITE`). */
 import type { Fields, UploadedPart } from '#objects';
-import type { ChecksumType } from '../reply/checksum-headers.ts';
+import { type ChecksumType, checksumType, storedAlgorithm } from '../reply/checksum-headers.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import {
   type ChecksumAlgorithm,
@@ -117,7 +117,7 @@ export function combineParts(
 }
 
 /** The parts' own checksums, so that GetObjectAttributes and reads of parts can show them; base64, in order. */
-export const partChecksumsField = 'parts';
+const partChecksumsField = 'parts';
 
 export function partChecksums(
   plan: ChecksumPlan | undefined,
@@ -126,6 +126,14 @@ export function partChecksums(
   if (plan === undefined) return {};
   const all = stored.map((part) => part.checksums[plan.algorithm] ?? '');
   return all.includes('') ? {} : { [partChecksumsField]: all.join(',') };
+}
+
+/** The checksum of one part of a completed object; empty if none was stored. */
+export function checksumOfPart(checksums: Fields, index: number): Fields {
+  const algorithm = storedAlgorithm(checksums);
+  const value = checksums[partChecksumsField]?.split(',')[index];
+  if (algorithm === undefined || value === undefined) return {};
+  return { [algorithm]: value, type: checksumType(checksums) };
 }
 
 function comparePart(stored: UploadedPart, told: CompletedPart | undefined): void {

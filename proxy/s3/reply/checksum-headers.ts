@@ -1,6 +1,6 @@
 /** Additional checksums in responses: `x-amz-checksum-ALGORITHM` and their type. */
 import type { Fields } from '#objects';
-import { checksumAlgorithms } from '../body/checksum-algorithms.ts';
+import { type ChecksumAlgorithm, checksumAlgorithms } from '../body/checksum-algorithms.ts';
 import { headerOf } from '../body/declared-checksum.ts';
 import { element } from '../xml/write.ts';
 
@@ -9,6 +9,10 @@ export type ChecksumType = 'FULL_OBJECT' | 'COMPOSITE';
 
 export function checksumType(checksums: Fields): ChecksumType {
   return checksums.type === 'COMPOSITE' ? 'COMPOSITE' : 'FULL_OBJECT';
+}
+
+export function storedAlgorithm(checksums: Fields): ChecksumAlgorithm | undefined {
+  return checksumAlgorithms.find((name) => checksums[name] !== undefined);
 }
 
 export function checksumHeaders(checksums: Fields): Record<string, string> {
@@ -25,7 +29,7 @@ export function checksumHeaders(checksums: Fields): Record<string, string> {
 /** `ChecksumAlgorithm` and `ChecksumType`, as listings show them. */
 export function listedChecksum(checksums: Fields | undefined): string {
   if (checksums === undefined) return '';
-  const algorithm = checksumAlgorithms.find((name) => checksums[name] !== undefined);
+  const algorithm = storedAlgorithm(checksums);
   if (algorithm === undefined) return '';
   return (
     element('ChecksumAlgorithm', algorithm.toUpperCase()) +

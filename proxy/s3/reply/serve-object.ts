@@ -1,5 +1,6 @@
 /** What GetObject and HeadObject share: which part of the object is meant, and the headers that describe it. */
-import type { Container, ObjectInfo } from '#objects';
+import type { Container, Fields, ObjectInfo } from '#objects';
+import { checksumOfPart } from '../body/multipart-checksum.ts';
 import { lockHeaders } from '../config/object-lock.ts';
 import { tagsOf } from '../config/tags.ts';
 import { expirationHeader } from '../lifecycle/expiration-header.ts';
@@ -11,7 +12,7 @@ import { type ByteRange, parseRange } from '../request/range.ts';
 import type { S3Request } from '../request/request.ts';
 import { encryptionHeaders } from '../sse.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
-import { checksumHeaders } from './checksum-headers.ts';
+import { checksumHeaders, checksumType } from './checksum-headers.ts';
 import { invalidArgument, S3Failure } from './s3-failure.ts';
 import { redirectField } from './write-fields.ts';
 
@@ -53,10 +54,29 @@ export function planServing(request: S3Request, container: Container, info: Obje
       `bytes ${range.offset}-${range.offset + range.length - 1}/${info.size}`;
   if (part !== undefined && info.parts !== undefined)
     headers['x-amz-mp-parts-count'] = String(info.parts.length);
-  if (request.head.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED' && !range)
-    Object.assign(headers, checksumHeaders(info.checksums));
+  if (request.head.headers.get('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED')
+    Object.assign(headers, checksumHeaders(checksumOfRange(info, range, part !== undefined)));
   override(headers, request);
   return { status: range === undefined ? 200 : 206, headers, range: range ?? wholeRange };
+}
+
+/** Clients compare the checksum with the bytes that they receive, so only the whole object or exactly one part has one. */
+function checksumOfRange(
+  info: ObjectInfo,
+  range: ByteRange | undefined,
+  byPartNumber: boolean,
+): Fields {
+  const { checksums, parts = [] } = info;
+  if (range === undefined) return checksums;
+  const isComposite = checksumType(checksums) === 'COMPOSITE';
+  if (!isComposite && range.length === info.size) return checksums;
+  if (!isComposite && !byPartNumber) return {};
+  let offset = 0;
+  for (const [index, { size }] of parts.entries()) {
+    if (offset === range.offset && size === range.length) return checksumOfPart(checksums, index);
+    offset += size;
+  }
+  return {};
 }
 
 export function versionHeader({ versionId }: ObjectInfo): Record<string, string> {

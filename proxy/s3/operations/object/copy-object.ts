@@ -1,13 +1,15 @@
 /** CopyObject: server side; metadata and tags kept or replaced, everything else as the request says. */
 import { type ObjectFields, type PutObject, withoutEncryption } from '#objects';
 import { openBucket } from '../../access/access.ts';
+import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
 import { sumUp } from '../../body/sum-up.ts';
 import { tagsField } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
+import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { parseFields } from '../../object-fields.ts';
-import { checksumElements } from '../../reply/checksum-headers.ts';
+import { checksumElements, storedAlgorithm } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
 import { writtenVersion } from '../../reply/serve-object.ts';
@@ -32,7 +34,11 @@ export const copyObject: Operation = async (request, services) => {
   const own = await systemOfWrite(request, container, services);
   const fields = copiedFields(request, source, own);
   const { info } = source.object;
-  const algorithm = namedAlgorithm(head.headers.get('x-amz-checksum-algorithm'));
+  const algorithm =
+    namedAlgorithm(head.headers.get('x-amz-checksum-algorithm')) ??
+    storedAlgorithm(info.checksums) ??
+    fallbackAlgorithm(services.settings.defaultChecksum);
+  // The copy has no parts, so a multipart source's checksum is computed again over all bytes.
   const kept = info.kind === 'multipart' ? {} : info.checksums;
   const needed = algorithm !== undefined && kept[algorithm] === undefined ? algorithm : undefined;
   const summed = await sumUp(source.object.read(0, info.size), needed);
@@ -63,6 +69,7 @@ export const copyObject: Operation = async (request, services) => {
     ...from,
     ...writtenVersion(made.info),
     ...encryptionHeaders(made.info.system),
+    ...expirationHeaders(container, made.info, request),
   });
 };
 
@@ -99,6 +106,7 @@ const changing = [
   'x-amz-server-side-encryption-customer-algorithm',
   'x-amz-copy-source-server-side-encryption-customer-algorithm',
   'x-amz-acl',
+  'x-amz-checksum-algorithm',
 ];
 
 function checkSource(request: S3Request, source: OpenedSource): void {

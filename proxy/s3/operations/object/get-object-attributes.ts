@@ -1,7 +1,6 @@
 /** GetObjectAttributes: the asked-for facts of an object, without its bytes. */
 import type { ObjectInfo } from '#objects';
-import { checksumAlgorithms } from '../../body/checksum-algorithms.ts';
-import { partChecksumsField } from '../../body/multipart-checksum.ts';
+import { checksumOfPart } from '../../body/multipart-checksum.ts';
 import type { Operation } from '../../context.ts';
 import { describeObject, readWanted } from '../../find-object.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
@@ -70,7 +69,7 @@ function renderParts(info: ObjectInfo, request: S3Request): string {
           'Part',
           element('PartNumber', marker + at + 1) +
             element('Size', part.size) +
-            partChecksum(info, marker + at),
+            checksumElements(checksumOfPart(info.checksums, marker + at), false),
         ),
       )
       .join('');
@@ -82,13 +81,6 @@ function pageOf(request: S3Request) {
     marker: headerNumber(request, 'x-amz-part-number-marker', 0),
     limit: Math.min(headerNumber(request, 'x-amz-max-parts', 1000), 1000),
   };
-}
-
-function partChecksum({ checksums }: ObjectInfo, at: number): string {
-  const algorithm = checksumAlgorithms.find((name) => checksums[name] !== undefined);
-  const value = checksums[partChecksumsField]?.split(',')[at];
-  if (algorithm === undefined || value === undefined) return '';
-  return element(`Checksum${algorithm.toUpperCase()}`, value);
 }
 
 function headerNumber(request: S3Request, name: string, otherwise: number): number {
