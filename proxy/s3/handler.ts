@@ -26,6 +26,19 @@ import type { S3Services } from './context.ts';
 import type { Accounts } from './iam/accounts.ts';
 import { isQueryRequest, refuseQuery } from './iam/query-api.ts';
 import { type Notifier, silentNotifier } from './notify/notifier.ts';
+import {
+  controlAddress,
+  controlError,
+  controlOperation,
+  isControlRequest,
+} from './operations/service/control.ts';
+import {
+  createHealthProbe,
+  explainMinioUrl,
+  type HealthProbe,
+  isHealthProbe,
+  refuseEventStream,
+} from './operations/service/minio.ts';
 import { asksAcross, crossOrigin, preflight } from './reply/cross-origin.ts';
 import { errorDocument, renderedError } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
@@ -86,6 +99,7 @@ export function createS3Handler(options: S3Options): Handler {
     findOwner: ownerFinder(authenticator),
   };
   const count = countOperations(options);
+  const health = createHealthProbe(objects, clock);
   const websites = parseBaseDomains(settings.websiteDomains);
   // Says which process answered, so it is the same for all that it answers.
   const hostId = random.bytes(24).toString('base64');
@@ -98,18 +112,20 @@ export function createS3Handler(options: S3Options): Handler {
       reply = await serve(exchange, {
         baseDomains,
         websites,
+        health,
         proving,
         services,
         progress,
         requestId,
         nowMs,
       });
-    } catch (error) {
+    } catch (thrown) {
+      const error = explainMinioUrl(thrown, exchange.url);
       exchange.failure = error;
-      reply =
-        isQueryRequest(exchange) && !isMethodRefusal(error)
-          ? refuseQuery(error, requestId)
-          : refuse(error, exchange, { requestId, hostId });
+      if (progress.isControl) reply = controlError(renderedError(error), requestId);
+      else if (isQueryRequest(exchange) && !isMethodRefusal(error))
+        reply = refuseQuery(error, requestId);
+      else reply = refuse(error, exchange, { requestId, hostId });
     }
     const { operation, container } = progress.trace;
     if (container !== undefined)
@@ -178,12 +194,15 @@ interface Progress {
   request?: S3Request;
   /** As addressed; for what is added to every answer about it. */
   bucket?: string;
+  /** The request is for the S3 Control API, whose errors have another format. */
+  isControl?: true;
 }
 
 interface Serving {
   readonly baseDomains: readonly string[];
   /** Where buckets are web sites. */
   readonly websites: readonly string[];
+  readonly health: HealthProbe;
   readonly proving: AuthenticateOptions;
   readonly services: S3Services;
   readonly progress: Progress;
@@ -196,7 +215,9 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
   // Signatures cover the path as it was sent; what it addresses comes behind the prefix.
   const sent = readHead(method, `${prefix}${url}`, rawHeaders);
   const inside = prefix === '' ? sent : readHead(method, url, rawHeaders);
-  const address = addressOf(inside, serving.baseDomains);
+  const isControl = isControlRequest(inside);
+  if (isControl) serving.progress.isControl = true;
+  const address = isControl ? controlAddress(inside) : addressOf(inside, serving.baseDomains);
   const site = virtualBucket(inside.headers.get('host') ?? '', serving.websites);
   if (site !== undefined) return await visitSite(exchange, inside, { serving, site });
   if (address.bucket !== '') serving.progress.bucket = address.bucket;
@@ -205,12 +226,20 @@ async function serve(exchange: Exchange, serving: Serving): Promise<S3Reply> {
     serving.progress.trace.operation = 'CorsPreflight';
     return await preflight(sent, address.bucket, serving.services);
   }
+  if (isHealthProbe(inside, address, query)) {
+    serving.progress.trace.operation = 'HealthProbe';
+    exchange.admit?.(undefined);
+    return await serving.health(inside.path, query);
+  }
+  refuseEventStream(method, address, query);
   const form = hidesBodyHash(sent, address) ? await readForm(sent, exchange) : undefined;
   const signed = form?.head ?? sent;
   const { caller, payload, head, signature } = await authenticate(signed, query, serving.proving);
   if (caller !== undefined) exchange.account = caller.account;
   exchange.admit?.(caller?.account);
-  const operation = operationOf(head, address, query);
+  const operation = isControl
+    ? controlOperation(method, address)
+    : operationOf(head, address, query);
   serving.progress.trace.operation = operation.name;
   const { bucket, key } = address;
   const claims = { head, query, bucket, key, caller, payload, signature };

@@ -89,6 +89,10 @@ export function s3Rows(): readonly S3Row[] {
 
 export const s3Sections: readonly string[] = [
   `At the service's root (\`POST /\`), STS and IAM for the users of a project: ${[...queryActions].sort().join(' · ')}. Every other action is answered InvalidAction.`,
+  '',
+  'S3 Control: ListTagsForResource, TagResource and UntagResource work on buckets; its other operations return NotImplemented.',
+  '',
+  "MinIO's extensions: `/minio/health/live`, `ready`, `cluster` and `cluster/read` work. `?maintenance=true`, the admin and metrics APIs and the event stream of `mc watch` return NotImplemented.",
   'Answered NotImplemented: the parameters `PermissionsBoundary` and `PolicyArns`, and in policies the condition keys `aws:PrincipalTag`, `aws:RequestedRegion`, `aws:RequestTag`, `aws:ResourceTag`, `aws:TagKeys`, `aws:TokenIssueTime`, `s3:BucketTag`, `s3:InventoryAccessibleOptionalFields`, `s3:LocationConstraint`, `s3:ObjectCreationOperation` and `s3:TlsVersion` (except `NumericLessThan` 1.2).',
   'The last column names the modules of `proxy/s3/testing/boto3/` that call an operation; web sites, preflight requests, background work and hostile requests have `*.http.test.ts` of their own.',
 ];

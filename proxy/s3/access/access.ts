@@ -13,6 +13,7 @@ import { mayByLists } from '../../access/lists.ts';
 import type { S3Services } from '../context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller, S3Request } from '../request/request.ts';
+import { accountNumber } from './account-number.ts';
 import { aclField, decodeAcl, isGranted } from './acl.ts';
 import { type AclPermission, type Action, ruleOf } from './actions.ts';
 import { aclsCount, policyConfirmedField, rightsOf } from './bucket-rights.ts';
@@ -63,8 +64,9 @@ export function rememberedBucket(
 function addressed(container: Container, bucket: string, request: S3Request): Container {
   if (bucket === request.bucket) request.trace.container = container;
   const expected = request.head.headers.get('x-amz-expected-bucket-owner');
-  if (expected !== undefined && expected !== ownerId(container.account))
-    throw new S3Failure('AccessDenied');
+  if (expected === undefined) return container;
+  const owner = ownerId(container.account);
+  if (expected !== owner && expected !== accountNumber(owner)) throw new S3Failure('AccessDenied');
   return container;
 }
 

@@ -37,6 +37,7 @@ const rules: Readonly<Record<string, ActionRule>> = {
   's3:DeleteObjectTagging': { need: 'write' },
   's3:DeleteObjectVersionTagging': { need: 'write' },
   's3:RestoreObject': { need: 'write' },
+  's3:ListTagsForResource': { need: 'look' },
   's3:GetBucketAcl': { need: 'look', acl: { on: 'bucket', permission: 'READ_ACP' } },
   's3:PutBucketAcl': { need: 'own', acl: { on: 'bucket', permission: 'WRITE_ACP' } },
   's3:GetObjectAcl': { need: 'look', acl: { on: 'object', permission: 'READ_ACP' } },

@@ -89,9 +89,13 @@ function isTagText(text: string): boolean {
 
 /** `<TagSet><Tag>…` under the root. */
 export function parseTagSet(root: XmlNode, max: number): TagList {
-  const tags = (root.child('TagSet')?.children('Tag') ?? []).map((node) => {
-    const [key, value] = [node.childText('Key'), node.childText('Value')];
-    if (key === undefined || value === undefined) throw malformedXml('a Tag needs Key and Value');
+  return parseTags(root.child('TagSet'), max);
+}
+
+export function parseTags(parent: XmlNode | undefined, max: number): TagList {
+  const tags = (parent?.children('Tag') ?? []).map((node) => {
+    const [key, value] = [node.childText('Key'), node.childText('Value') ?? ''];
+    if (key === undefined) throw malformedXml('each Tag must have a Key');
     return [key, value] as const;
   });
   checkTags(tags, max);

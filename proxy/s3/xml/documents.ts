@@ -256,3 +256,6 @@ export const xmlSchemas = {
     RoutingRules: group({ RoutingRule: repeated(routingRule) }),
   }),
 } as const satisfies Readonly<Record<string, XmlSchema>>;
+
+/** From the S3 Control API. */
+export const tagResourceSchema = schema('TagResourceRequest', 500, { Tags: required(tagSet) });

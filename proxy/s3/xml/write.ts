@@ -42,9 +42,12 @@ export function wrap(name: string, inner: string): string {
 
 const declaration = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-/** A whole document in S3's namespace. */
-export function s3Document(root: string, inner: string): string {
-  return `${declaration}<${root} xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${inner}</${root}>`;
+export function s3Document(
+  root: string,
+  inner: string,
+  namespace = 'http://s3.amazonaws.com/doc/2006-03-01/',
+): string {
+  return `${declaration}<${root} xmlns="${namespace}">${inner}</${root}>`;
 }
 
 export function plainDocument(root: string, inner: string): string {

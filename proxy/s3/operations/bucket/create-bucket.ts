@@ -10,7 +10,7 @@ import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import { hasLock, lockWithoutDefault, objectLockDocument } from '../../config/object-lock.ts';
 import { taggingDocument } from '../../config/simple-documents.ts';
-import { bucketTagsMax, checkTags, renderTagSet } from '../../config/tags.ts';
+import { bucketTagsMax, parseTags, renderTagSet } from '../../config/tags.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
@@ -149,11 +149,6 @@ async function configurationOf(
 }
 
 function tagsOfConfiguration(configuration: XmlNode): Fields {
-  const nodes = configuration.children('Tags')[0]?.children('Tag') ?? [];
-  if (nodes.length === 0) return {};
-  const tags = nodes.map(
-    (node) => [node.childText('Key') ?? '', node.childText('Value') ?? ''] as const,
-  );
-  checkTags(tags, bucketTagsMax);
-  return { [taggingDocument.field]: renderTagSet(tags) };
+  const tags = parseTags(configuration.child('Tags'), bucketTagsMax);
+  return tags.length === 0 ? {} : { [taggingDocument.field]: renderTagSet(tags) };
 }
