@@ -35,6 +35,17 @@ async function extract(path: string, kind: string, body: Buffer, as = 'alice') {
 }
 
 describe('archives', () => {
+  test('extraction stops at extractFilesMax', async () => {
+    const limited = await SwiftClient.open({ extractFilesMax: 1 });
+    const body = await tar({ a: 'a', b: 'b' });
+    const answer = await limited.ask('PUT', '/box?extract-archive=tar', { headers: json, body });
+    await limited.close();
+    expect(JSON.parse(answer.text)).toMatchObject({
+      'Response Status': '400 Bad Request',
+      'Number Files Created': 1,
+    });
+  });
+
   test('plain and compressed, into one container or several', async () => {
     const path = await client.container();
     const plain = await tar({ './a/b.txt': 'b', 'c.txt': 'c' });

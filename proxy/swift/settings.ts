@@ -150,7 +150,7 @@ export const swiftSettings = declareSettings({
   },
   digests: {
     type: 'text',
-    default: 'sha256 sha512',
+    default: 'sha1 sha256 sha512',
     pattern: /^(?:\s*(?:sha1|sha256|sha512))+\s*$/,
     about: 'Hash functions that signatures of temporary URLs and forms may use.',
   },
@@ -184,10 +184,11 @@ export const swiftSettings = declareSettings({
   },
   extractFilesMax: {
     type: 'integer',
-    default: 10_000,
-    min: 1,
+    default: 0,
+    min: 0,
     max: 1_000_000,
-    about: 'Files of one archive that is extracted on upload.',
+    about:
+      'Maximum number of files extracted from one uploaded archive; 0 for no limit, as in Swift.',
   },
   extractContainersMax: {
     type: 'integer',

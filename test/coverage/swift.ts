@@ -107,7 +107,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   works('Dynamic large objects', 'one range at a time, as upstream'),
   works(
     'tempurl',
-    'sha256, sha512 (sha1 where `swift.digests` says so), hex and base64, prefix, IP range, ISO 8601, filename, inline, keys of accounts and containers, header lists',
+    'sha1, sha256, sha512 (`swift.digests`), hex and base64, prefix, IP range, ISO 8601, filename, inline, keys of accounts and containers, header lists',
   ),
   partly(
     'formpost',

@@ -27,3 +27,9 @@ export function readSignature(text: string): Signature | undefined {
 export function isSignature({ bytes }: Signature, wanted: Buffer): boolean {
   return bytes.length === wanted.length && timingSafeEqual(bytes, wanted);
 }
+
+/** Undefined if the digest is allowed. `/info` publishes the list, so the message reveals nothing. */
+export function digestProblem({ digest }: Signature, allowed: string): string | undefined {
+  if (allowed.includes(digest)) return undefined;
+  return `the digest ${digest} is disabled by swift.digests; sign with one of: ${allowed.trim()}`;
+}

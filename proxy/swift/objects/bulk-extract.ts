@@ -118,6 +118,12 @@ class Extraction {
     const cut = path.indexOf('/');
     // Beside the archive's folders there is nothing that a file could lie in.
     if (cut <= 0 || cut === path.length - 1) return;
+    const { extractFilesMax } = this.services.swift;
+    if (extractFilesMax > 0 && this.created >= extractFilesMax)
+      throw refusal(
+        'bad-request',
+        `The archive has more than ${extractFilesMax} files. Split it, or raise swift.extractFilesMax.`,
+      );
     const target = {
       account: this.request.path.account,
       container: path.slice(0, cut),

@@ -5,7 +5,7 @@
 import { createHmac } from 'node:crypto';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
-import { isSignature, readSignature } from '../access/signatures.ts';
+import { digestProblem, isSignature, readSignature } from '../access/signatures.ts';
 import { type SigningKey, signingKeys } from '../access/signing-keys.ts';
 import type { FormFile } from '../objects/form-data.ts';
 import { isSuccess, refusal, settled, statusLine } from '../refusal.ts';
@@ -92,7 +92,6 @@ class Poster {
   private readonly next: SwiftHandler;
   private readonly services: SwiftServices;
   private readonly keys: readonly SigningKey[];
-  private readonly digests: ReadonlySet<string>;
 
   constructor(
     request: SwiftRequest,
@@ -104,7 +103,6 @@ class Poster {
     this.next = next;
     this.services = services;
     this.keys = keys;
-    this.digests = new Set(services.swift.digests.split(/\s+/));
   }
 
   async store(file: FormFile, fields: Fields): Promise<Outcome> {
@@ -153,7 +151,9 @@ class Poster {
   /** What the form's signature gives; undefined when none of the keys made it. */
   private grantOf(fields: Fields): Grant | undefined {
     const signature = readSignature(fields.get('signature') ?? '');
-    if (signature === undefined || !this.digests.has(signature.digest)) return undefined;
+    if (signature === undefined) return undefined;
+    if (digestProblem(signature, this.services.swift.digests) !== undefined)
+      throw unauthorized(`invalid signature: ${signature.digest} is disabled, use another digest`);
     const { account, container, object } = this.request.path;
     const { exchange } = this.request;
     const slash = object === undefined && exchange.url.split('?', 1)[0]?.endsWith('/') === true;

@@ -70,17 +70,27 @@ describe('temporary URLs', () => {
     expect(await client.status('GET', url.replace('/box/o', '/vault/o'), anyone)).toBe(401);
   });
 
-  test('digests in hex and base64; sha1 not unless settings say so', async () => {
+  test('the error names a disabled digest', async () => {
+    const strict = await SwiftClient.open({ digests: 'sha256' });
+    const answer = await strict.ask('GET', signed(`${account}/box/o`, { digest: 'sha1' }), anyone);
+    await strict.close();
+    expect([answer.status, answer.text]).toEqual([
+      401,
+      expect.stringContaining('sha1 is disabled'),
+    ]);
+  });
+
+  test('digests in hex and base64', async () => {
     const base64 = (name: string) => (bytes: Buffer) => `${name}:${bytes.toString('base64url')}`;
     for (const options of [
+      { digest: 'sha1' },
+      { digest: 'sha1', encode: base64('sha1') },
       { digest: 'sha512' },
       { digest: 'sha256', encode: base64('sha256') },
       { digest: 'sha512', encode: base64('sha512') },
     ])
       expect(await client.status('GET', signed(`${account}/box/o`, options), anyone)).toBe(200);
     for (const options of [
-      { digest: 'sha1' },
-      { digest: 'sha1', encode: base64('sha1') },
       { digest: 'sha256', encode: base64('sha512') },
       { encode: () => '' },
       { encode: () => 'zz' },

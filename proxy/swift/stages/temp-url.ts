@@ -7,7 +7,7 @@ import { createHmac } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
 import type { Grant } from '../../access/caller.ts';
 import type { Reply, ReplyHeaders } from '../../exchange.ts';
-import { isSignature, readSignature, type Signature } from '../access/signatures.ts';
+import { digestProblem, isSignature, readSignature, type Signature } from '../access/signatures.ts';
 import { signingKeys } from '../access/signing-keys.ts';
 import { headerFilter } from '../header-filter.ts';
 import { htmlType, isSuccess, page, refusal, settled, textReply } from '../refusal.ts';
@@ -41,14 +41,15 @@ interface Signed {
 export function createTempUrl(services: SwiftServices): SwiftStage {
   const { swift } = services;
   const methods = new Set(swift.tempUrlMethods.split(/\s+/));
-  const digests = new Set(swift.digests.split(/\s+/));
   const dropIncoming = headerFilter(swift.tempUrlIncomingRemove, swift.tempUrlIncomingAllow);
   const dropOutgoing = headerFilter(swift.tempUrlOutgoingRemove, swift.tempUrlOutgoingAllow);
 
   const serve = async (request: SwiftRequest, next: SwiftHandler): Promise<Reply> => {
     const { exchange } = request;
     const signed = readSigned(request, services.clock.nowUs());
-    if (signed === undefined || !digests.has(signed.signature.digest)) return invalid(request);
+    if (signed === undefined) return invalid(request);
+    const problem = digestProblem(signed.signature, swift.digests);
+    if (problem !== undefined) return invalid(request, `: ${problem}`);
     if (!methods.has(exchange.method) || !isMeant(request, signed)) return invalid(request);
     if (!isFrom(exchange.peer?.remoteAddress, signed.ipRange)) return invalid(request);
     const grant = await findGrant(request, signed, services);
@@ -77,10 +78,10 @@ function isMeant(request: SwiftRequest, { prefix }: Signed): request is TempUrlR
 
 const isFolderPage = ({ headers }: Reply): boolean => headers[folderPageHeader] !== undefined;
 
-function invalid({ exchange }: SwiftRequest): Reply {
+function invalid({ exchange }: SwiftRequest, reason = ''): Reply {
   const headers = { 'WWW-Authenticate': 'Swift realm="unknown"' };
   if (exchange.method === 'HEAD') return { ...page(401, headers), body: '' };
-  return textReply(401, '401 Unauthorized: Temp URL invalid\n', headers);
+  return textReply(401, `401 Unauthorized: Temp URL invalid${reason}\n`, headers);
 }
 
 function readSigned({ query }: SwiftRequest, nowUs: number): Signed | undefined {

@@ -30,7 +30,6 @@ const settings = [
   '  resellerPrefixes: AUTH SERVICE',
   '  policies: gold silver',
   '  storageDomains: example.net',
-  '  digests: sha1 sha256 sha512',
   '',
 ].join('\n');
 

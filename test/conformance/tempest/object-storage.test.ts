@@ -18,12 +18,11 @@ let cloud: TestCloud;
 beforeAll(async () => {
   cloud = await TestCloud.start('tempest-swift');
   await cloud.down();
-  // Tempest signs forms with sha1, and syncs the cloud with itself.
+  // Tempest syncs the cloud with itself.
   const settings = [
     'image:',
     '  guest: false',
     'swift:',
-    '  digests: sha1 sha256 sha512',
     `  syncRealms: realm1=key realm1/name1=${cloud.info.endpoints.swift}`,
     '  syncIntervalMs: 1000',
     '',
