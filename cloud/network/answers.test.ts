@@ -1,5 +1,6 @@
 /** Answers that clients rely on to the word, and requests that they write in several ways. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { dhcpOption } from './ovn/dhcp-options.ts';
 import { admin, alice, type Json, openWorld, type World } from './testing/world.ts';
 
 let world: World;
@@ -81,23 +82,46 @@ test('a security group has each rule once, however it is written', async () => {
     expect([words, await rule(words)]).toEqual([words, expected]);
 });
 
-test('options of DHCP with a value that cannot be sent are refused by name', async () => {
-  const port = (opt_name: string, opt_value: string | null, ip_version = 4) =>
-    call(alice, 'POST', '/v2.0/ports', {
-      port: { network_id: net.id, extra_dhcp_opts: [{ opt_name, opt_value, ip_version }] },
-    });
-  for (const [name, value, version, expected] of [
-    ['ntp-server', 'fd00::1', 4, "'fd00::1' is not a valid value of the DHCP option ntp-server"],
-  ] as const) {
-    const { status, json } = await port(name, value, version);
-    expect([status, String(json.NeutronError?.message)]).toEqual([
-      400,
-      expect.stringContaining(expected),
-    ]);
-  }
-  const made = await port('interface-color', 'red');
-  expect(made.status).toBe(201);
-  await call(alice, 'DELETE', `/v2.0/ports/${made.json.port?.id}`);
+test.each([
+  ['IPv6', 'icmp', 'ipv6-icmp'],
+  ['IPv6', 'icmpv6', 'ipv6-icmp'],
+  ['IPv6', '1', '58'],
+  ['IPv4', 'icmp', 'icmp'],
+])('an %s rule for protocol %s is stored as %s', async (ethertype, protocol, stored) => {
+  const group = await make(alice, 'security-groups', 'security_group', { name: protocol });
+  const rule = { security_group_id: group.id, direction: 'ingress', ethertype, protocol };
+  const { id } = await make(alice, 'security-group-rules', 'security_group_rule', rule);
+  const { json } = await call(alice, 'GET', `/v2.0/security-group-rules/${id}`);
+  expect(json.security_group_rule?.protocol).toBe(stored);
+});
+
+test.each([
+  ['server-ip-address', '2015::badd'],
+  ['dns-server', '192.0.2.1,fd00::1'],
+  ['classless-static-route', 'fd00::/64,192.0.2.1'],
+  ['domain-search', 'a.test b.test'],
+  ['67', 'boot\\x64\\loader.efi'],
+  ['interface-color', 'red'],
+])('the DHCP option %s=%s is stored and not sent', async (opt_name, opt_value) => {
+  const extra_dhcp_opts = [{ opt_name, opt_value }];
+  const port = await make(alice, 'ports', 'port', { network_id: net.id, extra_dhcp_opts });
+  expect(port).toMatchObject({ extra_dhcp_opts });
+  expect(dhcpOption(4, opt_name, opt_value)).toBeUndefined();
+  await call(alice, 'DELETE', `/v2.0/ports/${port.id}`);
+});
+
+test('a mistyped value of a basic DHCP option is refused by name', async () => {
+  const port = { network_id: net.id, extra_dhcp_opts: [{ opt_name: 'mtu', opt_value: 'big' }] };
+  const { json } = await call(alice, 'POST', '/v2.0/ports', { port });
+  expect(json.NeutronError?.message).toContain("'big' is not a valid value of the DHCP option mtu");
+});
+
+test("booleans have all of Neutron's spellings", async () => {
+  const network = { admin_state_up: 'No', port_security_enabled: 'on' };
+  expect(await make(alice, 'networks', 'network', network)).toMatchObject({
+    admin_state_up: false,
+    port_security_enabled: true,
+  });
 });
 
 test('a listing that the cloud cuts leads on to the rest', async () => {

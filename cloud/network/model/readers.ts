@@ -43,9 +43,9 @@ export const orNull =
 export const flag: Reader = (value) => {
   if (typeof value === 'boolean') return value;
   if (value === 0 || value === 1) return value === 1;
-  const word = typeof value === 'string' ? value.toLowerCase() : '';
-  if (word === 'true' || word === '1') return true;
-  if (word === 'false' || word === '0') return false;
+  const word = typeof value === 'string' ? value.trim().toLowerCase() : '';
+  if (/^(1|t|true|on|y|yes)$/.test(word)) return true;
+  if (/^(0|f|false|off|n|no)$/.test(word)) return false;
   throw new Wrong(`'${shownValue(value)}' cannot be converted to boolean`);
 };
 

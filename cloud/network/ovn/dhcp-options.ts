@@ -76,7 +76,17 @@ function tableOf(version: 4 | 6): ReadonlyMap<string, Option> {
 /** No option to send: a port whose option of this name is `true` gets no DHCP at all. */
 export const offSwitch = 'dhcp_disabled';
 
-export const isKnownOption = (version: 4 | 6, name: string): boolean => byName[version].has(name);
+/** The options that an address or a network boot depends on. Dropping a mistyped value silently would leave the guest unreachable. */
+const validated: ReadonlySet<string> = new Set(
+  `mtu lease-time router netmask dns-server ntp-server log-server server-ip-address domain-name
+   tftp-server bootfile-name path-prefix wpad classless-static-route`.split(/\s+/),
+);
+
+/** Whether a request must be refused. Any other value that cannot be sent, such as an address of the other IP version, is only stored. */
+export function isMalformedOption(version: 4 | 6, name: string, value: string): boolean {
+  const [, kind] = byName[version].get(name) ?? [];
+  return kind !== undefined && validated.has(name) && forms[kind](value.trim()) === undefined;
+}
 
 /** OVN's name and value, or nothing when the value has not the option's form. */
 export function dhcpOption(
@@ -90,10 +100,10 @@ export function dhcpOption(
   return written === undefined ? undefined : [own, written];
 }
 
-const addressOf = (value: string, version: 4 | 6): string | undefined =>
-  value.includes(':') === (version === 6) ? canonicalIp(value) : undefined;
+const addressOf = (value: string, version?: 4 | 6): string | undefined =>
+  version === undefined || value.includes(':') === (version === 6) ? canonicalIp(value) : undefined;
 
-const forms: Readonly<Record<Kind, (value: string, version: 4 | 6) => string | undefined>> = {
+const forms: Readonly<Record<Kind, (value: string, version?: 4 | 6) => string | undefined>> = {
   flag: (value) => (/^[01]$/.test(value) ? value : undefined),
   mac: canonicalMac,
   number: (value) => (/^\d{1,9}$/.test(value) ? String(Number(value)) : undefined),
@@ -101,7 +111,7 @@ const forms: Readonly<Record<Kind, (value: string, version: 4 | 6) => string | u
   addresses: (value, version) => {
     const each = value
       .replaceAll(/[{}]/g, '')
-      .split(/[\s,]+/)
+      .split(/[\s,;]+/)
       .map((one) => addressOf(one, version));
     return each.includes(undefined) ? undefined : `{${each.join(', ')}}`;
   },
@@ -109,11 +119,12 @@ const forms: Readonly<Record<Kind, (value: string, version: 4 | 6) => string | u
     const bare = /^"(.*)"$/.exec(value)?.[1] ?? value;
     return /^[\w./:~%+@=,?&-]{1,255}$/.test(bare) ? `"${bare}"` : undefined;
   },
-  routes: (value) => {
+  routes: (value, version) => {
     const parts = value.replaceAll(/[{}]/g, '').split(/[\s,]+/);
     if (parts.length % 2 !== 0) return undefined;
     const read = parts.map((part, at) => {
-      if (at % 2 === 1) return canonicalIp(part);
+      if (at % 2 === 1) return addressOf(part, version);
+      if (version === 4 && part.includes(':')) return undefined;
       const cidr = parseCidr(part);
       return cidr === undefined ? undefined : renderCidr(cidr);
     });

@@ -174,6 +174,7 @@ async function createRule(
   const cidr = rule.remote_ip_prefix === null ? undefined : parseCidr(rule.remote_ip_prefix);
   const made = await core.insert(tx, 'security_group_rule', {
     ...rule,
+    protocol: storedProtocol(rule),
     id: core.newId(),
     project_id: group.project_id,
     normalized_cidr: cidr === undefined ? null : renderCidr(cidr),
@@ -181,6 +182,13 @@ async function createRule(
   await core.count(tx, 'security_group_rule', made);
   await core.touch(tx, 'security_group', group.id);
   return made;
+}
+
+/** In an IPv6 rule, every name for ICMP means ICMPv6. */
+function storedProtocol({ protocol, ethertype }: SecurityGroupRule): string | null {
+  if (ethertype !== 'IPv6') return protocol;
+  if (protocol === 'icmp' || protocol === 'icmpv6') return 'ipv6-icmp';
+  return protocol === '1' ? '58' : protocol;
 }
 
 async function usableGroup(

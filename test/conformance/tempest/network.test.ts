@@ -1,5 +1,5 @@
 /**
- * Tempest's tests of networks: those that delete no subnets (Debian's client waits ten seconds after each); every one of them with
+ * Tempest's tests of networks: those that delete no subnets (Debian's client waits ten seconds after each), and those of DHCP options; every one of them with
  * PILEUS_TEST_TEMPEST=all (about ten minutes). None may fail. What is skipped asks for extensions that `GET /v2.0/extensions` does not
  * name (agents' schedulers, metering, DVR), or for servers.
  */
@@ -10,7 +10,7 @@ import { runTempest } from './tempest.ts';
 
 const all = process.env.PILEUS_TEST_TEMPEST === 'all';
 const quick =
-  '(test_(security_groups|subnetpools_extensions|versions|extensions|networks_negative|service_providers))';
+  '(test_(security_groups|extra_dhcp_options|subnetpools_extensions|versions|extensions|networks_negative|service_providers))';
 const regex = String.raw`^tempest\.api\.network\.${all ? '' : quick}`;
 
 let cloud: TestCloud;

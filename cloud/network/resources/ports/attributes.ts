@@ -27,7 +27,7 @@ import {
   toNumber,
   uuid,
 } from '../../model/readers.ts';
-import { isKnownOption, offSwitch, dhcpOption as writtenOption } from '../../ovn/dhcp-options.ts';
+import { isMalformedOption } from '../../ovn/dhcp-options.ts';
 
 const addressPair: Reader = record({
   ip_address: { read: ipOrCidr, required: true },
@@ -45,10 +45,8 @@ const dhcpOption: Reader = (value) => {
     ip_version: version,
   } = read as { opt_name: string; opt_value?: string | null; ip_version: 4 | 6 };
   if (option === '') throw new Wrong("'' Blank strings are not permitted");
-  // Without a value it is taken away, whatever it is.
-  // One that OVN has no word for is kept and not sent, as upstream does: clients write names of their own making.
-  if (wanted == null || option === offSwitch || !isKnownOption(version, option)) return read;
-  if (writtenOption(version, option, wanted) === undefined)
+  // A null value removes the option.
+  if (wanted != null && isMalformedOption(version, option, wanted))
     throw new Wrong(`'${wanted.slice(0, 64)}' is not a valid value of the DHCP option ${option}`);
   return read;
 };
@@ -77,6 +75,7 @@ export const portAttributes = {
       'virtio-forwarder',
       'smart-nic',
       'accelerator-direct',
+      'accelerator-direct-physical',
       'vdpa',
       'remote-managed',
     ]),
