@@ -65,6 +65,13 @@ export async function writeKeyOf(
   services: S3Services,
 ): Promise<WriteKey | undefined> {
   const wish = wishOf(request.head) ?? defaultOf(container);
+  if (
+    wish?.kind === 'SSE-C' &&
+    documentOf(encryptionDocument, container)?.blocked.includes('SSE-C')
+  )
+    throw new S3Failure('AccessDenied', {
+      message: `The bucket ${container.name} blocks uploads with customer-provided keys (SSE-C). Use another encryption type.`,
+    });
   return wish === undefined ? undefined : await services.objects.encryption.forWrite(wish);
 }
 

@@ -34,7 +34,6 @@ const notes: Readonly<Record<string, string>> = {
     'CSV only; into buckets of the same project; written at once and then daily or weekly',
   PutBucketLifecycleConfiguration:
     "transitions move the bytes where `proxy.classPolicies` keeps the class; MinIO's extra actions are refused",
-  PutBucketEncryption: 'blocking SSE-C (`BlockedEncryptionTypes`) is refused',
   PutObjectLockConfiguration: 'event holds are refused',
   PutObjectRetention: 'event holds are refused',
   PutBucketLogging: '`TargetGrants` are refused',

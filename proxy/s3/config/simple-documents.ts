@@ -81,6 +81,8 @@ export interface EncryptionRule {
   readonly algorithm: 'AES256' | 'aws:kms';
   readonly keyId: string | undefined;
   readonly bucketKey: boolean;
+  /** `SSE-C` refuses new objects with customer-provided keys; `NONE` refuses nothing. */
+  readonly blocked: readonly string[];
 }
 
 export const encryptionDocument: BucketDocument<EncryptionRule> = {
@@ -92,18 +94,27 @@ export const encryptionDocument: BucketDocument<EncryptionRule> = {
     const rule = root.child('Rule');
     const by = rule?.child('ApplyServerSideEncryptionByDefault');
     const algorithm = wordOf(by, 'SSEAlgorithm', ['AES256', 'aws:kms'] as const);
-    const keyId = by?.childText('KMSMasterKeyID')?.trim();
+    const keyId = by?.childText('KMSMasterKeyID')?.trim() || undefined;
     if (keyId !== undefined && algorithm === 'AES256')
       throw malformedXml('KMSMasterKeyID needs the SSEAlgorithm aws:kms');
-    return { algorithm, keyId, bucketKey: isTrue(rule?.childText('BucketKeyEnabled')) };
+    const types = rule?.child('BlockedEncryptionTypes')?.children('EncryptionType') ?? [];
+    const blocked = types.map((type) => type.text.trim().toUpperCase());
+    return { algorithm, keyId, blocked, bucketKey: isTrue(rule?.childText('BucketKeyEnabled')) };
   },
-  render: ({ algorithm, keyId, bucketKey }) =>
+  render: ({ algorithm, keyId, bucketKey, blocked }) =>
     wrap(
       'Rule',
       wrap(
         'ApplyServerSideEncryptionByDefault',
         element('SSEAlgorithm', algorithm) + optionalElement('KMSMasterKeyID', keyId),
-      ) + element('BucketKeyEnabled', bucketKey),
+      ) +
+        element('BucketKeyEnabled', bucketKey) +
+        (blocked.length === 0
+          ? ''
+          : wrap(
+              'BlockedEncryptionTypes',
+              blocked.map((type) => element('EncryptionType', type)).join(''),
+            )),
     ),
   check: async ({ keyId }, { services }) => {
     if (keyId !== undefined) await services.objects.keys.makeKey(keyId);

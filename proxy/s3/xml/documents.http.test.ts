@@ -1,4 +1,5 @@
 /** Every XML document of a request: accepted as clients send it, refused with the element's name when one is mistyped. */
+import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../testing/clients.ts';
 import { type S3World, startS3World } from '../testing/s3-world.ts';
@@ -206,7 +207,6 @@ describe('values and combinations', () => {
     ['lifecycle', rule(`${days} DelMarkerExpiration(Days(1))`)],
     ['versioning', 'Status(Enabled) ExcludedPrefixes(Prefix(tmp/))'],
     ['versioning', 'Status(Enabled) MfaDelete(Enabled)'],
-    ['encryption', `Rule(${encrypted} BlockedEncryptionTypes(EncryptionType(SSE-C)))`],
     ['retention', 'EventHold(ON)'],
     ['createBucket', 'Location(Name(zone))'],
   ] as const)('%s %s is not implemented', async (kind, content) => {
@@ -218,6 +218,12 @@ describe('values and combinations', () => {
     ['lifecycle', rule('Prefix(a) Expiration(Days(1) ExpiredObjectAllVersions(false))')],
     ['versioning', 'Status(Enabled) MFADelete(Disabled) ExcludeFolders(false)'],
     ['encryption', `Rule(${encrypted} BlockedEncryptionTypes(EncryptionType(NONE)))`],
+    [
+      'encryption',
+      'Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm(AES256) KMSMasterKeyID()) BucketKeyEnabled())',
+    ],
+    ['createBucket', 'StorageClass(STANDARD)'],
+    ['notification', samples.notification[2].replace('Value(never/)', '')],
     ['notification', `TopicConfiguration(${topic.replace('Created', 'Removed')} Filter(S3Key()))`],
   ] as const)('%s %s is harmless', async (kind, content) => {
     expect((await put(kind, content)).status).toBe(200);
@@ -259,4 +265,32 @@ test.each([
 ])('%s %s with a %s that is not understood is refused', async (method, path, header, status) => {
   const asked = { method, path: path.replace('UPLOAD', uploadId), headers: { [header]: 'ON' } };
   expect((await send(world, asked)).status).toBe(status);
+});
+
+test('a tag without a Value, as minio-go sends it, has an empty one', async () => {
+  await put('tagging', 'TagSet(Tag(Key(k)))');
+  expect(texts(await send(world, { path: '/docs?tagging' }), 'Value')).toEqual(['']);
+});
+
+test('a bucket that blocks SSE-C refuses new objects with it, and serves older ones', async () => {
+  const key = Buffer.alloc(32, 1);
+  const name = 'x-amz-server-side-encryption-customer';
+  const headers = {
+    [`${name}-algorithm`]: 'AES256',
+    [`${name}-key`]: key.toString('base64'),
+    [`${name}-key-md5`]: hash('md5', key, 'base64'),
+  };
+  const status = async (method: string, query = '') =>
+    (await send(world, { method, path: `/docs/private${query}`, headers })).status;
+  expect(await status('PUT')).toBe(200);
+  await put(
+    'encryption',
+    'Rule(ApplyServerSideEncryptionByDefault(SSEAlgorithm(AES256)) BlockedEncryptionTypes(EncryptionType(SSE-C)))',
+  );
+  expect(texts(await send(world, { path: '/docs?encryption' }), 'EncryptionType')).toEqual([
+    'SSE-C',
+  ]);
+  expect([await status('PUT'), await status('POST', '?uploads'), await status('GET')]).toEqual([
+    403, 403, 200,
+  ]);
 });

@@ -22,6 +22,7 @@ function schema(
   return { roots: [root], tagsMax, shape: group(children) };
 }
 
+const booleanOrEmpty: Shape = { words: ['true', 'false', '1', '0', ''] };
 // minio-go omits an empty Value.
 const tag = group({ Key: required(text), Value: text });
 const tagSet = group({ Tag: repeated(tag) });
@@ -70,7 +71,7 @@ const grants = group({
 });
 
 function notificationRules(target: Readonly<Record<string, Shape>>): Shape {
-  const filterRule = group({ Name: required(text), Value: required(text) });
+  const filterRule = group({ Name: required(text), Value: text });
   const filter = group({ S3Key: group({ FilterRule: repeated(filterRule) }) });
   return repeated(group({ Id: text, ...target, Event: required(repeated(text)), Filter: filter }));
 }
@@ -130,7 +131,9 @@ export const xmlSchemas = {
     LocationConstraint: text,
     Tags: tagSet,
     Location: notImplemented(''),
-    Bucket: notImplemented(),
+    Bucket: notImplemented(''),
+    // Clients that also speak to Google Cloud Storage.
+    StorageClass: notImplemented('standard', ''),
   }),
   // 1,000 objects with a key, a version and three conditions.
   deleteObjects: schema('Delete', 12_100, {
@@ -145,7 +148,7 @@ export const xmlSchemas = {
         }),
       ),
     ),
-    Quiet: { words: ['true', 'false', '1', '0', ''] },
+    Quiet: booleanOrEmpty,
   }),
   encryption: schema('ServerSideEncryptionConfiguration', 40, {
     Rule: required(
@@ -153,8 +156,8 @@ export const xmlSchemas = {
         ApplyServerSideEncryptionByDefault: required(
           group({ SSEAlgorithm: required(text), KMSMasterKeyID: text }),
         ),
-        BucketKeyEnabled: boolean,
-        BlockedEncryptionTypes: group({ EncryptionType: repeated(notImplemented('none')) }),
+        BucketKeyEnabled: booleanOrEmpty,
+        BlockedEncryptionTypes: group({ EncryptionType: repeated({ words: ['sse-c', 'none'] }) }),
       }),
     ),
   }),
