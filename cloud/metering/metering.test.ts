@@ -44,6 +44,8 @@ describe.each(engines)('the metering service on %s', (engine) => {
       ],
       aggregation_methods: ['count', 'max', 'mean', 'min', 'std', 'sum'],
     });
+    const late = { ...plain, name: 'late', back_window: '2' };
+    expect((await created('admin', '/archive_policy', late)).back_window).toBe(2);
     const change = (definition: unknown) =>
       cloud.call('admin', 'PATCH', '/archive_policy/minutes', { definition });
     expect((await change([{ granularity: 60, points: 2_000 }])).body.definition[0].points).toBe(

@@ -162,10 +162,13 @@ function misreadNumber(sent: unknown, value: unknown, where: string): string | u
     .find(Boolean);
 }
 
-const withoutNulls = (given: unknown): unknown =>
-  typeof given === 'object' && given !== null && !Array.isArray(given)
-    ? Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null))
-    : given;
+/** In Aodh, null means unset, also in time constraints and event conditions. */
+function withoutNulls(given: unknown): unknown {
+  if (Array.isArray(given)) return given.map(withoutNulls);
+  if (typeof given !== 'object' || given === null) return given;
+  const entries = Object.entries(given).filter(([, value]) => value !== null);
+  return Object.fromEntries(entries.map(([name, value]) => [name, withoutNulls(value)]));
+}
 
 export function queryIn(query: string): unknown {
   try {

@@ -25,7 +25,10 @@ const definition = Type.Array(
   }),
   { minItems: 1, maxItems: 20 },
 );
-const backWindow = Type.Integer({ minimum: 0, maximum: 1_000_000 });
+const backWindow = Type.Union([
+  Type.Integer({ minimum: 0, maximum: 1_000_000 }),
+  Type.String({ pattern: '^[0-9]{1,6}$' }),
+]);
 const name = Type.String({ minLength: 1, maxLength: 255 });
 const newPolicy = closedObject({
   name,
@@ -98,14 +101,14 @@ async function createPolicy(
   request: Request,
   given: {
     readonly name: string;
-    readonly back_window?: number;
+    readonly back_window?: number | string;
     readonly aggregation_methods?: readonly string[];
     readonly definition: readonly GivenPeriod[];
   },
 ): Promise<ApiReply> {
   const policy: ArchivePolicy = {
     name: given.name,
-    backWindow: given.back_window ?? 0,
+    backWindow: Number(given.back_window ?? 0),
     definition: periodsOf(given.definition, refusePeriod),
     methods: given.aggregation_methods ?? usualMethods,
   };
@@ -130,7 +133,7 @@ async function createPolicy(
 async function changePolicy(
   core: MeteringCore,
   request: Request,
-  given: { readonly definition: readonly GivenPeriod[]; readonly back_window?: number },
+  given: { readonly definition: readonly GivenPeriod[]; readonly back_window?: number | string },
 ): Promise<ApiReply> {
   const before = await policyOf(core, request);
   const refuse = (why: string) =>
@@ -145,7 +148,7 @@ async function changePolicy(
   const changed = {
     ...before,
     definition: periods,
-    backWindow: given.back_window ?? before.backWindow,
+    backWindow: Number(given.back_window ?? before.backWindow),
   };
   await core.db
     .updateTable('metering_archive_policy')

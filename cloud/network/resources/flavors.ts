@@ -21,7 +21,7 @@ const services = [routerService, 'FLAVORS', 'QOS', 'TRUNK', 'PORTFORWARDING'];
 /** By its short name, and by the one that upstream's documentation has. */
 const drivers = ['', 'ovn', 'neutron.services.ovn_l3.service_providers.ovn.OvnDriver'];
 
-const common = { id: shown(), description: open(text(1024), '') };
+const common = { id: shown(), description: open((value) => text(1024)(value ?? ''), '') };
 const flavorAttributes = {
   ...common,
   name: open(name, ''),

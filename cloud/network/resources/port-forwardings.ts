@@ -4,13 +4,13 @@ import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { decided, type Input, required, shown, standard } from '../model/attributes.ts';
 import type { FloatingIp, PortForwarding } from '../model/documents.ts';
-import { ip, name, oneOf, text, uuid, whole } from '../model/readers.ts';
+import { ip, name, oneOf, orNull, text, uuid, whole } from '../model/readers.ts';
 import type { Change, Params, Resource, View } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
 import { routerFor } from './find-router.ts';
 
-const range = text(11);
-const portNumber = whole(1, 65_535);
+const range = orNull(text(11));
+const portNumber = orNull(whole(1, 65_535));
 const lower = (value: unknown) => (typeof value === 'string' ? value.toLowerCase() : value);
 
 const attributes = {
@@ -254,8 +254,8 @@ function rangeOf(
   values: Input,
   before: string | undefined,
 ): PortBounds {
-  const single = values[`${side}_port`];
-  const many = values[`${side}_port_range`];
+  const single = values[`${side}_port`] ?? undefined;
+  const many = values[`${side}_port_range`] ?? undefined;
   if (single !== undefined && many !== undefined)
     throw badRequest(`Only one of ${side}_port and ${side}_port_range may be given.`);
   const text = many !== undefined ? String(many) : single !== undefined ? String(single) : before;

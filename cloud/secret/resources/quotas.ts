@@ -9,7 +9,9 @@ import { counted, quotaService, resourceOf } from '../quotas.ts';
 
 // Upstream counts certificate authorities too, of which there are none here: their limit can be kept, and limits nothing.
 const names = [...counted] as const;
-const amount = Type.Optional(Type.Integer({ minimum: -1, maximum: Number.MAX_SAFE_INTEGER }));
+const amount = Type.Optional(
+  Type.Integer({ minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }),
+);
 const body = closedObject({
   project_quotas: closedObject({
     secrets: amount,
@@ -57,10 +59,14 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
       body,
       handle: async (request) => {
         const { cas, ...wanted } = request.body.project_quotas;
-        if (cas !== undefined && cas !== -1)
+        if (cas !== undefined && cas >= 0)
           throw invalid('There are no certificate authorities to limit: cas must be -1.');
         // What is not named goes back to the default.
-        const limits = names.map((name) => [resourceOf(name), wanted[name]]);
+        // As in Barbican, any negative value means unlimited.
+        const limits = names.map((name) => [
+          resourceOf(name),
+          wanted[name] && Math.max(-1, wanted[name]),
+        ]);
         await core.quotas.setLimits(parameter(request, 'project_id'), Object.fromEntries(limits));
         return { status: 204 };
       },

@@ -129,7 +129,7 @@ const federated = Type.Array(
 const shared = {
   password: Type.Optional(fields.nullable(Type.String({ maxLength: 4096 }))),
   enabled: Type.Optional(fields.flag),
-  default_project_id: Type.Optional(fields.nullable(fields.id)),
+  default_project_id: Type.Optional(fields.nullable(Type.Union([fields.id, Type.Literal('')]))),
   description: Type.Optional(fields.nullable(fields.text)),
   options: Type.Optional(userOptions),
   federated: Type.Optional(federated),

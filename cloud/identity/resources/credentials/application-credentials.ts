@@ -23,7 +23,7 @@ const createBody = Type.Object({
   application_credential: Type.Object({
     name: fields.name,
     description: Type.Optional(fields.nullable(fields.text)),
-    secret: Type.Optional(fields.nullable(Type.String({ minLength: 1, maxLength: 255 }))),
+    secret: Type.Optional(fields.nullable(Type.String({ maxLength: 255 }))),
     expires_at: Type.Optional(fields.nullable(Type.String({ maxLength: 64 }))),
     unrestricted: Type.Optional(fields.nullable(fields.flag)),
     roles: Type.Optional(
@@ -101,7 +101,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         refuseRestricted(request);
         refuseDelegation(request);
         const roles = given.roles === undefined ? info.roles : chosen(given.roles, info.roles);
-        const secret = given.secret ?? core.random.bytes(64).toString('base64url');
+        const secret = given.secret || core.random.bytes(64).toString('base64url');
         const row: ApplicationCredentialRow = {
           id: core.newId(),
           user_id: info.user.id,

@@ -7,6 +7,7 @@ import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
 import type { FederatedLogIns } from '../../federation/federated-log-in.ts';
 import type { ProtocolRow } from '../../tables.ts';
+import * as fields from '../fields.ts';
 import { onDuplicate } from '../removal.ts';
 import { tokenView } from '../tokens/token-view.ts';
 import { listReply, type View } from '../views.ts';
@@ -17,8 +18,8 @@ const base = '/v3/OS-FEDERATION';
 const closed = { additionalProperties: false } as const;
 
 const newProtocol = closedObject({
-  mapping_id: Type.String({ minLength: 1, maxLength: 64, pattern: '^[a-zA-Z0-9_-]+$' }),
-  remote_id_attribute: Type.Optional(Type.String({ maxLength: 64 })),
+  mapping_id: Type.String({ minLength: 1, maxLength: 64 }),
+  remote_id_attribute: Type.Optional(fields.nullable(Type.String({ maxLength: 64 }))),
 });
 
 function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -104,7 +105,10 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const after = {
             ...before,
             mapping_id: given.mapping_id ?? before.mapping_id,
-            remote_id_attribute: given.remote_id_attribute ?? before.remote_id_attribute,
+            remote_id_attribute: fields.changed(
+              given.remote_id_attribute,
+              before.remote_id_attribute,
+            ),
           };
           await transaction
             .updateTable('identity_protocol')

@@ -1,6 +1,6 @@
 /** Mappings (OS-FEDERATION): how a provider's claims are read. */
 import Type, { type Static } from 'typebox';
-import { closedObject, type Route } from '#cloud/api';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -13,9 +13,10 @@ import { linked, type View } from '../views.ts';
 const mappings = rowsOf('identity_mapping', 'mapping');
 const base = '/v3/OS-FEDERATION';
 
-const newMapping = closedObject({
+/** Open, as in Keystone: openstacksdk repeats the `id`, and other clients send back the `links` that they read. */
+const newMapping = Type.Object({
   rules: mappingRules,
-  schema_version: Type.Optional(Type.Literal('1.0')),
+  schema_version: Type.Optional(Type.Union([Type.Enum(['1.0', '']), Type.Null()])),
 });
 
 const mappingView = (row: MappingRow): View => ({ ...row, rules: JSON.parse(row.rules) });

@@ -207,7 +207,9 @@ const ruleFields = [
 const ruleKey = (rule: ValueMap): string => {
   const words = ruleFields.map((field) => String(at(rule, field) ?? '').toLowerCase());
   // The service writes "everywhere" as nothing.
-  return words.map((word) => (word === '0.0.0.0/0' || word === '::/0' ? '' : word)).join(',');
+  const key = words.map((word) => (word === '0.0.0.0/0' || word === '::/0' ? '' : word)).join(',');
+  // It also stores ICMP in an IPv6 rule under another name than a template may use.
+  return key.replace(/,ipv6,(ipv6-icmp|icmpv6|1|58),/, ',ipv6,icmp,');
 };
 
 export const securityGroup = entityType({
