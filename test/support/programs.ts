@@ -8,6 +8,13 @@ import { run, runOk } from './cloud.ts';
 /** Shared by all checkouts. Delete it to get the newest versions. */
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'pileus-test-programs');
 
+/** `run` drops these, and installers need them. */
+const proxyVariables = Object.fromEntries(
+  Object.entries(process.env).flatMap(([name, value = '']) =>
+    /_proxy$/i.test(name) ? [[name, value]] : [],
+  ),
+);
+
 export interface Packages {
   /** From conda-forge. */
   readonly conda: readonly string[];
@@ -22,10 +29,8 @@ export async function installPrograms({ conda, pip = [] }: Packages): Promise<st
   if ((await run('sh', ['-c', 'command -v micromamba'])).code !== 0)
     throw new Error(`Cannot install ${conda.join(', ')}: install micromamba and put it on PATH`);
   fs.mkdirSync(cache, { recursive: true });
-  // `run` drops proxy variables, which an installer needs.
-  const proxies = Object.entries(process.env).filter(([name]) => /_proxy$/i.test(name));
   const env = {
-    ...Object.fromEntries(proxies.map(([name, value]) => [name, value ?? ''])),
+    ...proxyVariables,
     INTO: prefix,
     FROM_CONDA: conda.join(' '),
     FROM_PYPI: pip.join(' '),
@@ -88,4 +93,10 @@ export async function installOpenTofu(
     program: join(prefix, 'bin/tofu'),
     env: { TF_CLI_CONFIG_FILE: configuration, TF_IN_AUTOMATION: '1', TF_INPUT: '0' },
   };
+}
+
+/** Unpacks a Debian package into `folder`. Installing a server's package would start it as a system service. */
+export async function unpackDebianPackage(name: string, folder: string): Promise<void> {
+  const script = 'apt-get download "$0" && dpkg-deb --extract "$0"_*.deb .';
+  await runOk('sh', ['-c', script, name], { cwd: folder, env: proxyVariables });
 }

@@ -4,8 +4,13 @@ import { join } from 'node:path';
 import { root } from '../../support/cloud.ts';
 
 /** `sh` blocks run in order, and a block with `title="NAME"` is saved as that file. Other blocks are illustrations. */
-export function scriptOf(page: string): string {
-  const text = fs.readFileSync(join(root, 'docs', page), 'utf8');
+export function scriptOf(page: string, section?: string): string {
+  const whole = fs.readFileSync(join(root, 'docs', page), 'utf8');
+  const text =
+    section === undefined
+      ? whole
+      : whole.split(/^## /m).find((part) => part.startsWith(`${section}\n`));
+  if (text === undefined) throw new Error(`${page} has no section ${section}`);
   return [...text.matchAll(/^```(\w*)(?: title="(.+?)")?\n(.*?)^```/gms)]
     .map(([, language, file, body]) => {
       if (file !== undefined) return `cat > '${file}' <<'END_OF_FILE'\n${body}END_OF_FILE\n`;
