@@ -9,6 +9,7 @@ import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { type AnyTransaction, insertRows, isPostgres, roomOf, type State } from '#cloud/state';
 import { type Clock, Failure, type Random, randomUuid } from '#common';
 import type { EventRow, JournalTables } from './migrations.ts';
+import { currentXid, isFinal } from './xid-offset.ts';
 
 export interface NewEvent {
   /** `image.upload.end`: service, what happened, and `start`, `end` or `error` where it takes time. */
@@ -50,9 +51,7 @@ export class Events {
     this.db = state.db.$extendTables<JournalTables>();
     this.clock = clock;
     this.random = random;
-    this.final = isPostgres(state.db)
-      ? sql<boolean>`xid < pg_snapshot_xmin(pg_current_snapshot())::text::bigint`
-      : undefined;
+    this.final = isPostgres(state.db) ? isFinal : undefined;
   }
 
   async emit(transaction: AnyTransaction, event: NewEvent): Promise<void> {
@@ -61,7 +60,8 @@ export class Events {
       throw new Failure('bug', 'event-too-large', 'An event says too much', {
         facts: { type: event.type },
       });
-    await insertRows(roomOf<{ event: Omit<EventRow, 'seq' | 'xid'> }>(transaction), 'event', {
+    await insertRows(roomOf<{ event: Omit<EventRow, 'seq'> }>(transaction), 'event', {
+      xid: this.final === undefined ? 0 : currentXid,
       id: randomUuid(this.random),
       type: event.type,
       resource_type: event.resource?.type ?? null,

@@ -25,7 +25,7 @@ describe.each(engines)('the journal on %s', (engine) => {
   it('loses the signal secrets that an earlier version recorded, and nothing else', async () => {
     const earlier = new TestDatabase(engine);
     const steps = journalMigrations.steps.slice(0, 2);
-    const before = await earlier.open([{ ...journalMigrations, steps }]);
+    const before = await earlier.open([{ room: 'journal', steps }]);
     const row = {
       at_us: 1,
       status: 200,
@@ -195,4 +195,18 @@ describe.each(engines)('the journal on %s', (engine) => {
     await expect.poll(async () => (await audit.list({ limit: 10 })).length).toBe(1);
     await keeping.stop();
   });
+});
+
+it('continues the feed after a dump from a PostgreSQL server with higher transaction IDs', async (context) => {
+  const database = new TestDatabase('postgres');
+  context.onTestFinished(() => database.remove());
+  const { db } = await database.open([journalMigrations]);
+  const row = { xid: 9e9, id: 'a', type: 'dumped', at_us: 1, payload: '{}' };
+  await db.$extendTables<{ event: typeof row }>().insertInto('event').values(row).execute();
+  const state = await database.open([journalMigrations]);
+  const events = new Events(state, systemClock, systemRandom);
+  await state.transaction((tx) => events.emit(tx, { type: 'new' }));
+  await expect
+    .poll(() => events.list({ limit: 9 }))
+    .toMatchObject([{ type: 'dumped', cursor: '9000000000.1' }, { type: 'new' }]);
 });

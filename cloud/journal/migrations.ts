@@ -1,6 +1,7 @@
 /** The tables of the journal. A published step never changes: later ones alter. */
 import { sql } from 'kysely';
 import { isPostgres, type RoomMigrations } from '#cloud/state';
+import { adjustXidOffset } from './xid-offset.ts';
 
 export type EventRow = {
   seq: number;
@@ -105,5 +106,15 @@ export const journalMigrations: RoomMigrations = {
           .execute();
       },
     },
+    {
+      number: 4,
+      name: 'offset of transaction IDs',
+      apply: ({ schema }) =>
+        schema
+          .createTable('event_xid_offset')
+          .addColumn('amount', 'bigint', (column) => column.primaryKey())
+          .execute(),
+    },
   ],
+  afterSteps: adjustXidOffset,
 };

@@ -13,6 +13,8 @@ export interface RoomMigrations {
   /** `identity`, `image` … */
   readonly room: string;
   readonly steps: readonly Migration[];
+  /** Runs at every start, after the steps and under the same lock. */
+  afterSteps?(db: Kysely<unknown>): Promise<void>;
 }
 
 // A type, not an interface: Kysely wants tables assignable to records.
@@ -46,6 +48,7 @@ export async function migrate(
   for (const room of rooms) {
     for (const step of room.steps.slice(applied.get(room.room) ?? 0))
       await applyOnce(db, room.room, step, clock);
+    await room.afterSteps?.(db);
   }
 }
 

@@ -1,0 +1,22 @@
+/**
+ * On PostgreSQL events are ordered by transaction ID. A server that loads a dump counts these from the start again, so an offset keeps new events after the
+ * restored ones, and readers' cursors valid.
+ */
+import { type Kysely, sql } from 'kysely';
+import { isPostgres } from '#cloud/state';
+
+const offset = sql`(select coalesce(max(amount), 0) from event_xid_offset)`;
+
+export const currentXid = sql<number>`pg_current_xact_id()::text::bigint + ${offset}`;
+
+/** True for events before which no running transaction can still add one. */
+export const isFinal = sql<boolean>`xid < pg_snapshot_xmin(pg_current_snapshot())::text::bigint + ${offset}`;
+
+/** Only an event from another server can have an ID that this one has not reached. */
+export async function adjustXidOffset(db: Kysely<unknown>): Promise<void> {
+  if (!isPostgres(db)) return;
+  await sql`insert into event_xid_offset (amount) select max(xid) from event
+    having max(xid) >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint + ${offset}`.execute(
+    db,
+  );
+}
