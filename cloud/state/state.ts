@@ -89,19 +89,12 @@ async function openEngine(options: StateOptions): Promise<Engine> {
   const { settings, clock, log, path, disk } = options;
   if (settings.url === '') return sqliteEngine({ path, settings, disk, clock });
   // Only those who use it load its client.
-  const { postgresEngine, probe } = await import('./postgres/engine.ts');
-  const engine = postgresEngine({
+  const { postgresEngine } = await import('./postgres/engine.ts');
+  return postgresEngine({
     settings,
     clock,
     random: options.random ?? systemRandom,
     log,
     strict: options.strict === true,
   });
-  try {
-    await probe(engine);
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
-  return engine;
 }

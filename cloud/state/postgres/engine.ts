@@ -11,8 +11,9 @@ import { type Clock, Failure, Gate, isFailure, type Logger, type Random } from '
 import type { Engine } from '../engine.ts';
 import type { StateSettings } from '../settings.ts';
 import { witnessPlugin } from '../witness.ts';
-import { contendedCode, postgresFailure } from './failures.ts';
-import { openPool } from './pool.ts';
+import { enterInTime } from './deadlines.ts';
+import { connectionFailure, contendedCode } from './failures.ts';
+import { ConnectionPool } from './pool.ts';
 
 export interface PostgresOptions {
   readonly settings: StateSettings;
@@ -38,7 +39,7 @@ class PostgresEngine implements Engine {
   constructor(options: PostgresOptions) {
     this.options = options;
     const { url, connectionsMax, waitingMax, transactionTimeoutMs } = options.settings;
-    const pool = openPool({
+    const pool = new ConnectionPool({
       url,
       connectionsMax,
       waitingMax,
@@ -57,7 +58,7 @@ class PostgresEngine implements Engine {
     lock: string | undefined,
   ): Promise<T> {
     if (lock === undefined) return this.persist(() => this.once(this.db, work));
-    return this.locked(lock, (db) => this.persist(() => this.once(db, work)));
+    return this.locked(lock, (db) => this.once(db, work));
   }
 
   async locked<T>(name: string, work: (db: Kysely<unknown>) => Promise<T>): Promise<T> {
@@ -65,7 +66,7 @@ class PostgresEngine implements Engine {
       this.db.connection().execute(async (db) => {
         await sql`select pg_advisory_lock(hashtextextended(${name}, 0))`.execute(db);
         try {
-          return await work(db);
+          return await this.persist(() => work(db));
         } finally {
           // When the connection is lost, so is the lock; there is nothing to give back then.
           await sql`select pg_advisory_unlock(hashtextextended(${name}, 0))`
@@ -128,12 +129,14 @@ class PostgresEngine implements Engine {
 
   /** One at a time by name, so that those who wait hold no connection. */
   private async queued<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const { waitingMax } = this.options.settings;
+    const { waitingMax, transactionTimeoutMs } = this.options.settings;
     const gate = this.queues.get(name) ?? new Gate({ name, inFlightMax: 1, waitingMax });
     this.queues.set(name, gate);
+    await enterInTime(gate, transactionTimeoutMs);
     try {
-      return await gate.within(work);
+      return await work();
     } finally {
+      gate.leave();
       if (gate.inUse === 0 && gate.waiting === 0) this.queues.delete(name);
     }
   }
@@ -149,16 +152,6 @@ function translated(error: unknown): Failure {
     return new Failure('bug', 'bad-statement', 'A transaction went on after a failed statement', {
       cause: error,
     });
-  if (isDiscarded(error))
-    return new Failure('unreachable', 'state-away', 'The database is not there', { cause: error });
+  if (isDiscarded(error)) return connectionFailure(error);
   throw error;
-}
-
-/** The database is there and lets us in: said before anything else is tried. */
-export async function probe(engine: Engine): Promise<void> {
-  try {
-    await sql`select 1`.execute(engine.db);
-  } catch (error) {
-    throw postgresFailure(error);
-  }
 }

@@ -1,79 +1,107 @@
-/** What PostgreSQL's SQLSTATE codes ask of the caller. The codes: https://www.postgresql.org/docs/15/errcodes-appendix.html */
-import { Failure, isFailure, systemCodeOf } from '#common';
+/** Translates PostgreSQL's errors. SQLSTATE codes: https://www.postgresql.org/docs/15/errcodes-appendix.html */
+import pg from 'pg';
+import { Failure, type FailureKind, isFailure, messageOf, systemCodeOf } from '#common';
 
-/** Transactions that met another's: nothing is wrong with them, and the next try may do. */
+/** The transaction conflicted with another one and can be retried. */
 export const contendedCode = 'state-contended';
+export const readOnlyCode = 'state-read-only';
 
-export function postgresFailure(error: unknown): Failure {
+type Meaning = readonly [kind: FailureKind, code: string, remedy: string];
+
+const contended: Meaning = ['busy', contendedCode, 'Retry the request'];
+const expired: Meaning = [
+  'busy',
+  'transaction-expired',
+  'Retry, or raise state.transactionTimeoutMs',
+];
+const badText: Meaning = ['invalid', 'bad-text', 'Use UTF-8 text without NUL characters'];
+const away: Meaning = ['unreachable', 'state-away', 'Check the database server and state.url'];
+const untrusted: Meaning = [
+  'unreachable',
+  'state-away',
+  "Add sslrootcert=CA_FILE to state.url and use the certificate's host name, or set sslmode=no-verify",
+];
+const badLogin: Meaning = [
+  'denied',
+  'state-denied',
+  'Check the user and sslmode in state.url, the password in ~/.pgpass, and pg_hba.conf',
+];
+const noPrivilege: Meaning = [
+  'denied',
+  'state-denied',
+  'Make the user in state.url the owner of the database and its tables (ALTER DATABASE … OWNER TO …)',
+];
+/** A standby refuses writes until it is promoted, so operations must wait and not roll back. */
+const standby: Meaning = [
+  'busy',
+  readOnlyCode,
+  'Promote the standby, or point state.url at the primary',
+];
+const bug: Meaning = ['bug', 'bad-statement', 'Report this as a bug'];
+
+/** By SQLSTATE, or by its class (the first two characters). */
+const meanings: Readonly<Record<string, Meaning>> = {
+  '08': away,
+  '22021': badText,
+  '22P05': badText,
+  '23503': ['conflict', 'foreign-key-violation', 'Check the related resources and retry'],
+  '23505': ['conflict', 'unique-violation', 'Use another name or ID'],
+  '25006': standby,
+  '25P03': expired,
+  '25P04': expired,
+  '28': badLogin,
+  '3D000': ['missing', 'state-missing', 'Create it with createdb, or correct state.url'],
+  '3F000': noPrivilege,
+  '40001': contended,
+  '40P01': contended,
+  '42501': noPrivilege,
+  '53': ['busy', 'state-overloaded', "Raise the server's limit, or lower state.connectionsMax"],
+  '53100': ['busy', 'disk-full', 'Free disk space on the database server'],
+  '55P03': contended,
+  '57': away,
+  '57014': expired,
+  XX: ['corrupt', 'state-corrupt', "Check the database server's log"],
+};
+
+/** A migration has changed the columns that a prepared statement returns. */
+export const isStalePlan = (error: unknown): boolean =>
+  error instanceof pg.DatabaseError &&
+  error.code === '0A000' &&
+  error.routine === 'RevalidateCachedQuery';
+
+/** SQLSTATE 0A000 has many causes, and messages are localized; the routine tells them apart. */
+const isSerializableOnStandby = (error: unknown): boolean =>
+  error instanceof pg.DatabaseError &&
+  error.code === '0A000' &&
+  error.routine === 'call_enum_check_hook';
+
+export function statementFailure(error: unknown): Failure {
+  if (isStalePlan(error)) return translate(error, contended);
+  if (isSerializableOnStandby(error)) return translate(error, standby);
+  // pg reports a lost connection without a code.
+  const isLost =
+    !(error instanceof pg.DatabaseError) &&
+    (systemCodeOf(error) !== undefined || /connection|terminat/i.test(messageOf(error)));
+  return translate(error, isLost ? away : bug);
+}
+
+export function connectionFailure(error: unknown): Failure {
+  const reason = messageOf(error);
+  if (/certificate/i.test(reason)) return translate(error, untrusted);
+  return translate(error, /password/i.test(reason) ? badLogin : away);
+}
+
+function translate(error: unknown, fallback: Meaning): Failure {
   if (isFailure(error)) return error;
-  const state = stateOf(error);
-  const options = { facts: { sqlstate: state }, cause: error };
-  switch (state) {
-    case '23505':
-      return new Failure('conflict', 'unique-violation', 'There is such a row already', options);
-    case '23503':
-      return new Failure('conflict', 'foreign-key-violation', 'Another row is needed', options);
-    case '40001': // serialization_failure
-    case '40P01': // deadlock_detected
-    case '55P03': // lock_not_available
-      return new Failure('busy', contendedCode, 'Another transaction was in the way', options);
-    case '57014': // query_canceled: statement_timeout
-    case '25P03': // idle_in_transaction_session_timeout
-      return new Failure('busy', 'transaction-expired', 'The transaction took too long', options);
-    case '25006':
-      return new Failure('denied', 'state-read-only', 'The state may not be written', options);
-    case '22021': // a NUL, or no UTF-8
-    case '22P05':
-      return new Failure(
-        'invalid',
-        'bad-text',
-        'Text holds characters that cannot be kept',
-        options,
-      );
-    case '3D000':
-      return new Failure('missing', 'state-missing', 'There is no such database', options);
-    default:
-      return byClass(state, error, options);
-  }
-}
-
-function byClass(
-  state: string | undefined,
-  error: unknown,
-  options: { readonly facts: { readonly sqlstate: string | undefined }; readonly cause: unknown },
-): Failure {
-  switch (state?.slice(0, 2)) {
-    case '53': // out of disk, memory, connections
-      return state === '53100'
-        ? new Failure('busy', 'disk-full', 'The disk that holds the state is full', options)
-        : new Failure('busy', 'state-overloaded', 'The database has no room for more', options);
-    case '28':
-      return new Failure(
-        'denied',
-        'state-denied',
-        'The database refuses these credentials',
-        options,
-      );
-    case '57': // admin_shutdown, crash_shutdown, cannot_connect_now
-    case '08':
-      return new Failure('unreachable', 'state-away', 'The database is not there', options);
-    case 'XX':
-      return new Failure('corrupt', 'state-corrupt', 'The database found damage', options);
-  }
-  if (state === undefined && isConnectionLoss(error))
-    return new Failure('unreachable', 'state-away', 'The database is not there', options);
-  return new Failure('bug', 'bad-statement', 'A statement was refused', options);
-}
-
-function isConnectionLoss(error: unknown): boolean {
-  if (systemCodeOf(error) !== undefined) return true;
-  // pg says these in words alone.
-  return error instanceof Error && /connection|terminat|timeout exceeded/i.test(error.message);
-}
-
-function stateOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error) || typeof error.code !== 'string')
-    return undefined;
-  // Node's own codes (`ECONNREFUSED`) are longer.
-  return /^[0-9A-Z]{5}$/.test(error.code) && 'severity' in error ? error.code : undefined;
+  const sqlstate = error instanceof pg.DatabaseError ? error.code : undefined;
+  const [kind, code, remedy] =
+    meanings[sqlstate ?? ''] ?? meanings[sqlstate?.slice(0, 2) ?? ''] ?? fallback;
+  // Users see the errors of their operations, so the server's address stays in the cause.
+  const hasAddress =
+    error instanceof Error && ['address', 'hostname', 'errors'].some((key) => key in error);
+  const reason = hasAddress ? `cannot connect (${Reflect.get(error, 'code')})` : messageOf(error);
+  return new Failure(kind, code, `PostgreSQL: ${reason}. ${remedy}`, {
+    facts: { sqlstate },
+    cause: error,
+  });
 }

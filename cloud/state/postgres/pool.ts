@@ -1,9 +1,10 @@
-/** The pool of connections as Kysely takes it: bounded waiting, prepared statements, failures in our words. */
+/** The connection pool behind Kysely: bounded waits, deadlines and prepared statements. */
 import { createHash } from 'node:crypto';
 import type { PostgresPool, PostgresPoolClient } from 'kysely';
 import pg from 'pg';
-import { Gate, type Logger } from '#common';
-import { postgresFailure } from './failures.ts';
+import { Failure, Gate, type Logger, systemClock } from '#common';
+import { enterInTime, sessionLimitsSql, silenceLimitMs } from './deadlines.ts';
+import { connectionFailure, isStalePlan, readOnlyCode, statementFailure } from './failures.ts';
 
 export interface PoolOptions {
   readonly url: string;
@@ -12,12 +13,15 @@ export interface PoolOptions {
   /** For a statement, and for a transaction between two of them. */
   readonly timeoutMs: number;
   readonly log: Logger;
-  /** Called by whoever asks for a connection; may fail. */
+  /** Called before a connection is taken; may throw. */
   connecting(): void;
 }
 
 // Enough for every statement the program has; filters put together at run time beyond that are planned each time.
 const preparedMax = 500;
+
+/** The event feed needs pg_current_xact_id(). */
+const versionMin = 13;
 
 const int8 = 20;
 const numeric = 1700;
@@ -32,90 +36,131 @@ const types = {
   },
 };
 
-export function openPool(options: PoolOptions): PostgresPool {
-  const pool = new pg.Pool({
-    connectionString: options.url,
-    max: options.connectionsMax,
-    connectionTimeoutMillis: options.timeoutMs,
-    idleTimeoutMillis: 60_000,
-    statement_timeout: options.timeoutMs,
-    idle_in_transaction_session_timeout: options.timeoutMs,
-    application_name: 'pileus',
-    keepAlive: true,
-    types,
-  });
-  // A connection that breaks while it is idle leaves the pool; its next user gets another.
-  pool.on('error', (error) => options.log.warn({ err: error }, 'a database connection broke'));
-  const gate = new Gate({
-    name: 'state',
-    inFlightMax: options.connectionsMax,
-    waitingMax: options.waitingMax,
-  });
-  const names = new Map<string, string>();
-  return {
-    options: {},
-    end: () => pool.end(),
-    async connect() {
-      options.connecting();
-      await gate.enter();
-      try {
-        return clientOf(await pool.connect(), names, () => gate.leave());
-      } catch (error) {
-        gate.leave();
-        throw postgresFailure(error);
-      }
-    },
-  };
-}
+export class ConnectionPool implements PostgresPool {
+  readonly options = {};
+  private readonly config: PoolOptions;
+  private readonly pool: pg.Pool;
+  private readonly gate: Gate;
+  private readonly statementNames = new Map<string, string>();
+  /** Rises after a failover or a migration. Connections and prepared statements of earlier generations are not used again. */
+  private generation = 0;
+  private readonly generations = new WeakMap<pg.PoolClient, number>();
 
-/** The same face for the same connection: Kysely remembers connections by it. */
-const faces = new WeakMap<pg.PoolClient, PostgresPoolClient>();
-const leavers = new WeakMap<pg.PoolClient, () => void>();
-
-function clientOf(
-  client: pg.PoolClient,
-  names: Map<string, string>,
-  leave: () => void,
-): PostgresPoolClient {
-  leavers.set(client, leave);
-  const known = faces.get(client);
-  if (known !== undefined) return known;
-  // While it is in use its user hears of it through the statement that fails.
-  client.on('error', () => {});
-  const face: PostgresPoolClient = {
-    processID: Reflect.get(client, 'processID'),
-    // biome-ignore lint/suspicious/noExplicitAny: Kysely's interface covers cursors too, which are not used.
-    query: ((sql: string, parameters: readonly unknown[]): Promise<any> =>
-      run(client, nameOf(names, sql), sql, parameters)) as PostgresPoolClient['query'],
-    release: (destroy) => {
-      client.release(destroy);
-      leavers.get(client)?.();
-    },
-  };
-  faces.set(client, face);
-  return face;
-}
-
-async function run(
-  client: pg.PoolClient,
-  name: string | undefined,
-  text: string,
-  parameters: readonly unknown[],
-) {
-  const values = parameters.map((value) => (typeof value === 'boolean' ? Number(value) : value));
-  try {
-    return await client.query({ text, values, ...(name === undefined ? {} : { name }) });
-  } catch (error) {
-    throw postgresFailure(error);
+  constructor(config: PoolOptions) {
+    this.config = config;
+    const { url, connectionsMax, waitingMax, timeoutMs, log } = config;
+    this.gate = new Gate({ name: 'state', inFlightMax: connectionsMax, waitingMax });
+    this.pool = new pg.Pool({
+      connectionString: url,
+      max: connectionsMax,
+      connectionTimeoutMillis: silenceLimitMs(timeoutMs),
+      // Before the server's idle_session_timeout.
+      idleTimeoutMillis: timeoutMs,
+      application_name: 'pileus',
+      keepAlive: true,
+      keepAliveInitialDelayMillis: 10_000,
+      types,
+    });
+    this.pool.on('error', (error) =>
+      log.warn({ reason: error.message }, 'lost an idle PostgreSQL connection'),
+    );
   }
-}
 
-/** Statements with parameters recur; what has none is control or DDL. */
-function nameOf(names: Map<string, string>, sql: string): string | undefined {
-  if (!sql.includes('$1')) return undefined;
-  const known = names.get(sql);
-  if (known !== undefined || names.size >= preparedMax) return known;
-  const name = createHash('sha256').update(sql).digest('hex').slice(0, 32);
-  names.set(sql, name);
-  return name;
+  end(): Promise<void> {
+    return this.pool.end();
+  }
+
+  async connect(): Promise<PostgresPoolClient> {
+    this.config.connecting();
+    await enterInTime(this.gate, this.config.timeoutMs);
+    try {
+      const client = await this.checkOut();
+      return {
+        // biome-ignore lint/suspicious/noExplicitAny: Kysely's interface covers cursors too, which are not used.
+        query: ((sql: string, parameters: readonly unknown[]): Promise<any> =>
+          this.query(client, sql, parameters)) as PostgresPoolClient['query'],
+        release: (destroy) => {
+          client.release(destroy);
+          this.gate.leave();
+        },
+      };
+    } catch (error) {
+      this.gate.leave();
+      throw connectionFailure(error);
+    }
+  }
+
+  private async checkOut(): Promise<pg.PoolClient> {
+    for (;;) {
+      const client = await this.pool.connect();
+      const generation = this.generations.get(client);
+      if (generation === this.generation) return client;
+      if (generation === undefined) return this.setUp(client);
+      client.release(true);
+      client.connection.stream.destroy();
+    }
+  }
+
+  private async setUp(client: pg.PoolClient): Promise<pg.PoolClient> {
+    this.generations.set(client, this.generation);
+    // The current or the next statement reports the error.
+    client.on('error', () => {});
+    try {
+      const { rows } = await this.query(client, 'show server_version', []);
+      const version = Number.parseInt(rows[0].server_version, 10);
+      if (version < versionMin)
+        throw new Failure(
+          'invalid',
+          'state-unsupported',
+          `PostgreSQL ${version} is not supported. Upgrade the server to version ${versionMin} or later`,
+        );
+      await this.query(client, sessionLimitsSql(this.config.timeoutMs), []);
+      return client;
+    } catch (error) {
+      client.release(true);
+      throw error;
+    }
+  }
+
+  private async query(
+    client: pg.PoolClient,
+    text: string,
+    parameters: readonly unknown[],
+  ): Promise<pg.QueryResult> {
+    const values = parameters.map((value) => (typeof value === 'boolean' ? Number(value) : value));
+    const name = this.statementName(text);
+    const isInTransaction = client.getTransactionStatus() !== 'I';
+    const limitMs = silenceLimitMs(this.config.timeoutMs);
+    const deadline = systemClock.after(limitMs, () =>
+      client.connection.stream.destroy(new Error(`the connection was silent for ${limitMs} ms`)),
+    );
+    try {
+      return await client.query({ text, values, name }).catch((error: unknown) => {
+        if (!isStalePlan(error)) throw error;
+        this.generation++;
+        // The error has aborted the transaction; the engine retries all of it.
+        if (isInTransaction) throw error;
+        return client.query({ text, values });
+      });
+    } catch (error) {
+      const failure = statementFailure(error);
+      // The other connections lead to the same dead or demoted server.
+      const isWrongServer = failure.kind === 'unreachable' || failure.code === readOnlyCode;
+      if (isWrongServer && this.generations.get(client) === this.generation) this.generation++;
+      throw failure;
+    } finally {
+      deadline.cancel();
+    }
+  }
+
+  /** Only statements with parameters are prepared: the others are transaction control or DDL. */
+  private statementName(sql: string): string | undefined {
+    if (!sql.includes('$1')) return undefined;
+    const names = this.statementNames;
+    if (!names.has(sql)) {
+      if (names.size >= preparedMax) return undefined;
+      names.set(sql, createHash('sha256').update(sql).digest('hex').slice(0, 32));
+    }
+    return `${names.get(sql)}_${this.generation}`;
+  }
 }

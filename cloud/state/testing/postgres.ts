@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findTestProgram } from '../../../common/testing/programs.ts';
 
 const programs = '/usr/lib/postgresql';
 
@@ -29,9 +30,9 @@ export class TestPostgres {
     return server;
   }
 
-  up(): void {
+  up(moreOptions = ''): void {
     // Without fsync a crash of the server loses nothing, only one of the machine.
-    const options = `-k ${this.folder} -c listen_addresses= -c fsync=off -c shared_buffers=16MB -c max_connections=60`;
+    const options = `-k ${this.folder} -c listen_addresses= -c fsync=off -c shared_buffers=16MB -c max_connections=60 ${moreOptions}`;
     const log = join(this.folder, 'log');
     this.run('pg_ctl', ['-D', join(this.folder, 'data'), '-l', log, '-o', options, '-w', 'start']);
   }
@@ -55,8 +56,8 @@ export class TestPostgres {
     fs.rmSync(this.folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   }
 
-  private run(program: string, args: readonly string[]): void {
-    const path = join(programs, newest(), 'bin', program);
+  run(program: string, args: readonly string[]): void {
+    const path = findTestProgram(program) ?? join(programs, newest(), 'bin', program);
     const ran: SpawnSyncReturns<string> = spawnSync(path, args, {
       cwd: this.folder,
       encoding: 'utf8',
