@@ -1,12 +1,11 @@
-/** Where a backup lies: a file, or `s3://BUCKET/NAME` of the endpoint and with the keys that the AWS clients' variables name. */
+/** The location of a backup: a file, or `s3://BUCKET/NAME` with the endpoint and keys from the AWS environment variables. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Failure, isFailure } from '#common';
+import { Failure } from '#common';
 import { s3Backups } from '#server/roles/volumes/s3-backups';
-
-/** Of one object of a bucket. */
-const objectBytes = 8 * 1024 * 1024;
+import type { S3Endpoint } from '#server/roles/volumes/s3-client';
+import { BucketBackup } from './bucket-backup.ts';
 
 export interface BackupPlace {
   write(bytes: AsyncIterable<Buffer>): Promise<void>;
@@ -14,8 +13,11 @@ export interface BackupPlace {
 }
 
 export function backupPlace(address: string, env: NodeJS.ProcessEnv = process.env): BackupPlace {
-  const [, bucket, name] = /^s3:\/\/([^/]+)\/(.+)$/.exec(address) ?? [];
-  if (bucket !== undefined && name !== undefined) return bucketPlace(bucket, name, env);
+  const [, bucket, name] = /^s3:\/\/(\w[\w.:-]*)\/(.+)$/.exec(address) ?? [];
+  if (bucket !== undefined && name !== undefined) {
+    const store = s3Backups({ target: endpointFrom(env), bucket }, sleep);
+    return new BucketBackup(store, name, (message) => process.stderr.write(`${message}\n`));
+  }
   if (/^[a-z0-9]+:\/\//.test(address))
     throw new Failure(
       'invalid',
@@ -46,50 +48,29 @@ async function writeWhole(path: string, bytes: AsyncIterable<Buffer>): Promise<v
   await parent.sync().finally(() => parent.close());
 }
 
-function bucketPlace(bucket: string, name: string, env: NodeJS.ProcessEnv): BackupPlace {
-  const wanted = (variable: string): string => {
+export function endpointFrom(env: NodeJS.ProcessEnv): S3Endpoint {
+  const required = (variable: string): string => {
     const value = env[variable];
     if (value !== undefined && value !== '') return value;
     throw new Failure(
       'invalid',
       'no-bucket-keys',
-      `${variable} is not set: s3:// takes AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from the environment`,
+      `${variable} is not set. For s3://, export AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
     );
   };
-  const target = {
-    endpoint: wanted('AWS_ENDPOINT_URL'),
-    accessKey: wanted('AWS_ACCESS_KEY_ID'),
-    secretKey: wanted('AWS_SECRET_ACCESS_KEY'),
-    ...(env.AWS_DEFAULT_REGION === undefined ? {} : { region: env.AWS_DEFAULT_REGION }),
-    ...(env.AWS_CA_BUNDLE === undefined ? {} : { caFile: env.AWS_CA_BUNDLE }),
-    projects: [],
-    buckets: [],
-  };
-  const store = s3Backups({ target, bucket }, sleep);
-  const nameOf = (at: number) => `${name}.${String(at).padStart(5, '0')}`;
+  const endpoint = required('AWS_ENDPOINT_URL');
+  if (!/^https?:$/.test(URL.parse(endpoint)?.protocol ?? ''))
+    throw new Failure(
+      'invalid',
+      'bad-backup-place',
+      'AWS_ENDPOINT_URL is not an HTTP URL. Use the form https://HOST[:PORT]',
+    );
   return {
-    write: async (bytes) => {
-      let held: Buffer[] = [];
-      let at = 0;
-      for await (const chunk of bytes) {
-        held.push(chunk);
-        if (held.reduce((sum, { length }) => sum + length, 0) < objectBytes) continue;
-        await store.put(nameOf(at++), held);
-        held = [];
-      }
-      if (held.length > 0) await store.put(nameOf(at++), held);
-      // An earlier one of the same name may have had more.
-      await store.delete(nameOf(at));
-    },
-    read: async function* () {
-      for (let at = 0; ; at++) {
-        try {
-          yield await store.get(nameOf(at));
-        } catch (error) {
-          if (at > 0 && isFailure(error, 'missing')) return;
-          throw error;
-        }
-      }
-    },
+    endpoint,
+    accessKey: required('AWS_ACCESS_KEY_ID'),
+    secretKey: required('AWS_SECRET_ACCESS_KEY'),
+    sessionToken: env.AWS_SESSION_TOKEN || undefined,
+    region: env.AWS_DEFAULT_REGION || env.AWS_REGION || undefined,
+    caFile: env.AWS_CA_BUNDLE || undefined,
   };
 }

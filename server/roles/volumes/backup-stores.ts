@@ -11,7 +11,7 @@ export function folderBackups(root: string): BackupStore {
   const pathOf = (name: string) => {
     const path = resolve(root, name);
     if (path.startsWith(resolve(root) + sep)) return path;
-    throw new Failure('invalid', 'bad-backup', 'A backup name leads out of its folder');
+    throw badBackupName(name);
   };
   return {
     async put(name, chunks) {
@@ -32,9 +32,9 @@ export function folderBackups(root: string): BackupStore {
     },
     async get(name) {
       const path = pathOf(name);
-      if (!fs.existsSync(path)) throw missing(name);
+      if (!fs.existsSync(path)) throw backupObjectMissing(name);
       const { size } = await fs.promises.stat(path);
-      if (size > backupObjectBytesMax) throw tooLarge(name);
+      if (size > backupObjectBytesMax) throw backupObjectTooLarge(name);
       return await fs.promises.readFile(path);
     },
     has: (name) => systemDisk.exists(pathOf(name)),
@@ -58,7 +58,7 @@ export function containerBackups(
     },
     async get(name) {
       const object = await objects.objects.get(refOf(name));
-      if (object.info.size > backupObjectBytesMax) throw tooLarge(name);
+      if (object.info.size > backupObjectBytesMax) throw backupObjectTooLarge(name);
       const pieces: Buffer[] = [];
       for await (const piece of object.read(0, object.info.size)) pieces.push(piece);
       return Buffer.concat(pieces);
@@ -84,14 +84,26 @@ export async function isFound(get: () => Promise<unknown>): Promise<boolean> {
   }
 }
 
-function missing(name: string): Failure {
-  return new Failure('missing', 'backup-missing', 'The backup store has no such object', {
-    facts: { name },
-  });
-}
+export const backupObjectMissing = (name: string): Failure =>
+  new Failure(
+    'missing',
+    'backup-missing',
+    `The backup object ${name} does not exist. Check the backup's name and location`,
+    { facts: { name }, worded: true },
+  );
 
-function tooLarge(name: string): Failure {
-  return new Failure('corrupt', 'backup-too-large', 'An object is too large for a backup', {
-    facts: { name },
-  });
-}
+export const backupObjectTooLarge = (name: string): Failure =>
+  new Failure(
+    'corrupt',
+    'backup-too-large',
+    `The object ${name} is too large to be part of a backup. Check the backup's name and location`,
+    { facts: { name }, worded: true },
+  );
+
+export const badBackupName = (name: string): Failure =>
+  new Failure(
+    'invalid',
+    'bad-backup',
+    `The backup name ${name} leads out of its bucket or folder. Use a name without empty, "." or ".." segments`,
+    { facts: { name }, worded: true },
+  );

@@ -16,6 +16,7 @@ const Target = Type.Object(
     region: Type.Optional(Type.String({ minLength: 1 })),
     /** Certificates that the endpoint's is checked against, beside those that everybody trusts. */
     caFile: Type.Optional(Type.String({ minLength: 1 })),
+    timeoutSeconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 3_600 })),
     /** Ids of the projects whose backups may go there, or `*`. */
     projects: Type.Array(Type.String({ minLength: 1 }), { minItems: 1 }),
     /** Names of buckets, `{project}` in them being the id of the backup's project, or `*`. */
@@ -36,7 +37,7 @@ export const readBackupTargets = (path: string): BackupTargets =>
     schema: Targets,
     code: 'bad-backup-targets',
     expected:
-      'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and perhaps region and caFile',
+      'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally region, caFile and timeoutSeconds',
   }) ?? {};
 
 export interface TargetPlace {

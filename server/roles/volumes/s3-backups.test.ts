@@ -11,7 +11,7 @@ let bodies: unknown[] = [];
 
 class Watched extends Agent {
   override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler) {
-    bodies.push(options.body);
+    if (options.method === 'PUT') bodies.push(options.body);
     return super.dispatch(options, handler);
   }
 }
@@ -19,6 +19,7 @@ class Watched extends Agent {
 const received: Buffer[] = [];
 let refusals = 0;
 const server = http.createServer(async (request, response) => {
+  if (request.url === '/b') return void response.end();
   const pieces: Buffer[] = [];
   for await (const piece of request) pieces.push(piece);
   received.push(Buffer.concat(pieces));

@@ -1,0 +1,23 @@
+/** How an HTTP server asks its client to retry later. */
+import { isFailure } from '../failure.ts';
+
+const delayMsMax = 3_600_000;
+
+/** Whether the same request may succeed later. */
+export const isTransientStatus = (status: number): boolean =>
+  status === 408 || status === 429 || (status >= 500 && status !== 501);
+
+/** The delay in `Retry-After` (RFC 9110, 10.2.3), at most an hour. A date is measured against the response's own `Date`, which cancels clock skew. */
+export function parseRetryAfterMs(
+  headers: Readonly<Record<string, string | string[] | undefined>>,
+): number | undefined {
+  const value = String(headers['retry-after']).trim();
+  const delayMs = /^\d+$/.test(value)
+    ? Number(value) * 1_000
+    : Date.parse(value) - Date.parse(String(headers.date));
+  return delayMs >= 0 ? Math.min(delayMs, delayMsMax) : undefined;
+}
+
+/** The delay that a failure or its cause carries in its fact `retryAfterMs`, or 0. */
+export const requestedDelayMs = (error: unknown): number =>
+  isFailure(error) ? Number(error.facts.retryAfterMs ?? requestedDelayMs(error.cause)) : 0;
