@@ -75,6 +75,7 @@ const beforeRelease = [
     'server-storm',
     'volume-storm',
   ].map((name) => `test/cluster/${name}.test.ts`),
+  'test/external/*.test.ts',
   'ring/conformance/swift.test.ts',
   'tools/guest-image/*.test.ts',
 ];

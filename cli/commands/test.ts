@@ -59,6 +59,9 @@ const testPackages = [
 /** What else tests of the packages need: tools that make roots and containers, and the shells that are offered completion. */
 const installTestPackages = ['mmdebstrap', 'runc', 'umoci', 'zsh', 'fish', 'groff'];
 
+/** The servers that test/external runs, besides those above. */
+const externalTestPackages = ['pgbouncer', 'prometheus'];
+
 /** Kinds of test in the order in which they run: what each folder or name holds. */
 const usualKinds = ['tidy', 'unit', 'formats', 'sim', 'cluster', 'conformance'] as const;
 /** `release`: whole suites of others and the long storm; `install`: packages on an empty Debian. They run only when they are named. */
@@ -107,7 +110,8 @@ export function testCommand(): Command {
     .action(async (filters: string[], options: TestOptions) => {
       const endMs = performance.now() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
       const kinds = chosenKinds(options.kind);
-      const more = kinds.includes('install') ? installTestPackages : [];
+      const more = kinds.includes('install') ? [...installTestPackages] : [];
+      if (kinds.includes('release')) more.push(...externalTestPackages);
       if (options.skipPackages !== true) ensurePackages([...testPackages, ...more], 'the tests');
       const whole = filters.length === 0 && options.kind === undefined;
       // Each of several checkers would find out for itself what the others know: twice the work, and no sooner done on two processors.

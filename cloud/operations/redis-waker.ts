@@ -3,7 +3,7 @@
  * look. An accelerator: without it, or while it is away, everything works, `pollMs` later.
  */
 import { Redis } from 'ioredis';
-import type { Logger } from '#common';
+import { type Logger, systemClock } from '#common';
 
 export interface Waker {
   /** Tells the others; never waits and never fails. */
@@ -21,6 +21,7 @@ export interface WakerOptions {
 }
 
 const retryMsMax = 5_000;
+const silenceMsMax = 5_000;
 
 export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
   const channel = `pileus:${cluster}:operations`;
@@ -28,19 +29,28 @@ export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
     // What cannot be said now need not be said later: nothing queues while Redis is away.
     enableOfflineQueue: false,
     maxRetriesPerRequest: 0,
+    socketTimeout: silenceMsMax,
     retryStrategy: (tries: number) => Math.min(tries * 100, retryMsMax),
   };
   const publisher = new Redis(url, options);
   const subscriber = new Redis(url, { ...options, autoResubscribe: true });
   let away = false;
   const report = (error: Error) => {
-    if (!away) log.warn({ err: error }, 'Redis is away: operations are looked for in turns');
+    if (!away)
+      log.warn({ err: error }, 'Redis is unavailable; polling for operations until it returns');
     away = true;
   };
   for (const client of [publisher, subscriber]) client.on('error', report);
   publisher.on('ready', () => {
     away = false;
   });
+  // A subscriber sends nothing, so only a ping reveals that its server is gone.
+  const ping = (): void => {
+    for (const client of [publisher, subscriber])
+      if (client.status === 'ready') client.ping().catch(report);
+    heartbeat = systemClock.after(silenceMsMax, ping);
+  };
+  let heartbeat = systemClock.after(silenceMsMax, ping);
   return {
     announce: () => {
       if (publisher.status === 'ready') publisher.publish(channel, '').catch(report);
@@ -54,6 +64,7 @@ export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
       if (subscriber.status === 'ready') subscriber.subscribe(channel).then(wake, report);
     },
     close: () => {
+      heartbeat.cancel();
       publisher.disconnect();
       subscriber.disconnect();
     },

@@ -21,6 +21,7 @@ import {
   reportSuccess,
   type Work,
 } from '#common';
+import { requestedDelayMs } from '#common/http/retry-after';
 import type { ChildStarter } from './children.ts';
 import type { Observe } from './operations.ts';
 import { Progress } from './progress.ts';
@@ -322,7 +323,7 @@ export class Runner {
     if (!this.mayUndo()) this.reportStuck(error);
     const { attempts } = this.row;
     const set = { attempts: attempts + 1, error: JSON.stringify(described) };
-    return { waitMs: this.backOffMs(attempts), set };
+    return { waitMs: Math.max(this.backOffMs(attempts), requestedDelayMs(error)), set };
   }
 
   /** From here on everything is taken back, beginning with the step that may be half done. */
@@ -447,7 +448,7 @@ function stopFailure(signal: AbortSignal): Failure {
 /** What waiting may cure: others are busy or out of reach. A library's plain error may be either, so it is tried again too. */
 function isCurable(error: unknown): boolean {
   if (!isFailure(error) || error.code === 'update-contended') return true;
-  return ['busy', 'unreachable', 'closed'].includes(error.kind);
+  return ['busy', 'unreachable', 'closed'].includes(error.kind) || requestedDelayMs(error) > 0;
 }
 
 function describe(step: Step<unknown>, error: unknown): OperationError {

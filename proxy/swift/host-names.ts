@@ -3,13 +3,17 @@
  * (CNAME look-up). What they stand for goes in front of the path before anything else looks at it.
  */
 
-import { resolveCname } from 'node:dns/promises';
+import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { systemCodeOf } from '#common';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { textReply } from './refusal.ts';
 import { headerOf, type SwiftServices } from './swift-request.ts';
 
 const plain = { 'Content-Type': 'text/plain' };
+
+const resolveCname = (name: string): Promise<string[]> =>
+  new Resolver({ timeout: 2_000, tries: 2 }).resolveCname(name);
 
 /** Undefined when neither is offered, or no storage domain is set. */
 export function createHostNames(
@@ -126,9 +130,12 @@ class Aliases {
     let found: string | undefined;
     try {
       [found] = await this.resolve(name);
-    } catch {
-      // No such name, or a resolver that does not answer: for the client it is the same.
-      found = undefined;
+    } catch (error) {
+      // A resolver failure says nothing about the name: keep its last known alias, and cache no absence.
+      if (!['ENOTFOUND', 'ENODATA', 'EBADNAME'].includes(systemCodeOf(error) ?? '')) {
+        if (held?.name === undefined) return undefined;
+        found = held.name;
+      }
     }
     if (this.known.size >= aliasesMax) this.known.clear();
     this.known.set(name, { name: found, untilMs: nowMs + aliasLifeMs });

@@ -1,13 +1,19 @@
-/** Ways to a directory: its addresses, tried in turn, what it shows for itself, and whom it is asked as. */
+/** Connections to an LDAP directory: failover between its servers, TLS, and the bind account. */
 import { readdir, readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Client } from 'ldapts';
-import { Failure, isFailure, messageOf, systemTrust } from '#common';
+import { LRUCache } from 'lru-cache';
+import { Failure, isFailure, messageOf, systemClock, systemTrust } from '#common';
 import type { Options } from './options.ts';
 
 const timeoutMs = 10_000;
 const certificatesMax = 1_000;
+/** RFC 4511's `busy` and `unavailable`. */
+const transientResults = [51, 52];
+
+/** Servers that failed recently are tried last; otherwise every lookup would wait for their timeout. */
+const failedUrls = new LRUCache<string, true>({ max: 1_000, ttl: 60_000 });
 
 export class Connection {
   private readonly options: Options;
@@ -16,7 +22,7 @@ export class Connection {
     this.options = options;
   }
 
-  /** As the account that reads the directory. `work` begins anew at the next address when one is out of reach. */
+  /** As the account that reads the directory. `work` runs again on the next server when one is unreachable or busy. */
   async read<T>(work: (client: Client) => Promise<T>): Promise<T> {
     const user = this.options.text('user');
     return this.open(async (client) => {
@@ -29,14 +35,14 @@ export class Connection {
   async proves(dn: string, password: string): Promise<boolean> {
     // A bind without a password is one of nobody, and succeeds (RFC 4513 §5.1.2).
     if (password === '') return false;
-    const { BusyError, ResultCodeError, UnavailableError } = await import('ldapts');
+    const { ResultCodeError } = await import('ldapts');
     return this.open(async (client) => {
       try {
         await client.bind(dn, password);
         return true;
       } catch (error) {
-        const isLater = error instanceof BusyError || error instanceof UnavailableError;
-        if (error instanceof ResultCodeError && !isLater) return false;
+        if (error instanceof ResultCodeError && !transientResults.includes(error.code))
+          return false;
         throw error;
       }
     });
@@ -46,7 +52,8 @@ export class Connection {
     const { Client, ResultCodeError } = await import('ldapts');
     const tls = await this.tls();
     let failure: unknown;
-    for (const url of this.options.list('url')) {
+    const rank = (url: string) => Number(failedUrls.has(url));
+    for (const url of this.options.list('url').toSorted((a, b) => rank(a) - rank(b))) {
       const { hostname } = new URL(url);
       const host = hostname.replace(/^\[|\]$/g, '');
       // For a connection that becomes a secure one, too, this is whose certificate is wanted.
@@ -58,14 +65,19 @@ export class Connection {
         ...(url.startsWith('ldaps:') ? { tlsOptions } : {}),
       });
       try {
-        if (this.options.flag('use_tls')) await client.startTLS(tlsOptions);
-        return await work(client);
+        if (this.options.flag('use_tls')) await handshakeInTime(client.startTLS(tlsOptions));
+        const result = await work(client);
+        failedUrls.delete(url);
+        return result;
       } catch (error) {
-        if (error instanceof ResultCodeError) throw unreachable(error);
+        if (error instanceof ResultCodeError && !transientResults.includes(error.code))
+          throw unreachable(error);
         if (isFailure(error)) throw error;
         failure = error;
+        failedUrls.set(url, true);
       } finally {
-        await client.unbind();
+        // Unbind has no response and always closes the socket; a dead server must not delay or change the outcome.
+        client.unbind().catch(() => undefined);
       }
     }
     throw unreachable(failure);
@@ -88,10 +100,17 @@ export class Connection {
   }
 }
 
+/** ldapts has no timeout for the handshake after StartTLS. */
+const handshakeInTime = (handshake: Promise<void>): Promise<void> =>
+  new Promise((resolve, reject) => {
+    const timer = systemClock.after(timeoutMs, () => reject(new Error('StartTLS timed out')));
+    handshake.finally(() => timer.cancel()).then(resolve, reject);
+  });
+
 const unreachable = (error: unknown) =>
   new Failure(
     'unreachable',
     'directory-unreachable',
-    `A directory of users cannot be asked: ${messageOf(error)}`,
+    `The LDAP query failed: ${messageOf(error)}. Check the LDAP server and the domain's ldap options`,
     { cause: error },
   );

@@ -7,7 +7,8 @@ import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Readable } from 'node:stream';
 import type { Agent } from 'undici';
-import { messageOf } from '#common';
+import { type Failure, messageOf } from '#common';
+import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import { imageFailure, invalid } from '../failures.ts';
 import type { ImageSettings } from '../settings.ts';
 
@@ -15,6 +16,11 @@ export interface Download {
   readonly body: AsyncIterable<Uint8Array>;
   readonly lengthBytes: number | undefined;
   close(): Promise<void>;
+}
+
+export interface PostResult {
+  readonly status: number;
+  readonly retryAfterMs?: number | undefined;
 }
 
 type WebSettings = Pick<
@@ -68,12 +74,12 @@ export async function download(
   }
 }
 
-/** Sends a message to where a download could come from; returns the status of the answer. */
+/** Sends a message to where a download could come from; returns the response's status and `Retry-After`. */
 export async function postOut(
   settings: WebSettings,
   uri: string,
   { body, signal }: { readonly body: string; readonly signal: AbortSignal },
-): Promise<number> {
+): Promise<PostResult> {
   const { href } = checkUri(settings, uri);
   const undici = await import('undici');
   const agent = new undici.Agent({
@@ -86,7 +92,7 @@ export async function postOut(
     const options = { method: 'POST', dispatcher: agent, signal, headers, body } as const;
     const answer = await undici.request(href, options);
     await answer.body.dump();
-    return answer.statusCode;
+    return { status: answer.statusCode, retryAfterMs: parseRetryAfterMs(answer.headers) };
   } finally {
     await agent.destroy();
   }
@@ -112,13 +118,17 @@ async function follow(
       return { body: answer.body, lengthBytes: plain ? length : undefined };
     }
     answer.body.destroy();
+    if (isTransientStatus(statusCode))
+      throw transient(`${at.host} answered ${statusCode}.`, parseRetryAfterMs(answer.headers));
     const { location } = answer.headers;
     if (![301, 302, 303, 307, 308].includes(statusCode) || typeof location !== 'string')
-      throw imageFailure('invalid', { why: `${at.host} answered ${statusCode}.` });
+      throw imageFailure('invalid', { why: `${at.host} answered ${statusCode}. Check the URL.` });
     if (redirects >= redirectsMax)
-      throw imageFailure('invalid', { why: `${at.host} redirects too often.` });
+      throw imageFailure('invalid', { why: `${at.host} redirects too often. Use the final URL.` });
     if (!URL.canParse(location, at.href))
-      throw imageFailure('invalid', { why: `${at.host} redirects to nowhere.` });
+      throw imageFailure('invalid', {
+        why: `${at.host} redirects to an invalid URL. Use the final URL.`,
+      });
     at = checkUri(settings, new URL(location, at.href).href);
   }
 }
@@ -138,12 +148,19 @@ function downloadFailure(uri: string, error: unknown): Error {
   if (error instanceof Error && error.name === 'Failure') return error;
   const host = URL.canParse(uri) ? new URL(uri).host : uri.slice(0, 255);
   const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
-  return imageFailure(
-    'invalid',
-    { why: `Cannot download from ${host}: ${messageOf(cause)}.` },
-    error,
-  );
+  const why = `Cannot download from ${host}: ${messageOf(cause)}.`;
+  const isInterrupted = error instanceof Error && interruptions.test(Reflect.get(error, 'code'));
+  return isInterrupted ? transient(why) : imageFailure('invalid', { why }, error);
 }
+
+const interruptions = /^(ECONNRESET|ETIMEDOUT|EAI_AGAIN|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
+
+/** An operation retries a failure that names a delay. */
+const transient = (reason: string, retryAfterMs = 0): Failure =>
+  imageFailure('invalid', {
+    why: `${reason} Try again later.`,
+    retryAfterMs: Math.max(retryAfterMs, 2_000),
+  });
 
 /** Resolves a name and lets only allowed addresses through. */
 function guardedLookup(settings: WebSettings): LookupFunction {
@@ -154,7 +171,11 @@ function guardedLookup(settings: WebSettings): LookupFunction {
       const allowed = addresses.filter(({ address }) => open || !isForbidden(address));
       const [first] = allowed;
       if (first === undefined)
-        return callback(new Error('its address is not one that may be reached'), '', 4);
+        return callback(
+          new Error('its address is private, and the operator has not allowed this host'),
+          '',
+          4,
+        );
       if (options.all === true) return callback(null, allowed);
       callback(null, first.address, first.family);
     });

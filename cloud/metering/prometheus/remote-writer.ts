@@ -5,6 +5,7 @@
  * again. When too much waits, the oldest goes.
  */
 import { type Clock, type Logger, messageOf, type RunningWorker, startWorker } from '#common';
+import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import type { Sample } from '../monitors/monitor.ts';
 import { nameLabel } from '../promql/series.ts';
 import type { MeteringSettings } from '../settings.ts';
@@ -20,6 +21,12 @@ export interface RemoteWriterParts {
   readonly log: Logger;
 }
 
+interface Refusal {
+  readonly isFinal: boolean;
+  readonly why: string;
+  readonly retryAfterMs?: number | undefined;
+}
+
 const seriesAtOnce = 2_000;
 const answerTimeoutMs = 30_000;
 const pauseMs = { first: 1_000, longest: 60_000 };
@@ -31,6 +38,8 @@ export class RemoteWriter {
   lastError: Error | undefined;
   private readonly parts: RemoteWriterParts;
   private waiting: WrittenSeries[] = [];
+  /** A retry repeats exactly this batch: a receiver that already stored it rejects it, along with any newer sample in the same request. */
+  private unconfirmed: WrittenSeries[] | undefined;
   private failures = 0;
   private notBeforeMs = 0;
 
@@ -69,7 +78,8 @@ export class RemoteWriter {
   async step(signal: AbortSignal): Promise<'busy' | 'idle'> {
     const { clock, log } = this.parts;
     if (this.waiting.length === 0 || clock.monotonicMs() < this.notBeforeMs) return 'idle';
-    const some = this.waiting.slice(0, seriesAtOnce);
+    this.unconfirmed ??= this.waiting.slice(0, seriesAtOnce);
+    const some = this.unconfirmed;
     const refusal = await this.send(some, signal);
     this.lastError = refusal && new Error(refusal.why);
     if (refusal === undefined || refusal.isFinal) {
@@ -78,10 +88,12 @@ export class RemoteWriter {
       // Others may have come or gone meanwhile.
       const sent = new Set(some);
       this.waiting = this.waiting.filter((one) => !sent.has(one));
+      this.unconfirmed = undefined;
       this.failures = 0;
       return this.waiting.length > 0 ? 'busy' : 'idle';
     }
-    const restMs = Math.min(pauseMs.longest, pauseMs.first * 2 ** this.failures);
+    const backOffMs = Math.min(pauseMs.longest, pauseMs.first * 2 ** this.failures);
+    const restMs = Math.max(backOffMs, refusal.retryAfterMs ?? 0);
     this.failures++;
     this.notBeforeMs = clock.monotonicMs() + restMs;
     log.warn({ waiting: this.waiting.length, restMs }, `measures wait: ${refusal.why}`);
@@ -92,16 +104,18 @@ export class RemoteWriter {
   private async send(
     series: readonly WrittenSeries[],
     signal: AbortSignal,
-  ): Promise<{ readonly isFinal: boolean; readonly why: string } | undefined> {
+  ): Promise<Refusal | undefined> {
     const { remoteWriteUrl, remoteWriteToken } = this.parts.settings;
     const url = new URL(remoteWriteUrl);
     const { request } = await import('undici');
+    const deadline = new AbortController();
+    const timer = this.parts.clock.after(answerTimeoutMs, () =>
+      deadline.abort(new Error('response timeout')),
+    );
     try {
       const answer = await request(`${url.origin}${url.pathname}${url.search}`, {
         method: 'POST',
-        signal,
-        headersTimeout: answerTimeoutMs,
-        bodyTimeout: answerTimeoutMs,
+        signal: AbortSignal.any([signal, deadline.signal]),
         headers: {
           ...authorizationOf(url, remoteWriteToken),
           'content-type': 'application/x-protobuf',
@@ -111,12 +125,18 @@ export class RemoteWriter {
         },
         body: writeRequest(series),
       });
-      await answer.body.dump();
+      const [reason = ''] = await answer.body.take(1).toArray();
       const { statusCode: status } = answer;
       if (status < 300) return undefined;
-      return { isFinal: status < 500 && status !== 429, why: `${url.host} answers ${status}` };
+      return {
+        isFinal: !isTransientStatus(status),
+        why: `${url.host} answers ${status} ${String(reason).slice(0, 200)}`.trim(),
+        retryAfterMs: parseRetryAfterMs(answer.headers),
+      };
     } catch (error) {
       return { isFinal: false, why: `${url.host}: ${messageOf(error)}` };
+    } finally {
+      timer.cancel();
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Sends notifications from a bounded queue that accounts share, each tried a few times; one that finds no taker is counted as lost, never waited for. */
+/** Sends notifications from one bounded queue per target. Requests never wait for delivery; an undeliverable notification is counted as lost. */
 import { setMaxListeners } from 'node:events';
 import {
   type Clock,
@@ -9,6 +9,7 @@ import {
   type Metrics,
   messageOf,
 } from '#common';
+import { requestedDelayMs } from '#common/http/retry-after';
 import { documentOf } from '../config/bucket-document.ts';
 import { isAbout, notificationDocument } from '../config/notification.ts';
 import type { S3Settings } from '../settings.ts';
@@ -29,8 +30,9 @@ interface Waiting {
 }
 
 const inFlightMax = 16;
-const attemptsMax = 4;
+const attemptsMax = 8;
 const retryMs = 500;
+const retryMsMax = 300_000;
 
 export function createNotifier(options: NotifierOptions): Notifier {
   const targets = parseTargets(options.settings.notificationTargets);
@@ -71,18 +73,17 @@ function findTarget(targets: ReadonlyMap<string, Target>, arn: string): Target |
 class Sender {
   private readonly options: NotifierOptions;
   private readonly lost: Counter;
-  private readonly gate: FairGate;
+  /** Separate, so that a target that is down delays no other. */
+  private readonly gates = new Map<Target, FairGate>();
   private readonly running = new Set<Promise<void>>();
   private readonly closing = new AbortController();
 
   constructor(options: NotifierOptions) {
     this.options = options;
-    setMaxListeners(inFlightMax, this.closing.signal);
-    const waitingMax = options.settings.notificationsMax;
-    this.gate = new FairGate({ name: 'notifications', inFlightMax, waitingMax });
+    setMaxListeners(0, this.closing.signal);
     this.lost = new Counter({
       name: 'pileus_s3_notifications_lost_total',
-      help: 'Notifications that found no place in the queue or nobody who took them.',
+      help: 'Notifications dropped because the queue was full or the target did not accept them.',
       registers: [options.metrics],
     });
   }
@@ -99,8 +100,13 @@ class Sender {
   }
 
   private async run(account: string, entry: Waiting): Promise<void> {
+    const waitingMax = this.options.settings.notificationsMax;
+    const gate =
+      this.gates.get(entry.target) ??
+      new FairGate({ name: 'notifications', inFlightMax, waitingMax });
+    this.gates.set(entry.target, gate);
     try {
-      await this.gate.within(account, async () => {
+      await gate.within(account, async () => {
         if (this.closing.signal.aborted) this.lost.inc();
         else await this.send(entry);
       });
@@ -118,12 +124,13 @@ class Sender {
       } catch (error) {
         if (attempt >= attemptsMax || this.closing.signal.aborted) {
           this.lost.inc();
-          this.options.log.warn({ reason: messageOf(error) }, 'a notification is lost');
+          this.options.log.warn({ reason: messageOf(error) }, 'dropped a bucket notification');
           return;
         }
+        const delayMs = Math.max(retryMs * 2 ** attempt, requestedDelayMs(error));
         // Called off when the process ends: then this was the last attempt but one.
         await this.options.clock
-          .sleep(retryMs * 2 ** attempt, this.closing.signal)
+          .sleep(Math.min(delayMs, retryMsMax), this.closing.signal)
           .catch(() => undefined);
       }
     }

@@ -1,5 +1,6 @@
 /** Where notifications go: a webhook takes a POST, a Redis stream an entry. */
 import { Failure } from '#common';
+import { parseRetryAfterMs } from '#common/http/retry-after';
 
 export interface Target {
   /** Rejects when it was not taken. */
@@ -39,17 +40,16 @@ function webhook(url: string): Target {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: document,
-        headersTimeout: sendMs,
-        bodyTimeout: sendMs,
+        signal: AbortSignal.timeout(sendMs),
       });
       await answer.body.dump();
       if (answer.statusCode >= 300)
         throw new Failure(
           'unreachable',
           'webhook-refused',
-          'The webhook did not take a notification',
+          'The webhook refused a notification. Check the receiver and s3.notificationTargets',
           {
-            facts: { status: answer.statusCode },
+            facts: { status: answer.statusCode, retryAfterMs: parseRetryAfterMs(answer.headers) },
           },
         );
     },
@@ -67,8 +67,16 @@ function stream(url: URL): Target {
   let client: Promise<import('ioredis').Redis> | undefined;
   const connect = async () => {
     const { Redis } = await import('ioredis');
-    const options = { maxRetriesPerRequest: 1, connectTimeout: sendMs, commandTimeout: sendMs };
-    const made = new Redis(server.href, options);
+    const made = new Redis(server.href, {
+      maxRetriesPerRequest: 1,
+      connectTimeout: sendMs,
+      commandTimeout: sendMs,
+      // After a failover the old connection is silent, or leads to a replica.
+      socketTimeout: sendMs,
+      reconnectOnError: ({ message }) => message.startsWith('READONLY'),
+      // The notifier retries; a second retry here would add duplicates.
+      autoResendUnfulfilledCommands: false,
+    });
     // Every command tells its own failure; without a listener the library would print them.
     made.on('error', () => undefined);
     return made;

@@ -5,6 +5,7 @@ import { postOut } from '#cloud/image';
 import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
 import { Failure, isFailure, messageOf, systemClock, type Undo } from '#common';
+import { isTransientStatus } from '#common/http/retry-after';
 import type { Endpoints } from '../../cloud-types.ts';
 import type { RoleContext } from '../context.ts';
 import type { Controller } from '../controller.ts';
@@ -65,7 +66,12 @@ function actionsBy(
     webDownloadTimeoutMs: answerTimeoutMs,
     uploadIdleMs: answerTimeoutMs,
   };
-  const status = async ({ url, token, body, signal }: Parameters<CallAction>[0]) => {
+  const post = async ({
+    url,
+    token,
+    body,
+    signal,
+  }: Parameters<CallAction>[0]): ReturnType<typeof postOut> => {
     const { origin, pathname, search } = new URL(url);
     if (origin !== new URL(endpoints.api).origin) return await sent(guard, url, { body, signal });
     const headers = {
@@ -74,7 +80,7 @@ function actionsBy(
       ...(token === undefined ? {} : { 'x-auth-token': token }),
     };
     const reply = await ask({ method: 'POST', path: `${pathname}${search}`, headers, body });
-    return reply.status;
+    return { status: reply.status };
   };
   return async (call) => {
     if (call.url.startsWith(signals)) {
@@ -82,11 +88,14 @@ function actionsBy(
       await takeSignal({ serverId: '', projectId: call.projectId, name, body: call.body });
       return;
     }
-    const answer = await status(call);
-    if (answer < 300) return;
-    const isPassing = answer >= 500 || answer === 408 || answer === 429;
-    const where = new URL(call.url).host;
-    throw new Failure(isPassing ? 'busy' : 'invalid', 'action-refused', `${where}: ${answer}`);
+    const { status, retryAfterMs } = await post(call);
+    if (status < 300) return;
+    throw new Failure(
+      isTransientStatus(status) ? 'busy' : 'invalid',
+      'action-refused',
+      `The webhook at ${new URL(call.url).host} answered ${status}. Check the receiver and the alarm's action URL`,
+      { facts: { retryAfterMs } },
+    );
   };
 }
 
@@ -94,7 +103,7 @@ async function sent(
   guard: Parameters<typeof postOut>[0],
   url: string,
   message: Parameters<typeof postOut>[2],
-): Promise<number> {
+): ReturnType<typeof postOut> {
   try {
     return await postOut(guard, url, message);
   } catch (error) {
@@ -103,7 +112,7 @@ async function sent(
     throw new Failure(
       'unreachable',
       'action-unreachable',
-      `${new URL(url).host}: ${messageOf(cause)}`,
+      `Cannot reach the webhook at ${new URL(url).host}: ${messageOf(cause)}. Check the receiver and the alarm's action URL`,
     );
   }
 }

@@ -1,0 +1,74 @@
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { silentLogger } from '#common';
+import { connectWaker } from '../../cloud/operations/redis-waker.ts';
+import { findTestProgram } from '../../common/testing/programs.ts';
+import { parseTargets } from '../../proxy/s3/notify/targets.ts';
+import { freePortBase } from '../support/cloud.ts';
+import { daemonFolder, host, relayTo, startDaemon } from './daemon.ts';
+
+// Debian's redis-tools has the server under this name.
+const program =
+  findTestProgram('valkey-server') ?? findTestProgram('redis-server') ?? '/usr/bin/redis-check-rdb';
+
+async function startRedis() {
+  const port = await freePortBase();
+  const args = [
+    '--bind',
+    host,
+    '--port',
+    `${port}`,
+    '--dir',
+    daemonFolder(),
+    '--requirepass',
+    'secret',
+  ];
+  await startDaemon(port, [program, ...args], { argv0: 'redis-server' });
+  const admin = new Redis({ host, port, password: 'secret' });
+  onTestFinished(() => admin.disconnect());
+  const relay = await relayTo(port);
+  return { port, admin, relay, url: `redis://:secret@${relay.address}` };
+}
+
+function streamAt(url: string) {
+  const target = parseTargets(`stream=${url}/events`).get('stream');
+  onTestFinished(() => target?.close());
+  return async () => target?.send('{}').then(() => 'sent', String);
+}
+
+test('controllers wake each other again after their connections went silent', async () => {
+  const { relay, url } = await startRedis();
+  const waker = connectWaker({ url, cluster: 'a', log: silentLogger });
+  onTestFinished(() => waker.close());
+  let wakeUps = 0;
+  waker.listen(() => wakeUps++);
+  await expect.poll(() => wakeUps).toBe(1);
+  relay.silence();
+  await expect
+    .poll(() => {
+      waker.announce();
+      return wakeUps;
+    })
+    .toBeGreaterThan(5);
+});
+
+test('notifications continue after a silent connection, full memory and a demotion', async () => {
+  const [first, second] = [await startRedis(), await startRedis()];
+  const send = streamAt(first.url);
+  expect(await send()).toBe('sent');
+  first.relay.silence();
+  expect(await send()).toContain('timed out');
+  await expect.poll(send).toBe('sent');
+  expect(await first.admin.xlen('events')).toBe(2);
+
+  await first.admin.config('SET', 'maxmemory', '1');
+  expect(await send()).toContain('OOM');
+  await first.admin.config('SET', 'maxmemory', '0');
+  expect(await send()).toBe('sent');
+
+  await first.admin.replicaof(host, second.port);
+  first.relay.target = { host, port: second.port };
+  expect(await send()).toContain('READONLY');
+  await expect.poll(send).toBe('sent');
+  expect(await second.admin.xlen('events')).toBe(1);
+});
