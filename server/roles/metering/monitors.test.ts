@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Monitor, Sample } from '#cloud/metering';
 import { setUsage, usageMigrations } from '#cloud/usage';
 import { VirtualClock } from '#common';
@@ -142,4 +142,17 @@ it('a file of its own is a monitor more', async () => {
   expect(await plugInMonitors(join(folder, 'none'), 'p')).toEqual([]);
   fs.writeFileSync(join(folder, 'wrong.mjs'), 'export default { name: 1 };');
   await expect(plugInMonitors(folder, 'p')).rejects.toThrow('must export a monitor');
+});
+
+it('aborts a plug-in whose data source is silent', async ({ onTestFinished }) => {
+  fs.writeFileSync(
+    join(folder, 'silent.mjs'),
+    "export default { name: 'a', unit: '', read: () => new Promise(() => {}) };",
+  );
+  const [monitor] = await plugInMonitors(folder, 'p');
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const failed = expect(seenBy(monitor)).rejects.toThrow('no reading within 60 s');
+  await vi.advanceTimersByTimeAsync(60_000);
+  await failed;
 });

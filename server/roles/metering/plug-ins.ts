@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Monitor, Sample } from '#cloud/metering';
-import { Failure, messageOf } from '#common';
+import { Failure, messageOf, systemClock } from '#common';
 
 const Shape = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 255, pattern: '^[^/]+$' }),
@@ -47,7 +47,11 @@ async function monitorOf(path: string, projectId: string | null): Promise<Monito
     everySeconds,
     tellsAll: [],
     look: async function* (signal): AsyncIterable<Sample> {
-      const readings: unknown = await Reflect.apply(read, given, [{ signal }]);
+      const readings: unknown = await readInTime(
+        name,
+        Math.max(everySeconds, usualSeconds),
+        (deadline) => Reflect.apply(read, given, [{ signal: AbortSignal.any([signal, deadline]) }]),
+      );
       if (!Value.Check(Readings, readings))
         throw new Failure(
           'invalid',
@@ -59,4 +63,29 @@ async function monitorOf(path: string, projectId: string | null): Promise<Monito
         yield { type: 'generic', id, projectId, meters: [{ name, unit, value }] };
     },
   };
+}
+
+/** Also ends a reading that ignores its signal, so that the next one can start. */
+async function readInTime(
+  name: string,
+  seconds: number,
+  read: (deadline: AbortSignal) => unknown,
+): Promise<unknown> {
+  const deadline = new AbortController();
+  const expired = Promise.withResolvers<never>();
+  const timer = systemClock.after(seconds * 1_000, () => {
+    expired.reject(
+      new Failure(
+        'unreachable',
+        'bad-reading',
+        `The monitor ${name} returned no reading within ${seconds} s. Check its data source`,
+      ),
+    );
+    deadline.abort();
+  });
+  try {
+    return await Promise.race([read(deadline.signal), expired.promise]);
+  } finally {
+    timer.cancel();
+  }
 }
