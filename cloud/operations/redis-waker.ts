@@ -3,7 +3,7 @@
  * look. An accelerator: without it, or while it is away, everything works, `pollMs` later.
  */
 import { Redis } from 'ioredis';
-import { type Logger, systemClock } from '#common';
+import { type Logger, systemClock, systemTrust } from '#common';
 
 export interface Waker {
   /** Tells the others; never waits and never fails. */
@@ -29,6 +29,7 @@ export function connectWaker({ url, cluster, log }: WakerOptions): Waker {
     // What cannot be said now need not be said later: nothing queues while Redis is away.
     enableOfflineQueue: false,
     maxRetriesPerRequest: 0,
+    ...(url.startsWith('rediss:') ? { tls: systemTrust() } : {}),
     socketTimeout: silenceMsMax,
     retryStrategy: (tries: number) => Math.min(tries * 100, retryMsMax),
   };

@@ -1,5 +1,6 @@
 /** What clients of outside HTTPS services share. */
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import type { Dispatcher } from 'undici';
 
 let trusted: SecureContext | undefined;
 
@@ -9,6 +10,16 @@ export function systemTrust(): { readonly secureContext: SecureContext } {
     ca: [...new Set([...getCACertificates('default'), ...getCACertificates('system')])],
   });
   return { secureContext: trusted };
+}
+
+let secureAgent: Dispatcher | undefined;
+
+/** The shared connection pool for a URL. Only HTTPS loads the CA store. */
+export async function dispatcherFor(url: string): Promise<Dispatcher> {
+  const { Agent, getGlobalDispatcher } = await import('undici');
+  if (!/^https:/i.test(url)) return getGlobalDispatcher();
+  secureAgent ??= new Agent({ connect: systemTrust() });
+  return secureAgent;
 }
 
 /** The delay that a `Retry-After` header asks for, given as seconds or as a date. */

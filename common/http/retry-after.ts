@@ -1,5 +1,6 @@
 /** How an HTTP server asks its client to retry later. */
 import { isFailure } from '../failure.ts';
+import { retryDelayMs } from './outgoing.ts';
 
 const delayMsMax = 3_600_000;
 
@@ -11,11 +12,8 @@ export const isTransientStatus = (status: number): boolean =>
 export function parseRetryAfterMs(
   headers: Readonly<Record<string, string | string[] | undefined>>,
 ): number | undefined {
-  const value = String(headers['retry-after']).trim();
-  const delayMs = /^\d+$/.test(value)
-    ? Number(value) * 1_000
-    : Date.parse(value) - Date.parse(String(headers.date));
-  return delayMs >= 0 ? Math.min(delayMs, delayMsMax) : undefined;
+  const delayMs = retryDelayMs(headers['retry-after'], Date.parse(String(headers.date)));
+  return delayMs && Math.min(delayMs, delayMsMax);
 }
 
 /** The delay that a failure or its cause carries in its fact `retryAfterMs`, or 0. */

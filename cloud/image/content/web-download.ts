@@ -7,7 +7,7 @@ import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Readable } from 'node:stream';
 import type { Agent } from 'undici';
-import { type Failure, messageOf } from '#common';
+import { type Failure, messageOf, systemTrust } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import { imageFailure, invalid } from '../failures.ts';
 import type { ImageSettings } from '../settings.ts';
@@ -59,7 +59,7 @@ export async function download(
   // Loaded at the first download: most clouds never see one.
   const undici = await import('undici');
   const agent = new undici.Agent({
-    connect: { lookup: guardedLookup(settings), timeout: 10_000 },
+    connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
     headersTimeout: settings.uploadIdleMs,
     bodyTimeout: settings.uploadIdleMs,
     maxHeaderSize: 32_768,
@@ -83,7 +83,7 @@ export async function postOut(
   const { href } = checkUri(settings, uri);
   const undici = await import('undici');
   const agent = new undici.Agent({
-    connect: { lookup: guardedLookup(settings), timeout: 10_000 },
+    connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
     headersTimeout: settings.uploadIdleMs,
     bodyTimeout: settings.uploadIdleMs,
   });

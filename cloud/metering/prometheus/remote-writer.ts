@@ -4,7 +4,14 @@
  * What is to go waits in memory, in the order of time. A receiver that is away or busy is asked again, each time after a longer pause; what it refuses is not sent
  * again. When too much waits, the oldest goes.
  */
-import { type Clock, type Logger, messageOf, type RunningWorker, startWorker } from '#common';
+import {
+  type Clock,
+  dispatcherFor,
+  type Logger,
+  messageOf,
+  type RunningWorker,
+  startWorker,
+} from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import type { Sample } from '../monitors/monitor.ts';
 import { nameLabel } from '../promql/series.ts';
@@ -115,6 +122,7 @@ export class RemoteWriter {
     try {
       const answer = await request(`${url.origin}${url.pathname}${url.search}`, {
         method: 'POST',
+        dispatcher: await dispatcherFor(url.origin),
         signal: AbortSignal.any([signal, deadline.signal]),
         headers: {
           ...authorizationOf(url, remoteWriteToken),

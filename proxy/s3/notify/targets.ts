@@ -1,5 +1,5 @@
 /** Where notifications go: a webhook takes a POST, a Redis stream an entry. */
-import { Failure } from '#common';
+import { dispatcherFor, Failure, systemTrust } from '#common';
 import { parseRetryAfterMs } from '#common/http/retry-after';
 
 export interface Target {
@@ -38,6 +38,7 @@ function webhook(url: string): Target {
       const { request } = await import('undici');
       const answer = await request(url, {
         method: 'POST',
+        dispatcher: await dispatcherFor(url),
         headers: { 'content-type': 'application/json' },
         body: document,
         signal: AbortSignal.timeout(sendMs),
@@ -68,6 +69,7 @@ function stream(url: URL): Target {
   const connect = async () => {
     const { Redis } = await import('ioredis');
     const made = new Redis(server.href, {
+      ...(server.protocol === 'rediss:' ? { tls: systemTrust() } : {}),
       maxRetriesPerRequest: 1,
       connectTimeout: sendMs,
       commandTimeout: sendMs,

@@ -16,6 +16,7 @@ import {
   randomHex,
   type StepOutcome,
   startWorker,
+  systemTrust,
 } from '#common';
 import {
   type Container,
@@ -226,7 +227,11 @@ class ContainerSync implements BackgroundWork {
       userKey,
     });
     const undici = await import('undici');
-    this.agent ??= new undici.Agent({ connections: inFlightMax, connectTimeout: 10_000 });
+    this.agent ??= new undici.Agent({
+      connections: inFlightMax,
+      connectTimeout: 10_000,
+      connect: systemTrust(),
+    });
     const answer = await undici.request(target.url + at + what.query, {
       method: what.method,
       dispatcher: this.agent,

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import aws4 from 'aws4';
 import type { Dispatcher } from 'undici';
 import { backupObjectBytesMax } from '#block-gateway/backups';
-import { Failure, messageOf, printable, systemCodeOf } from '#common';
+import { dispatcherFor, Failure, messageOf, printable, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 
 import { backupObjectTooLarge } from './backup-stores.ts';
@@ -168,9 +168,9 @@ async function* inPieces(body: Buffer): AsyncGenerator<Buffer, void, undefined> 
 const dispatchers = new Map<string, Dispatcher>();
 
 /** One connection pool for each additional CA file. */
-async function dispatcherOf({ caFile }: S3Endpoint): Promise<Dispatcher> {
+async function dispatcherOf({ endpoint, caFile }: S3Endpoint): Promise<Dispatcher> {
   const undici = await import('undici');
-  if (caFile === undefined) return undici.getGlobalDispatcher();
+  if (caFile === undefined) return dispatcherFor(endpoint);
   const known = dispatchers.get(caFile);
   if (known !== undefined) return known;
   const { getCACertificates } = await import('node:tls');
