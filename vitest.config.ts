@@ -58,9 +58,11 @@ const beforeRelease = [
   ...[
     'client-options',
     'cloud-image',
+    'dashboard-compute',
     'dashboard-storage',
     'days-work',
     'guest-data',
+    'sparse-disks',
     'stack-kills',
   ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
