@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { s3Backups } from '#server/roles/volumes/s3-backups';
 import { BucketBackup } from './bucket-backup.ts';
@@ -71,7 +72,7 @@ async function* filled(fill: string, mibs: number) {
 }
 const write = (fill: string, mibs: number) => backup().write(filled(fill, mibs));
 const holds = async (fill: string, mibs: number) =>
-  Buffer.concat(await Array.fromAsync(backup().read())).equals(Buffer.alloc(mibs * mib, fill));
+  (await buffer(backup().read())).equals(Buffer.alloc(mibs * mib, fill));
 
 test('a failed backup keeps the previous one, and a complete one replaces it', async () => {
   rules.mayList = false;

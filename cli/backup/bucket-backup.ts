@@ -79,10 +79,9 @@ export class BucketBackup {
   private async currentParts(): Promise<string[]> {
     const head = await this.find(partName(this.name, 0));
     if (head === undefined) return [];
-    return (
-      this.parseManifest(head) ??
-      (await Array.fromAsync(this.legacyParts(head), ({ name }) => name))
-    );
+    const names = this.parseManifest(head) ?? [];
+    for await (const { name } of this.legacyParts(head)) names.push(name);
+    return names;
   }
 
   /** Earlier releases continued in `NAME.00001` and so on. Decryption detects a missing end. */

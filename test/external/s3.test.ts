@@ -1,6 +1,7 @@
 /** Backups to MinIO if `PILEUS_TEST_PATH` has it (Debian does not), otherwise to a second Pileus. */
 import { hash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '#common';
 import { s3Backups } from '#server/roles/volumes/s3-backups';
@@ -49,9 +50,7 @@ test('backs up to a new and a locked bucket, across silence, and reports a wrong
     const backup = new BucketBackup(store, "a b/(März)+it's", expect.fail);
     const chunks = [randomBytes(8 * 2 ** 20), randomBytes(100)];
     await backup.write(Readable.from(chunks));
-    expect(Buffer.concat(await Array.fromAsync(backup.read())).equals(Buffer.concat(chunks))).toBe(
-      true,
-    );
+    expect((await buffer(backup.read())).equals(Buffer.concat(chunks))).toBe(true);
   };
   await roundTrip('plain');
   relay.silence();

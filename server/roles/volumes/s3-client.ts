@@ -148,9 +148,17 @@ function signedHeaders(
           'Content-Length': String(body.length),
           'Content-MD5': createHash('md5').update(body).digest('base64'),
         };
-  const { endpoint, region = defaultRegion, accessKey, secretKey, sessionToken } = target;
+  const { endpoint, region = defaultRegion, accessKey, secretKey, sessionToken = '' } = target;
   const signed = aws4.sign(
-    { host: new URL(endpoint).host, method, path, service: 's3', region, body, headers },
+    {
+      host: new URL(endpoint).host,
+      method,
+      path,
+      service: 's3',
+      region,
+      body: body ?? '',
+      headers,
+    },
     { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken },
   );
   return Object.fromEntries(
