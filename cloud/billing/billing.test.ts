@@ -469,7 +469,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     // Whoever it is for has another name by now; the invoice has the old one.
     await call('admin', 'PUT', path, { name: 'New', tax_free: true });
     const csv = (await call('member', 'GET', '/v1/invoices/1/csv')).text;
-    expect(csv.split('\r\n').map((row) => row.split(',').slice(3).join())).toEqual([
+    expect(csv.split('\r\n').map((row) => row.split(',').slice(3, 10).join())).toEqual([
       'line,kind,quantity,unit,price,amount,currency',
       'Disks,volume,100.000000,GiB month,0.1,10.00,EUR',
       'DDV 22 %,tax,,,,2.20,EUR',
@@ -563,10 +563,10 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('admin', 'POST', '/v1/invoices', wanted)).status).toBe(409);
     const csv = (await call('member', 'GET', '/v1/invoices/1/csv')).text;
     expect(csv.split('\r\n')).toEqual([
-      'invoice,project,month,line,kind,quantity,unit,price,amount,currency',
-      `1,${one},2026-03,Disks,volume,5.000000,GiB month,0.1,0.50,EUR`,
-      `1,${one},2026-03,Addresses,floating-ip,744.000000,floating-ip hour,0.01,3.00,EUR`,
-      `1,${one},2026-03,Total,,,,,3.50,EUR`,
+      'invoice,project,month,line,kind,quantity,unit,price,amount,currency,tax_rate,net_amount,calculation,explanation',
+      `1,${one},2026-03,Disks,volume,5.000000,GiB month,0.1,0.50,EUR,,,5 * 0.1,`,
+      `1,${one},2026-03,Addresses,floating-ip,744.000000,floating-ip hour,0.01,3.00,EUR,,,1 * 3,at the monthly cap`,
+      `1,${one},2026-03,Total,,,,,3.50,EUR,,,,`,
       '',
     ]);
     // Later: other prices, and what was there then is gone.

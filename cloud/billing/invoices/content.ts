@@ -1,10 +1,13 @@
 /** What stands on an invoice: a project's month line by line, taxes, and credits that pay a part. Every amount is a whole number of the currency's last place. */
+import { isoDate } from '#common';
+
 import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';
-import { type Charge, monthStartUs } from '../money/charge.ts';
-import { type Decimal, decimalText, Sum } from '../money/exact.ts';
+import { monthStartUs } from '../money/charge.ts';
+import { type Decimal, Sum, shortText } from '../money/exact.ts';
 import { unitOf } from '../money/price-book.ts';
 import type { CustomerRow, InvoiceRow } from '../tables.ts';
+import { type LinePart, partsOf } from './calculation.ts';
 
 export type Head = Pick<InvoiceRow, 'project_id' | 'month' | 'corrects' | 'price_book'>;
 
@@ -20,7 +23,11 @@ export interface PaidByCredit {
 export interface Terms {
   readonly customer: Customer | undefined;
   readonly credits: readonly PaidByCredit[];
+  /** Absent in format 1, which shows no calculations. An issued invoice keeps its format, because its digest covers the bytes. */
+  readonly format?: typeof currentFormat;
 }
+
+export const currentFormat = 2;
 
 export interface InvoiceLine {
   readonly name: string;
@@ -28,6 +35,11 @@ export interface InvoiceLine {
   readonly quantity: string;
   readonly unit: string;
   readonly price: string;
+  readonly parts: readonly LinePart[];
+  /** The first day of its price book, if the month has several. */
+  readonly pricesFrom: string | undefined;
+  /** Undefined if the invoice has no taxes. */
+  readonly tax: TaxRate | undefined;
   readonly amount: bigint;
 }
 
@@ -36,13 +48,23 @@ export interface Named {
   readonly amount: bigint;
 }
 
+export interface TaxRate {
+  readonly name: string;
+  readonly percent: Decimal;
+}
+
+export interface Tax extends TaxRate, Named {
+  /** The sum of the lines with this rate. */
+  readonly net: bigint;
+}
+
 export interface Content {
   readonly head: Head;
   readonly issuer: string;
   readonly currency: string;
   readonly digits: number;
   readonly lines: readonly InvoiceLine[];
-  readonly taxes: readonly Named[];
+  readonly taxes: readonly Tax[];
   readonly total: bigint;
   readonly usageDigest: string;
 }
@@ -57,7 +79,7 @@ export function monthOf(text: string): { readonly fromUs: number; readonly toUs:
 
 /** Of a credit note everything is negative. */
 export async function contentOf(
-  core: BillingCore,
+  core: Pick<BillingCore, 'costs' | 'priceBooks'>,
   head: Head,
   customer: Customer | undefined,
 ): Promise<Content> {
@@ -71,16 +93,25 @@ export async function contentOf(
   const last = charges.at(-1)?.book ?? (await core.priceBooks(head.price_book)).at(-1);
   const digits = Math.max(0, ...charges.map(({ book }) => book.digits));
   const sign = head.corrects === null ? 1n : -1n;
-  const lines = charges.map(({ line, amount, quantity }) => ({
-    name: line.name,
-    kind: line.kind,
-    quantity: quantity.text(6),
-    unit: unitOf(line),
-    price: line.priceText,
-    amount: amount.units(digits) * sign,
-  }));
-  const amounts = lines.map(({ amount }) => amount);
-  const taxes = customer?.tax_free === 1 ? [] : taxesOn(charges, amounts);
+  const isTaxed = customer?.tax_free !== 1 && charges.some(({ line }) => line.tax.units > 0n);
+  const pricesChange = charges.some(({ book }) => book !== last);
+  const lines = charges.map((charge): InvoiceLine => {
+    const { book, line, amount, quantity } = charge;
+    return {
+      name: line.name,
+      kind: line.kind,
+      quantity: quantity.text(6),
+      unit: unitOf(line),
+      price: line.priceText,
+      parts: partsOf(charge, digits),
+      pricesFrom: pricesChange ? isoDate(book.validFromUs) : undefined,
+      tax: isTaxed
+        ? { name: `${book.taxName} ${shortText(line.tax)} %`, percent: line.tax }
+        : undefined,
+      amount: amount.units(digits) * sign,
+    };
+  });
+  const taxes = taxesOn(lines);
   return {
     head,
     lines,
@@ -89,31 +120,30 @@ export async function contentOf(
     usageDigest,
     issuer: last?.issuer ?? '',
     currency: last?.currency ?? '',
-    total: [...amounts, ...taxes.map(({ amount }) => amount)].reduce((sum, one) => sum + one, 0n),
+    total: [...lines, ...taxes].reduce((sum, { amount }) => sum + amount, 0n),
   };
 }
 
-/** Once for each rate, on the sum of what has it. */
-function taxesOn(charges: readonly Charge[], amounts: readonly bigint[]): readonly Named[] {
-  const sums = new Map<string, { readonly tax: Decimal; sum: bigint }>();
-  for (const [at, { line, book }] of charges.entries()) {
-    if (line.tax.units === 0n) continue;
-    const name = `${book.taxName} ${percentText(line.tax)} %`;
-    const known = sums.get(name) ?? { tax: line.tax, sum: 0n };
-    sums.set(name, known);
-    known.sum += amounts[at] ?? 0n;
-  }
-  return [...sums].map(([name, { tax, sum }]) => {
+/** Each tax is rounded once, on the net sum of its rate. */
+function taxesOn(lines: readonly InvoiceLine[]): readonly Tax[] {
+  const rates = new Map<string, Omit<Tax, 'amount'>>();
+  for (const { tax, amount } of lines)
+    if (tax !== undefined)
+      rates.set(tax.name, { ...tax, net: (rates.get(tax.name)?.net ?? 0n) + amount });
+  return [...rates.values()].map((rate) => {
     const amount = new Sum();
-    amount.add(sum * tax.units, 100n * tax.scale);
-    return { name, amount: amount.units(0) };
+    amount.add(rate.net * rate.percent.units, 100n * rate.percent.scale);
+    return { ...rate, amount: amount.units(0) };
   });
 }
 
-const percentText = ({ units, scale }: Decimal): string => {
-  const text = decimalText(units, String(scale).length - 1);
-  return text.includes('.') ? text.replace(/\.?0+$/, '') : text;
-};
+/** Format 1 omits the rate of zero. */
+export const shownTaxes = ({ taxes }: Content, { format }: Terms): readonly Tax[] =>
+  taxes.filter(({ percent }) => format !== undefined || percent.units > 0n);
+
+/** The only part of a line that has no cap, free amount or tiers. */
+export const plainPart = ({ parts }: InvoiceLine): LinePart | undefined =>
+  parts.find(({ label }) => label === '');
 
 /** What credits have paid of it, and what is left to pay. */
 export function settled(

@@ -9,7 +9,14 @@ import type { BillingCore, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
-import { type Content, contentOf, type Head, monthOf, type Terms } from './content.ts';
+import {
+  type Content,
+  contentOf,
+  currentFormat,
+  type Head,
+  monthOf,
+  type Terms,
+} from './content.ts';
 import { csvOf } from './csv.ts';
 import { customerOf, payable, payBack, payBy } from './terms.ts';
 
@@ -26,7 +33,10 @@ export async function written(core: BillingCore, row: InvoiceRow | Head): Promis
   }
   const customer = await customerOf(core.db, row.project_id);
   const content = await contentOf(core, row, customer);
-  return { content, terms: { customer, credits: await payable(core.db, content) } };
+  return {
+    content,
+    terms: { customer, credits: await payable(core.db, content), format: currentFormat },
+  };
 }
 
 const termsIn = ({ terms }: Pick<InvoiceRow, 'terms'>): Terms =>
@@ -57,7 +67,7 @@ export async function issue(
       throw conflict(`Invoice ${there.number} is for that project and month`);
     const credits = await payable(tx, content);
     await payBy(tx, credits);
-    return await add(core, tx, { content, terms: { customer, credits } });
+    return await add(core, tx, { content, terms: { customer, credits, format: currentFormat } });
   });
 }
 
@@ -65,7 +75,7 @@ export async function issue(
 export async function correct(core: BillingCore, number: number): Promise<InvoiceRow> {
   const corrected = await found(core.db, number);
   const { project_id, month, price_book } = corrected;
-  const terms = termsIn(corrected);
+  const terms: Terms = { ...termsIn(corrected), format: currentFormat };
   const head = { project_id, month, price_book, corrects: number };
   const content = await contentOf(core, head, terms.customer);
   return await core.change(async (tx) => {

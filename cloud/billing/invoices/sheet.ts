@@ -1,9 +1,16 @@
 /** What people read of an invoice, before it is a page or a PDF. */
 
 import { isoDate } from '#common';
-import { decimalText } from '../money/exact.ts';
+import { decimalText, withoutTrailingZeros } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
-import { type Content, settled, type Terms } from './content.ts';
+import {
+  type Content,
+  type InvoiceLine,
+  plainPart,
+  settled,
+  shownTaxes,
+  type Terms,
+} from './content.ts';
 
 export interface Sheet {
   readonly title: string;
@@ -24,10 +31,11 @@ export function sheetOf(
   terms: Terms,
   issued: Pick<InvoiceRow, 'number' | 'issued_at_us'> | undefined,
 ): Sheet {
-  const { head, lines, taxes, total, digits, currency, issuer } = content;
+  const { head, lines, total, digits, currency, issuer } = content;
   const { credits, due } = settled({ ...content, corrects: head.corrects }, terms);
   const money = (amount: bigint) => `${decimalText(amount, digits)} ${currency}`;
-  const { customer } = terms;
+  const { customer, format } = terms;
+  const taxes = shownTaxes(content, terms);
   const net = lines.reduce((sum, { amount }) => sum + amount, 0n);
   const day = issued && isoDate(issued.issued_at_us);
   return {
@@ -41,12 +49,20 @@ export function sheetOf(
       ...(day ? [`Date: ${day}`] : []),
       `Project: ${head.project_id}`,
     ],
-    rows: lines.map(({ name, quantity, unit, price, amount }) => [
-      ...[name, `${quantity.replace(/\.?0+$/, '')} ${unit}`, price, money(amount)],
-    ]),
+    rows: lines.flatMap((line) =>
+      format === undefined
+        ? [[line.name, quantityText(line), line.price, money(line.amount)]]
+        : explainedRows(line, money(line.amount)),
+    ),
     sums: [
       ...(taxes.length === 0 ? [] : [['Net', money(net)] as const]),
-      ...taxes.map(({ name, amount }) => [name, money(amount)] as const),
+      ...taxes.map(
+        (tax) =>
+          [
+            format === undefined ? tax.name : `${tax.name} of ${money(tax.net)}`,
+            money(tax.amount),
+          ] as const,
+      ),
       ['Total', money(total)],
       ...credits.map(({ name, amount }) => [name, money(amount)] as const),
       ...(credits.length === 0 ? [] : [['To pay', money(due)] as const]),
@@ -54,6 +70,23 @@ export function sheetOf(
     note: customer?.note ?? '',
     issuedAtMs: issued && issued.issued_at_us / 1_000,
   };
+}
+
+const quantityText = ({ quantity, unit }: Pick<InvoiceLine, 'quantity' | 'unit'>): string =>
+  `${withoutTrailingZeros(quantity)} ${unit}`;
+
+/** Parts have no amounts of their own, because only their sum is rounded. */
+function explainedRows(line: InvoiceLine, amount: string): Sheet['rows'] {
+  const notes = [line.pricesFrom && `prices from ${line.pricesFrom}`, line.tax?.name].filter(
+    Boolean,
+  );
+  const name = notes.length === 0 ? line.name : `${line.name} (${notes.join(', ')})`;
+  const plain = plainPart(line);
+  if (plain !== undefined) return [[name, quantityText(plain), plain.price, amount]];
+  return [
+    [name, quantityText(line), '', amount],
+    ...line.parts.map((part) => [`– ${part.label}`, quantityText(part), part.price, '']),
+  ];
 }
 
 function titleOf(corrects: number | null, number: number | undefined): string {

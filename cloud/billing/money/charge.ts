@@ -23,6 +23,8 @@ export interface Charge {
   readonly amount: Sum;
   /** In units times hours or months. */
   readonly quantity: Sum;
+  /** How often a resource exceeded the monthly cap. */
+  cappedCount: number;
 }
 
 /** A time with one price book in one month. */
@@ -94,6 +96,7 @@ export class Bill {
       label,
       amount: new Sum(),
       quantity: new Sum(),
+      cappedCount: 0,
     };
     groups.set(group, charge);
     if (!isShown) this.hidden.add(charge);
@@ -134,8 +137,10 @@ function share(line: PriceLine, parts: ReadonlyMap<Charge, Sum>): void {
   const all = new Sum();
   for (const sum of parts.values()) all.addAll(sum);
   const price = line.tiers === undefined ? capOf(line, all) : tiered(line.tiers, all);
-  for (const [charge, sum] of parts)
+  for (const [charge, sum] of parts) {
+    if (line.tiers === undefined && price !== all) charge.cappedCount++;
     charge.amount.addAll(parts.size === 1 ? price : price.shareOf(sum, all));
+  }
 }
 
 /** How much of the time that its price is for something was there; of amounts that were counted, the part that fell into the section. */

@@ -72,7 +72,7 @@ export class Sum {
     return share;
   }
 
-  private fraction(): Fraction {
+  fraction(): Fraction {
     let numerator = 0n;
     let denominator = 1n;
     for (const [below, above] of this.parts) {
@@ -102,6 +102,12 @@ export interface Decimal {
   /** A power of ten. */
   readonly scale: bigint;
 }
+
+export const withoutTrailingZeros = (text: string): string =>
+  text.includes('.') ? text.replace(/\.?0+$/, '') : text;
+
+export const shortText = ({ units, scale }: Decimal): string =>
+  withoutTrailingZeros(decimalText(units, String(scale).length - 1));
 
 /** A number as people write it, without an exponent: `4e-7` is `0.0000004`. */
 export function plainText(value: string | number): string {
