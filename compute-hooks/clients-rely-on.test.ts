@@ -386,3 +386,53 @@ test('a host that is not there is named, and so is what cannot be had', async ()
   const rebuild = { imageRef: imageId, trusted_image_certificates: ['c'] };
   expect(await ask({ rebuild })).toEqual([501, expect.stringContaining('not implemented')]);
 });
+
+test('accepts the requests that Nova’s schemas accept', async () => {
+  const admin = async (method: string, path: string, body: object, version?: string) => {
+    const answer = await cloud.call('admin', method, path, body, version);
+    expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
+    await cloud.settled();
+    return answer.body;
+  };
+  const quota_set = { instances: -1, fixed_ips: -1 };
+  for (const project of Object.values(projects))
+    await admin('PUT', `/os-quota-sets/${project}`, { quota_set }, latest);
+  const flavor = { id: 7.5, name: 'lenient', ram: 64, vcpus: 1, disk: 1, swap: 512 };
+  await admin('POST', '/flavors', { flavor });
+  await admin('PUT', '/flavors/7.5/os-extra_specs/hw:numa_nodes', { 'hw:numa_nodes': 1 });
+  const { server } = await admin(
+    'POST',
+    '/servers',
+    {
+      server: {
+        name: 'lenient',
+        imageRef: imageId,
+        flavorRef: '7.5',
+        adminPass: 'x'.repeat(300),
+        availability_zone: 'nova::one',
+        security_groups: [{}],
+        networks: 'none',
+        block_device_mapping: [
+          { device_name: 'vdb', virtual_name: 'swap', volume_size: 512, connection_info: '{}' },
+          { device_name: 'vdc', no_device: 1 },
+        ],
+      },
+    },
+    latest,
+  );
+  expect(server.security_groups).toEqual([{ name: 'default' }]);
+  expect(cloud.hypervisors.get('one')?.guests.get(server.id)?.spec.disks).toHaveLength(2);
+  const path = `/servers/${server.id}`;
+  const volumeId = volumes.add('77777777-0000-4000-8000-000000000077');
+  const attachments = `${path}/os-volume_attachments`;
+  const attachment = (flag: string) => ({
+    volumeAttachment: { volumeId, delete_on_termination: flag },
+  });
+  await admin('POST', attachments, attachment('True'), latest);
+  await admin('PUT', `${attachments}/${volumeId}`, attachment('False'), latest);
+  const shown = await cloud.call('admin', 'GET', attachments, undefined, latest);
+  expect(shown.body.volumeAttachments[0].delete_on_termination).toBe(false);
+  for (const action of ['lock', 'unlock', 'shelve', 'unshelve', 'os-stop'])
+    await admin('POST', `${path}/action`, { [action]: '' });
+  await admin('POST', `${path}/os-interface`, {});
+});

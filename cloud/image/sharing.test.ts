@@ -1,7 +1,8 @@
 /** Bytes are kept once: two images of the same bytes share them, and a raw image is its volume. */
+
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { newImage } from './testing/client.ts';
+import { newImage, patch } from './testing/client.ts';
 import { qcow2 } from './testing/samples.ts';
 import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
 
@@ -101,4 +102,12 @@ it('an image of nobody is given to a project once', async () => {
   await world.local.adopt(id, 'alpha');
   await world.local.adopt(id, 'beta');
   expect((await world.call(bob, 'GET', `/v2/images/${id}`)).json.owner).toBe('alpha');
+});
+
+it('accepts null for kernel_id and ramdisk_id, as Glance does', async () => {
+  const id = await newImage(world, ann, { kernel_id: null, ramdisk_id: 'old' });
+  const { status, json } = await patch(world, ann, id, [
+    { op: 'replace', path: '/ramdisk_id', value: null },
+  ]);
+  expect([status, json.kernel_id, json.ramdisk_id]).toEqual([200, undefined, undefined]);
 });

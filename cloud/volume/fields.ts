@@ -19,18 +19,22 @@ export const requiredName = Type.String({ minLength: 1, maxLength: 255, pattern:
 export const flagOrNull = nullable(flag);
 export const sizeGib = Type.Union([
   Type.Integer({ minimum: 1, maximum: 2_147_483_647 }),
-  Type.String({ pattern: '^[1-9][0-9]{0,9}$' }),
+  Type.String({ pattern: '^0{0,9}[1-9][0-9]{0,9}$' }),
 ]);
 const metadataKey = '^[a-zA-Z0-9-_:. /]{1,255}$';
 export const metadata = Type.Record(Type.String({ pattern: metadataKey }), text, {
   additionalProperties: false,
-  maxProperties: 128,
 });
 export const metadataOrNull = nullable(metadata);
+export const imageMetadata = Type.Record(
+  Type.String({ pattern: metadataKey }),
+  Type.String({ maxLength: 65_535 }),
+  { additionalProperties: false },
+);
 export const specs = Type.Record(
-  Type.String({ pattern: '^[a-zA-Z0-9-_:. ]{1,255}$' }),
+  Type.String({ pattern: metadataKey }),
   nullable(Type.String({ maxLength: 255 })),
-  { additionalProperties: false, maxProperties: 128 },
+  { additionalProperties: false },
 );
 
 /** A name as it is kept: without the spaces around it, and nothing for an empty one. */

@@ -176,3 +176,30 @@ it('answers nothing beyond the newest, and says which that is', async () => {
   expect((await cloud.call('admin', 'GET', '/volumes', undefined, next)).status).toBe(406);
   expect(history.at(-1)?.[0]).toBe(Number(versionMax.slice(2)));
 });
+
+it('accepts the requests that Cinder’s schemas accept', async () => {
+  const admin = async (method: string, path: string, body: object) => {
+    const answer = await cloud.call('admin', method, path, body, versionMax);
+    expect(answer.status, `${path}: ${JSON.stringify(answer.body)}`).toBeLessThan(300);
+    return answer.body;
+  };
+  const metadata = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, 'v']));
+  await made('volume', '/volumes', { size: '01', group_id: '', metadata });
+  const action = `/volumes/${ids.volume}/action`;
+  const signed = { metadata: { img_signature: 'x'.repeat(700) } };
+  await admin('POST', action, { 'os-set_image_metadata': signed });
+  expect(await admin('POST', action, { 'os-show_image_metadata': '' })).toEqual(signed);
+  for (const name of ['os-reserve', 'os-unreserve', 'os-force_delete'])
+    await admin('POST', action, { [name]: '' });
+  await admin('PUT', `/backups/${ids.backup}`, { backup: {} });
+  await made('qos_specs', '/qos-specs', { name: 'lenient', 'example.com/burst': true, note: null });
+  await admin('PUT', `/qos-specs/${ids.qos_specs}/delete_keys`, { keys: [] });
+  await made('volume_type', '/types', {
+    name: 'lenient',
+    extra_specs: { 'example.com/tier': '1' },
+  });
+  const { encryption } = await admin('POST', `/types/${ids.volume_type}/encryption`, {
+    encryption: { provider: 'luks', key_size: 0, other: 1 },
+  });
+  expect(encryption).not.toHaveProperty('other');
+});

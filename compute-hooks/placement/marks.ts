@@ -45,7 +45,8 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '1.6' },
       body: schemas.traits,
       handle: async (request) => {
-        const { traits: names, resource_provider_generation: generation } = request.body;
+        const generation = request.body.resource_provider_generation;
+        const names = [...new Set(request.body.traits)];
         await write(request, { kind: 'trait', names, generation });
         return traitsOf(request);
       },

@@ -54,7 +54,7 @@ export const allInventories = fields.object({
 });
 
 export const traits = fields.object({
-  traits: Type.Array(classKey, { uniqueItems: true }),
+  traits: Type.Array(classKey),
   resource_provider_generation: generation,
 });
 export const oldAggregates = Type.Array(fields.uuid, { uniqueItems: true });

@@ -101,7 +101,7 @@ const createBody = fields.object({
   flavor: fields.object({
     name: fields.name,
     id: fields.optional(
-      Type.Union([Type.String({ maxLength: 255, pattern: '^[a-zA-Z0-9. _-]*$' }), Type.Integer()]),
+      Type.Union([Type.String({ maxLength: 255, pattern: '^[a-zA-Z0-9. _-]*$' }), Type.Number()]),
     ),
     ram: fields.count(1),
     vcpus: fields.count(1),
@@ -115,11 +115,10 @@ const createBody = fields.object({
     description: fields.optional(Type.String({ maxLength: 65_535 })),
   }),
 });
-const specs = Type.Record(
-  Type.String({ pattern: '^[a-zA-Z0-9-_:. ]{1,255}$' }),
-  Type.Union([Type.String({ maxLength: 255 }), Type.Number()]),
-  { additionalProperties: false },
-);
+const specValue = Type.Union([Type.String({ maxLength: 255 }), Type.Number()]);
+const specs = Type.Record(Type.String({ pattern: '^[a-zA-Z0-9-_:. ]{1,255}$' }), specValue, {
+  additionalProperties: false,
+});
 
 export function flavorView(request: Request, row: FlavorRow): View {
   const { minor } = request;
@@ -315,7 +314,7 @@ function specRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCalle
     path: '/flavors/:flavor_id/os-extra_specs',
     member: 'extra_specs',
     pairs: specs,
-    pair: Type.Record(Type.String(), Type.String({ maxLength: 255 }), { maxProperties: 1 }),
+    pair: Type.Record(Type.String(), specValue, { maxProperties: 1 }),
     policies: {
       list: policy('index'),
       merge: policy('create'),

@@ -16,17 +16,19 @@ import type { View } from './servers/server-views.ts';
 import { refuseLocked } from './servers/servers.ts';
 
 const attachBody = fields.object({
-  interfaceAttachment: fields.object({
-    net_id: Type.Optional(fields.uuid),
-    port_id: Type.Optional(fields.uuid),
-    fixed_ips: Type.Optional(
-      Type.Array(fields.object({ ip_address: Type.String({ maxLength: 64 }) }), {
-        minItems: 1,
-        maxItems: 1,
-      }),
-    ),
-    tag: Type.Optional(Type.String({ minLength: 1, maxLength: 60 })),
-  }),
+  interfaceAttachment: Type.Optional(
+    fields.object({
+      net_id: Type.Optional(fields.uuid),
+      port_id: Type.Optional(fields.uuid),
+      fixed_ips: Type.Optional(
+        Type.Array(fields.object({ ip_address: Type.String({ maxLength: 64 }) }), {
+          minItems: 1,
+          maxItems: 1,
+        }),
+      ),
+      tag: Type.Optional(Type.String({ minLength: 1, maxLength: 60 })),
+    }),
+  ),
 });
 const states = ['active', 'stopped', 'paused'];
 

@@ -51,7 +51,7 @@ function limitsIn(
 ): Record<string, number> {
   const known = namesAt(minor);
   const other = [...counted, ...older].find(
-    (name) => wanted[name] !== undefined && !known.includes(name),
+    (name) => Number(wanted[name] ?? -1) !== -1 && !known.includes(name),
   );
   if (other !== undefined)
     throw computeFailure('schema-invalid', {

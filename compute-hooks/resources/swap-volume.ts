@@ -1,8 +1,9 @@
 /** `PUT …/os-volume_attachments/{volume_id}`: another volume in the place of this one, and from 2.85 on what happens to it with its server. */
+
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
 import { isFailure } from '#common';
-import { type ComputeCaller, compute, type Request } from '../caller.ts';
+import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -22,7 +23,7 @@ const newerBody = fields.object({
   serverId: Type.Optional(fields.uuid),
   device: fields.optional(Type.String({ maxLength: 255 })),
   tag: Type.Optional(Type.String({ minLength: 1, maxLength: 60 })),
-  delete_on_termination: Type.Optional(Type.Boolean()),
+  delete_on_termination: Type.Optional(fields.flag),
 });
 const newer = checked(newerBody);
 type Wanted = Static<typeof newerBody>;
@@ -64,7 +65,9 @@ async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, wanted: 
   if (wanted.delete_on_termination === undefined) return;
   await core.db
     .updateTable('compute_disk')
-    .set({ delete_on_termination: wanted.delete_on_termination ? 1 : 0 })
+    .set({
+      delete_on_termination: flagOf(wanted.delete_on_termination, 'delete_on_termination') ? 1 : 0,
+    })
     .where('id', '=', disk.id)
     .execute();
 }

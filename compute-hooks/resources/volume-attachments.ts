@@ -27,7 +27,7 @@ const attachBody = fields.object({
     volumeId: fields.uuid,
     device: fields.optional(Type.String({ maxLength: 255 })),
     tag: Type.Optional(Type.String({ minLength: 1, maxLength: 60 })),
-    delete_on_termination: Type.Optional(Type.Boolean()),
+    delete_on_termination: Type.Optional(fields.flag),
   }),
 });
 const states = ['active', 'stopped', 'paused', 'suspended', 'resized', 'soft-delete'];
@@ -111,7 +111,7 @@ async function attach(
     volumeId: string;
     device?: string | null;
     tag?: string;
-    delete_on_termination?: boolean;
+    delete_on_termination?: boolean | string;
   },
 ): Promise<DiskRow> {
   if (wanted.tag !== undefined && request.minor < 49) throw refused('tag needs version 2.49');

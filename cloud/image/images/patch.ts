@@ -108,6 +108,7 @@ export function applyChange(draft: Draft, change: Change): void {
     throw conflict(`Property ${name} already present.`);
   if (name === 'tags') draft.tags = [...new Set(textsOf(value))];
   else if (isBase) draft.base[name] = value;
+  else if (value === null) draft.properties.delete(name);
   else draft.properties.set(name, String(value));
 }
 

@@ -109,7 +109,11 @@ export const imageProperties: Readonly<Record<string, Property>> = {
 
 export const imageSchema = {
   name: 'image',
-  properties: imageProperties,
+  properties: {
+    ...imageProperties,
+    kernel_id: nullable('ID of the kernel image of an AMI-style image', { is_base: false }),
+    ramdisk_id: nullable('ID of the ramdisk image of an AMI-style image', { is_base: false }),
+  },
   additionalProperties: { type: 'string' },
   links: [
     { rel: 'self', href: '{self}' },
@@ -127,6 +131,7 @@ const check = compileSchema({
       withoutWriteOnly(rest),
     ]),
   ),
+  patternProperties: { '^(kernel|ramdisk)_id$': { type: ['null', 'string'], maxLength: 65_535 } },
   additionalProperties: { type: 'string', maxLength: 65_535 },
 } as unknown as TSchema);
 

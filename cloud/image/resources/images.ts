@@ -125,7 +125,7 @@ async function createImage(core: ImageCore, request: Request<Document>) {
 function draftOf(body: Document): Pick<Draft, 'tags' | 'properties'> {
   const properties = new Map<string, string>();
   for (const [name, value] of Object.entries(body)) {
-    if (baseNames.has(name)) continue;
+    if (baseNames.has(name) || value === null) continue;
     if (name.length === 0 || name.length > 255)
       throw imageFailure('invalid', {
         why: 'Custom property should not be greater than 255 characters.',

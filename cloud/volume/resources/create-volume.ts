@@ -35,7 +35,7 @@ const volumeFields = {
   snapshot_id: fields.optional(fields.uuid),
   source_volid: fields.optional(fields.uuid),
   consistencygroup_id: fields.optional(fields.uuid),
-  group_id: fields.optional(fields.uuid),
+  group_id: fields.optional(fields.text),
   backup_id: fields.optional(fields.uuid),
   size: fields.optional(fields.sizeGib),
   availability_zone: fields.optional(fields.text),
@@ -80,7 +80,7 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const source = await sourceOf(core, request, wanted, given);
       const type = await typeOf(core, request, wanted, source, projectId);
       const groupId =
-        (request.version.minor >= 13 ? wanted.group_id : null) ??
+        (request.version.minor >= 13 ? wanted.group_id || null : null) ??
         wanted.consistencygroup_id ??
         null;
       const row: VolumeRow = {

@@ -12,6 +12,8 @@ import type { ServerRow } from '../../tables.ts';
 
 export interface Action {
   readonly policy: string;
+  /** Before this version the action has no argument, and Nova ignores any value in its place. */
+  readonly argumentFrom?: number;
   /** Microversions (2.x) that have it. */
   readonly from?: number;
   readonly until?: number;

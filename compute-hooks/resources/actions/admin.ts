@@ -27,6 +27,7 @@ const idle =
 export const adminActions: Readonly<Record<string, Action>> = {
   lock: {
     policy: 'os_compute_api:os-lock-server:lock',
+    argumentFrom: 73,
     whileLocked: true,
     check: checked(
       fields.nullable(

@@ -35,7 +35,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
   },
   changePassword: {
     policy: 'os_compute_api:os-admin-password',
-    check: checked(fields.object({ adminPass: Type.String({ maxLength: 255 }) })),
+    check: checked(fields.object({ adminPass: Type.String() })),
     run: async (core, _request, row, { adminPass }: { adminPass: string }) => {
       refuseState(row, 'changePassword', ['active']);
       try {

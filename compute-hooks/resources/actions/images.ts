@@ -12,7 +12,7 @@ import { type Action, beginChange, checked } from './action.ts';
 
 const backupBody = fields.object({
   name: fields.name,
-  backup_type: fields.name,
+  backup_type: Type.String({ maxLength: 65_535 }),
   rotation: fields.count(0),
   metadata: Type.Optional(fields.metadata),
 });

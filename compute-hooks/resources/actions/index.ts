@@ -74,7 +74,11 @@ async function perform(
     readonly row: ServerRow;
   },
 ): Promise<ApiReply> {
-  const { action, argument, row } = asked;
+  const { action, row } = asked;
+  const isFiller =
+    request.minor < (action.argumentFrom ?? 0) &&
+    (typeof asked.argument !== 'object' || Array.isArray(asked.argument));
+  const argument = isFiller ? null : asked.argument;
   action.check?.(argument);
   if (action.whileLocked !== true) refuseLocked(request, row);
   return await action.run(core, request, row, argument ?? {});

@@ -159,6 +159,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
   revertResize: onResized('revert-resize', 'revertResize', 202),
   migrate: {
     policy: 'os_compute_api:os-migrate-server:migrate',
+    argumentFrom: 56,
     check: checked(fields.nullable(closedObject({ host: fields.optional(fields.text) }))),
     run: async (core, request, row, argument: { host?: string | null }) => {
       await beginMove(core, request, row, {
@@ -197,7 +198,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
       Type.Object({
         host: Type.Optional(fields.text),
         onSharedStorage: Type.Optional(fields.flag),
-        adminPass: Type.Optional(Type.String({ maxLength: 255 })),
+        adminPass: Type.Optional(Type.String()),
         force: Type.Optional(fields.flag),
       }),
     ),

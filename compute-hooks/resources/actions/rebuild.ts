@@ -22,7 +22,7 @@ import { type Action, accepted, beginChange, checked } from './action.ts';
 const rebuildBody = fields.object({
   imageRef: Type.String({ minLength: 1, maxLength: 255 }),
   name: Type.Optional(fields.name),
-  adminPass: Type.Optional(Type.String({ maxLength: 255 })),
+  adminPass: Type.Optional(Type.String()),
   metadata: Type.Optional(fields.metadata),
   preserve_ephemeral: Type.Optional(fields.flag),
   'OS-DCF:diskConfig': Type.Optional(Type.Enum(['AUTO', 'MANUAL'])),
@@ -164,7 +164,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
     check: checked(
       fields.nullable(
         fields.object({
-          adminPass: Type.Optional(Type.String({ maxLength: 255 })),
+          adminPass: Type.Optional(Type.String()),
           rescue_image_ref: Type.Optional(fields.uuid),
         }),
       ),

@@ -34,6 +34,7 @@ export const shelveActions: Readonly<Record<string, Action>> = {
   },
   unshelve: {
     policy: 'os_compute_api:os-shelve:unshelve',
+    argumentFrom: 77,
     check: checked(
       fields.nullable(
         fields.object({

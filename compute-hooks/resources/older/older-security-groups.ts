@@ -28,11 +28,11 @@ interface Group {
   readonly security_group_rules: readonly Rule[];
 }
 
-const described = fields.object({ name: fields.name, description: fields.optional(fields.text) });
+const described = Type.Object({ name: fields.name, description: fields.optional(fields.text) });
 const port = fields.optional(
   Type.Union([Type.Integer(), Type.String({ pattern: '^-?[0-9]{1,9}$' })]),
 );
-const newRule = fields.object({
+const newRule = Type.Object({
   parent_group_id: Type.String({ maxLength: 64 }),
   ip_protocol: fields.optional(Type.String({ maxLength: 16 })),
   from_port: port,

@@ -94,7 +94,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       path: floatingIps.path,
       policy: floatingIps.policy,
       versions: until,
-      body: fields.nullable(fields.object({ pool: fields.optional(fields.text) })),
+      body: fields.nullable(Type.Object({ pool: fields.optional(fields.text) })),
       handle: async (request) => {
         const wanted = request.body?.pool;
         const pools = [...(await namesOfPools(core, request))];

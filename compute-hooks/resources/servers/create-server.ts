@@ -33,7 +33,7 @@ import { groupNamed } from '../actions/security-groups.ts';
 import { wantedFlavor } from '../flavors.ts';
 import { findKeypair } from '../keypairs.ts';
 import { findImage } from './find-image.ts';
-import { blockDevice, type DiskWish, disksFor } from './server-disks.ts';
+import { blockDevice, type DiskWish, disksFor, isDevice } from './server-disks.ts';
 import { networksField, type PortWish, portsFor } from './server-networks.ts';
 import { linksOf } from './server-views.ts';
 import { dropVolumes, withVolumes } from './server-volumes.ts';
@@ -43,7 +43,7 @@ const server = fields.object({
   name: fields.name,
   imageRef: Type.Optional(Type.String({ maxLength: 255 })),
   flavorRef: Type.Union([Type.String({ minLength: 1, maxLength: 255 }), Type.Integer()]),
-  adminPass: Type.Optional(Type.String({ maxLength: 255 })),
+  adminPass: Type.Optional(Type.String()),
   metadata: Type.Optional(fields.metadata),
   networks: Type.Optional(networksField),
   'OS-DCF:diskConfig': Type.Optional(Type.Enum(['AUTO', 'MANUAL'])),
@@ -58,7 +58,9 @@ const server = fields.object({
   min_count: Type.Optional(fields.count(1)),
   max_count: Type.Optional(fields.count(1)),
   return_reservation_id: Type.Optional(fields.flag),
-  security_groups: Type.Optional(Type.Array(Type.Object({ name: fields.name }), { maxItems: 100 })),
+  security_groups: Type.Optional(
+    Type.Array(Type.Object({ name: Type.Optional(fields.name) }), { maxItems: 100 }),
+  ),
   user_data: fields.optional(Type.String({ maxLength: 65_535, pattern: base64Pattern })),
   description: fields.optional(fields.text),
   tags: Type.Optional(
@@ -184,13 +186,13 @@ async function planOf(
   const image = wanted.imageRef ? await findImage(core, request, wanted.imageRef) : undefined;
   const count = countOf(core, wanted);
   await refuseManyItems(core, projectId, wanted.metadata ?? {});
-  const groups = [...new Set((wanted.security_groups ?? []).map(({ name }) => name))];
+  const groups = [...new Set((wanted.security_groups ?? []).flatMap(({ name }) => name ?? []))];
   await refuseUnknownGroups(core, request, projectId, groups);
   const { zone, host } = zoneOf(request, wanted);
   const mapped = [
     ...(wanted.block_device_mapping ?? []),
     ...(wanted.block_device_mapping_v2 ?? []),
-  ];
+  ].filter(isDevice);
   const ports = await portsFor(core, request, wanted.networks, { projectId, many: count.max > 1 });
   return {
     wanted,
@@ -201,7 +203,7 @@ async function planOf(
     disks: await disksFor(core, request, { projectId, flavor, image, mapped, many: count.max > 1 }),
     ports,
     key: wanted.key_name ? await keyOf(core, userId, wanted.key_name) : undefined,
-    groups: wanted.security_groups === undefined ? ['default'] : groups,
+    groups: groups.length === 0 ? ['default'] : groups,
     zone,
     forcedHost: wanted.host ?? wanted.hypervisor_hostname ?? host,
     group: await groupOf(core, hintsOfRequest.group, projectId),
@@ -245,9 +247,10 @@ function countOf(core: ComputeCore, wanted: Wanted) {
   return { min, max };
 }
 
-/** `zone:host`, of which only administrators may say the second part. */
+/** `zone:host:node`. Only administrators may name a host, or its node, which has the same name. */
 function zoneOf(request: Request, wanted: Wanted): { zone: string | null; host?: string } {
-  const [zone = '', host] = (wanted.availability_zone ?? '').split(':');
+  const [zone = '', hostName, node] = (wanted.availability_zone ?? '').split(':');
+  const host = hostName || node;
   if (host && !request.may('os_compute_api:servers:create:forced_host'))
     throw computeFailure('forbidden-action', {
       action: 'os_compute_api:servers:create:forced_host',

@@ -20,7 +20,9 @@ export const blockDevice = fields.object({
   device_name: fields.optional(fields.text),
   virtual_name: fields.optional(fields.text),
   delete_on_termination: Type.Optional(fields.flag),
-  no_device: fields.optional(Type.Union([fields.flag, Type.Object({})])),
+  no_device: Type.Optional(Type.Unknown()),
+  // Replaced when the volume is attached, as in Nova.
+  connection_info: Type.Optional(Type.String()),
   guest_format: fields.optional(fields.text),
   device_type: fields.optional(fields.text),
   disk_bus: fields.optional(fields.text),
@@ -29,6 +31,16 @@ export const blockDevice = fields.object({
   volume_type: fields.optional(fields.text),
 });
 type Mapping = Static<typeof blockDevice>;
+
+/** A mapping with `no_device` only suppresses one of the image's. */
+export const isDevice = ({
+  no_device,
+  source_type,
+  volume_id,
+  snapshot_id,
+  virtual_name,
+}: Mapping): boolean =>
+  !no_device || Boolean(source_type ?? volume_id ?? snapshot_id ?? virtual_name);
 
 export interface DiskWish {
   readonly kind: 'root' | 'ephemeral' | 'swap' | 'volume';
@@ -112,8 +124,9 @@ function bootIndexOf(mapping: Mapping): number | null {
   if (mapping.boot_index !== undefined && mapping.boot_index !== null)
     return Number(mapping.boot_index);
   // The older form names devices instead: the first is the one to boot from.
-  const older = mapping.source_type === undefined && mapping.volume_id != null;
-  return older && /(^|\/)(vda|sda|hda)$/.test(mapping.device_name ?? '') ? 0 : null;
+  const older =
+    mapping.source_type === undefined && (mapping.volume_id ?? mapping.snapshot_id) != null;
+  return older && /(^|\/)(x?vda|sda|hda)$/.test(mapping.device_name ?? '') ? 0 : null;
 }
 
 export function rootWish(flavor: FlavorFacts, image: BootImage): Omit<DiskWish, 'device'> {
@@ -180,7 +193,7 @@ async function wishOf(
   }
   if (source === 'blank' && target === 'local') {
     const { swapMib, ephemeralGib } = plan.flavor;
-    if (mapping.guest_format !== 'swap')
+    if ((mapping.guest_format ?? mapping.virtual_name) !== 'swap')
       return { ...blank('ephemeral', size ?? ephemeralGib), tag };
     // The one size of a mapping that is told in MiB.
     if (size !== undefined && size > swapMib)
@@ -190,10 +203,7 @@ async function wishOf(
     return { ...blank('swap', Math.ceil((size ?? swapMib) / 1024)), tag };
   }
   if (source === 'volume' && target === 'volume') {
-    if (plan.many)
-      throw refused(
-        'Block Device Mapping is Invalid: One volume cannot be attached to several servers.',
-      );
+    if (plan.many) throw refused('Cannot attach one or more volumes to multiple instances');
     return await volumeWish(core, plan.projectId, mapping, tag);
   }
   if (target === 'volume' && source !== 'volume')
@@ -220,8 +230,6 @@ async function newVolumeWish(
         ? "Block Device Mapping is Invalid: Images with destination_type 'volume' need to have a non-zero size specified"
         : "Block Device Mapping is Invalid: Blank volumes (source: 'blank', dest: 'volume') need to have non-zero size",
     );
-  if (source === 'blank' && bootIndexOf(mapping) === 0)
-    throw refused('Block Device Mapping is Invalid: An empty volume cannot be booted from.');
   const image =
     source === 'image'
       ? await findImage(core, request, mapping.uuid ?? mapping.image_id ?? plan.image?.id ?? '')

@@ -37,7 +37,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
     action({
       name: 'os-force_delete',
       policy: `${actions}:force_delete`,
-      body: Type.Object({}),
+      body: Type.Unknown(),
       run: async (request, volume) => {
         await core.change(async (transaction) => {
           const row = await visibleRow(transaction, request, 'volume', volume.id);
@@ -77,7 +77,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
     action({
       name: 'os-migrate_volume_completion',
       policy: `${actions}:migrate_volume_completion`,
-      body: Type.Object({ new_volume: fields.uuid, error: Type.Optional(fields.flag) }),
+      body: Type.Object({ new_volume: fields.uuid, error: fields.optional(fields.flag) }),
       run: async (_request, volume) => {
         throw volumeFailure('invalid-volume', { why: `Volume ${volume.id} is not migrating.` });
       },

@@ -17,7 +17,7 @@ import { factsOf } from '../../volume-facts.ts';
 import { connector, connectorOf } from '../attachments.ts';
 import { type Action, accepted, action } from './action.ts';
 
-const nothing = Type.Object({});
+const nothing = Type.Unknown();
 const actions = 'volume_extension:volume_actions';
 
 export function attachActions(core: VolumeCore): readonly Action[] {

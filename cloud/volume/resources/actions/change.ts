@@ -45,7 +45,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
     action({
       name: 'restore',
       policy: 'volume:delete',
-      body: Type.Object({}),
+      body: Type.Unknown(),
       run: async (_request, volume) => {
         await restoreVolume(core, volume);
         return accepted;

@@ -65,7 +65,7 @@ export function imageActions(core: VolumeCore): readonly Action[] {
     action({
       name: 'os-set_image_metadata',
       policy: 'volume_extension:volume_image_metadata:set',
-      body: Type.Object({ metadata: fields.metadata }),
+      body: Type.Object({ metadata: fields.imageMetadata }),
       run: async (_request, volume, { metadata }) => {
         const merged = { ...fields.parseMap(volume.image_metadata_json), ...metadata };
         await setMetadata(volume, merged);
@@ -87,7 +87,7 @@ export function imageActions(core: VolumeCore): readonly Action[] {
     action({
       name: 'os-show_image_metadata',
       policy: 'volume_extension:volume_image_metadata:show',
-      body: Type.Object({}),
+      body: Type.Unknown(),
       run: async (_request, volume) => ({
         body: { metadata: fields.parseMap(volume.image_metadata_json) },
       }),

@@ -120,14 +120,11 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions: { from: '3.9' },
       target,
       body: closedObject({
-        backup: Type.Object(
-          {
-            name: fields.optional(fields.text),
-            description: fields.optional(fields.text),
-            metadata: fields.optional(fields.metadata),
-          },
-          { additionalProperties: false, minProperties: 1 },
-        ),
+        backup: closedObject({
+          name: fields.optional(fields.text),
+          description: fields.optional(fields.text),
+          metadata: fields.optional(fields.metadata),
+        }),
       }),
       handle: async (request) => {
         const row = await theBackup(request);

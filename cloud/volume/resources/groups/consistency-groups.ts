@@ -47,9 +47,11 @@ const changeBody = Type.Object({
     remove_volumes: fields.optional(idList),
   }),
 });
-const deleteBody = Type.Object({
-  consistencygroup: Type.Object({ force: Type.Optional(fields.flagOrNull) }),
-});
+const deleteBody = fields.nullable(
+  Type.Object({
+    consistencygroup: Type.Optional(Type.Object({ force: Type.Optional(fields.flagOrNull) })),
+  }),
+);
 
 export async function consistentTypeId(db: Db | Tx): Promise<string> {
   const type = await findGroupType(db, consistentType);
@@ -152,7 +154,7 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
       target,
       body: deleteBody,
       handle: async (request) => {
-        const withVolumes = flagOf(request.body.consistencygroup.force, 'force');
+        const withVolumes = flagOf(request.body?.consistencygroup?.force, 'force');
         await core.change(async (transaction) => {
           const group = await theGroup(request, transaction);
           await beginGroupDelete(core, transaction, request, group, withVolumes);

@@ -14,10 +14,14 @@ import { onDuplicate } from '../removal.ts';
 const path = '/qos-specs';
 const policy = 'volume_extension:qos_specs_manage';
 const consumers = ['front-end', 'back-end', 'both'];
-const value = Type.Union([Type.String({ maxLength: 255 }), Type.Number()]);
-const specsOf = Type.Record(Type.String({ pattern: '^[a-zA-Z0-9-_:. ]{1,255}$' }), value, {
+const value = Type.Union([
+  Type.String({ maxLength: 255 }),
+  Type.Number(),
+  Type.Boolean(),
+  Type.Null(),
+]);
+const specsOf = Type.Record(Type.String({ pattern: '^[a-zA-Z0-9-_:. /]{1,255}$' }), value, {
   additionalProperties: false,
-  maxProperties: 64,
 });
 
 export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
@@ -96,7 +100,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       method: 'PUT',
       path: `${path}/:qos_id/delete_keys`,
       policy: `${policy}:delete`,
-      body: Type.Object({ keys: Type.Array(fields.text, { minItems: 1, maxItems: 64 }) }),
+      body: Type.Object({ keys: Type.Array(fields.text) }),
       handle: async (request) => {
         const row = await theSpec(request);
         const specs = fields.parseMap(row.specs_json);
@@ -184,15 +188,15 @@ function qosView(row: QosRow): View {
   };
 }
 
-function consumerOf(consumer: string | number): string {
+function consumerOf(consumer: unknown): string {
   if (consumers.includes(String(consumer))) return String(consumer);
   throw volumeFailure('refused', {
     why: `Invalid qos specs: Valid consumer of QoS specs are: ${consumers.join(', ')}`,
   });
 }
 
-const texts = (specs: Record<string, string | number>) =>
-  Object.fromEntries(Object.entries(specs).map(([name, each]) => [name, String(each)]));
+const texts = (specs: Record<string, unknown>) =>
+  Object.fromEntries(Object.entries(specs).map(([name, each]) => [name, String(each ?? '')]));
 
 function typeIdOf(request: Request): string {
   const id = request.query.get('vol_type_id');

@@ -21,16 +21,16 @@ const encryptionFields = {
   key_size: fields.optional(keySizes),
 };
 const createBody = closedObject({
-  encryption: closedObject({ ...encryptionFields, provider: Type.String({ maxLength: 255 }) }),
+  encryption: Type.Object({ ...encryptionFields, provider: Type.String({ maxLength: 255 }) }),
 });
-const updateBody = closedObject({ encryption: closedObject(encryptionFields) });
+const updateBody = closedObject({ encryption: Type.Object(encryptionFields) });
 type Encryption = Static<typeof updateBody>['encryption'] & { encryption_id?: string };
 
 /**
  * A cipher and the size of its keys are kept as they were said. Volumes are encrypted with AES in XTS mode and two keys of 256 bits, whatever they say:
  * nobody gets less than was asked for.
  */
-const sizesOfKeys = [128, 256, 512];
+const keyBitsMax = 512;
 
 export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
@@ -140,11 +140,15 @@ function checked(encryption: Encryption): Encryption {
     encryption.key_size === undefined || encryption.key_size === null
       ? undefined
       : Number(encryption.key_size);
-  if (size !== undefined && !sizesOfKeys.includes(size))
+  if (size !== undefined && size > keyBitsMax)
     throw volumeFailure('invalid-input', {
-      why: `the key size is one of ${sizesOfKeys.join(', ')}`,
+      why: `key_size must be at most ${keyBitsMax}.`,
     });
-  return { ...encryption, ...(size === undefined ? {} : { key_size: size }) };
+  // Cinder accepts other fields, and does not store them.
+  const known = Object.entries(encryption).filter(([name]) =>
+    Object.hasOwn(encryptionFields, name),
+  );
+  return { ...Object.fromEntries(known), ...(size === undefined ? {} : { key_size: size }) };
 }
 
 async function refuseInUse(core: VolumeCore, row: TypeRow, what: string): Promise<void> {
