@@ -1,5 +1,7 @@
 /** Fills a new volume from a stream of bytes; what is zero is not stored. */
+
 import { Failure } from '#common';
+import { lengthOfRun, type SparseBytes } from '#common/system/sparse';
 import { pageBytes } from '../volume/units.ts';
 import type { Volume } from '../volume/volume.ts';
 
@@ -7,7 +9,7 @@ const chunkBytes = 1024 * 1024;
 const zeros = Buffer.alloc(chunkBytes);
 
 /** Returns how many bytes came; the rest of the volume stays zero. Fails `invalid` when they are more than the volume has. */
-export async function fillVolume(volume: Volume, source: AsyncIterable<Buffer>): Promise<number> {
+export async function fillVolume(volume: Volume, source: SparseBytes): Promise<number> {
   const gathered = Buffer.alloc(chunkBytes);
   let filled = 0;
   let offset = 0;
@@ -17,14 +19,21 @@ export async function fillVolume(volume: Volume, source: AsyncIterable<Buffer>):
     filled = 0;
   };
   for await (const bytes of source) {
-    if (offset + filled + bytes.length > volume.sizeBytes) {
+    const length = lengthOfRun(bytes);
+    if (offset + filled + length > volume.sizeBytes) {
       throw new Failure('invalid', 'image-too-large', 'The image is larger than the volume', {
         facts: { sizeBytes: volume.sizeBytes },
       });
     }
-    for (let at = 0; at < bytes.length; ) {
-      const count = Math.min(chunkBytes - filled, bytes.length - at);
-      bytes.copy(gathered, filled, at, at + count);
+    for (let at = 0; at < length; ) {
+      if (typeof bytes === 'number' && filled === 0) {
+        const skipped = Math.floor((length - at) / chunkBytes) * chunkBytes;
+        offset += skipped;
+        at += skipped;
+      }
+      const count = Math.min(chunkBytes - filled, length - at);
+      if (typeof bytes === 'number') gathered.fill(0, filled, filled + count);
+      else bytes.copy(gathered, filled, at, at + count);
       filled += count;
       at += count;
       if (filled === chunkBytes) await emit();

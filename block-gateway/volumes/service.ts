@@ -11,6 +11,7 @@
  *   `denied`   fenced (another gateway took the volume), bad-credentials
  */
 
+import type { SparseBytes } from '#common/system/sparse';
 import type { Pin } from '../volume/points/pin-rows.ts';
 import type { VolumeQos } from '../volume/qos.ts';
 import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
@@ -29,7 +30,7 @@ export interface VolumeEncryption {
 
 /** Where a new volume's content comes from. All but `stream`, `file` and some `bytes` take constant time and copy nothing. */
 export type VolumeSource =
-  | { readonly stream: AsyncIterable<Buffer> }
+  | { readonly stream: SparseBytes }
   /** Raw or qcow2, told by its content. */
   | { readonly file: string }
   /** As it is now: everything acknowledged is in it. */

@@ -1,4 +1,5 @@
 /** Bytes that lie in blobs of the store, one blob after the other, as those of a large object do. */
+import type { SparseBytes } from '#common/system/sparse';
 
 export interface StoredBlob {
   readonly id: string;
@@ -13,7 +14,7 @@ export interface StoredBytes {
    */
   hold(name: string): Promise<readonly StoredBlob[] | undefined>;
   /** All of them. */
-  read(): AsyncIterable<Buffer>;
+  read(): SparseBytes;
 }
 
 /** Who keeps blobs for volumes. */

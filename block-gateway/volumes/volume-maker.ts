@@ -1,5 +1,7 @@
 /** Making volumes: empty, filled from a stream or an image file, or over what a point of another volume is made of. */
+
 import { randomHex } from '#common';
+import type { SparseBytes } from '#common/system/sparse';
 import type { Engine } from '../volume/engine.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { changeOwnHead, changeThisHead, missingVolume } from '../volume/head/head-row.ts';
@@ -28,7 +30,7 @@ export interface MakerParts {
   readonly onLeft: (id: string) => void;
 }
 
-type OwnSource = { readonly stream: AsyncIterable<Buffer> } | { readonly file: string };
+type OwnSource = { readonly stream: SparseBytes } | { readonly file: string };
 
 export class VolumeMaker {
   private readonly options: VolumesOptions;

@@ -5,23 +5,12 @@
 
 import type { Policy } from '#cloud/api';
 import { Failure } from '#common';
-import { openContent } from './content/contents.ts';
-import { type TakenContent, takeIn } from './content/intake.ts';
-import type { ImageVolumes } from './content/interfaces.ts';
-import { type Converter, type Tool, tools } from './content/qemu-img.ts';
-import {
-  beginTransfer,
-  carry,
-  refer,
-  renewal,
-  settle,
-  settleTransfer,
-  type Transfer,
-} from './content/transfers.ts';
+import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
+import { type Converter, tools } from './content/qemu-img.ts';
 import type { ImageCore } from './core.ts';
 import { imageFailure, imageMissing } from './failures.ts';
 import { checkCounts, insertImage, writeParts } from './images/changing.ts';
-import { reserve, roomFor } from './images/quotas.ts';
+import { reserve } from './images/quotas.ts';
 import { findImage, type ImageRecord } from './images/records.ts';
 import type { Authenticate } from './service.ts';
 import type { ContentRow } from './tables.ts';
@@ -65,10 +54,7 @@ export interface ImagesForVolumes {
   /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
   create(image: NewVolumeImage, token: string): Promise<string>;
   /** Gives a queued image the content of a snapshot, by reference; may be repeated. */
-  fill(
-    imageId: string,
-    source: { readonly volume: string; readonly snapshot: string },
-  ): Promise<void>;
+  fill(imageId: string, source: VolumeSnapshot, options?: FillOptions): Promise<void>;
   /** Deletes a queued image whose content will not come; may be repeated. */
   abandon(imageId: string): Promise<void>;
 }
@@ -129,7 +115,8 @@ export function imagesForVolumes(
       if (image === undefined) throw imageMissing(imageId);
       return (await contentOf(core, image)).volume_id ?? undefined;
     },
-    fill: (imageId, source) => fill(core, converter, imageId, source),
+    fill: (imageId, source, options) =>
+      fillFromVolume(core, converter, { imageId, source, ...options }),
     abandon: (imageId) => abandonImage(core, imageId),
   };
 }
@@ -161,7 +148,7 @@ function factsOf(image: ImageRecord, content: ContentRow): ImageWithDisk {
     minDiskGib: image.min_disk,
     minRamMib: image.min_ram,
     sizeBytes: content.size ?? 0,
-    checksum: content.md5,
+    checksum: image.checksum,
     containerFormat: image.container_format ?? 'bare',
     diskFormat: image.disk_format ?? 'raw',
     properties: Object.fromEntries(image.properties),
@@ -204,89 +191,6 @@ async function createQueued(
     await writeParts(tx, id, parts);
   });
   return id;
-}
-
-async function fill(
-  core: ImageCore,
-  converter: Converter,
-  imageId: string,
-  source: { readonly volume: string; readonly snapshot: string },
-): Promise<void> {
-  const image = await findImage(core, imageId, { projectId: undefined });
-  if (image === undefined) throw imageMissing(imageId);
-  if (image.content_id !== null) return;
-  const { volumes } = core;
-  if (volumes === undefined) throw refused('no-volumes', 'Images are not kept as volumes here');
-  const transfer = await beginTransfer(core, image, 'saving', { again: true });
-  await carry(core, transfer, async () => {
-    const volumeId = await volumes.clone(transfer.contentId, source);
-    const tool = tools[image.disk_format ?? 'raw'];
-    // Known before it is read: whoever drops the content deletes the clone too.
-    await core.db
-      .updateTable('image_content')
-      .set({
-        volume_state: 'made',
-        volume_id: volumeId,
-        // With a format of its own the image's bytes are a file, and the clone is what a guest sees of it.
-        source: tool === undefined ? JSON.stringify({ kind: 'volume' }) : null,
-      })
-      .where('id', '=', transfer.contentId)
-      .execute();
-    const taken =
-      tool === undefined
-        ? await digest(core, transfer)
-        : await wrapped(core, { converter, tool, image, transfer, volumes });
-    await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
-      await refer(core, tx, imageId, await settle(tx, transfer.contentId, taken));
-    });
-  });
-}
-
-interface Wrapping {
-  readonly converter: Converter;
-  readonly tool: Tool;
-  readonly image: ImageRecord;
-  readonly transfer: Transfer;
-  readonly volumes: ImageVolumes;
-}
-
-/** The disk in a file of the image's format, which is taken in like one that somebody sends. */
-async function wrapped(
-  core: ImageCore,
-  { converter, tool, image, transfer, volumes }: Wrapping,
-): Promise<TakenContent> {
-  const { contentId } = transfer;
-  const alive = renewal(core, transfer);
-  const disk = await volumes.open(contentId);
-  const read = async function* () {
-    for await (const chunk of disk.read(0, disk.sizeBytes)) {
-      await alive();
-      yield chunk;
-    }
-  };
-  const job = { id: contentId, format: tool, diskBytes: disk.sizeBytes, bytes: read() };
-  const declared = { diskFormat: image.disk_format ?? '', containerFormat: 'bare' };
-  const bytesMax = await roomFor(core, image.owner, 'size_total');
-  return await converter.wrap(job, (body) =>
-    takeIn(core, { contentId, body, declared, onProgress: alive, bytesMax }),
-  );
-}
-
-/** What the image's bytes are: read once, kept nowhere. */
-async function digest(core: ImageCore, transfer: Transfer) {
-  const stored = await openContent(core, transfer.contentId);
-  const alive = renewal(core, transfer);
-  let found = { md5: '', sha512: '' };
-  const bytes = core.digests.of(stored.read(0, stored.sizeBytes), ['md5', 'sha512'], (hashes) => {
-    found = hashes;
-  });
-  for await (const _ of bytes) await alive();
-  return {
-    size: stored.sizeBytes,
-    ...found,
-    inspection: { format: 'raw', virtualBytes: stored.sizeBytes } as const,
-  };
 }
 
 async function abandonImage(core: ImageCore, imageId: string): Promise<void> {

@@ -1,5 +1,6 @@
 /** Bytes are kept once: two images of the same bytes share them, and a raw image is its volume. */
 
+import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { newImage, patch } from './testing/client.ts';
@@ -111,3 +112,28 @@ it('accepts null for kernel_id and ramdisk_id, as Glance does', async () => {
   ]);
   expect([status, json.kernel_id, json.ramdisk_id]).toEqual([200, undefined, undefined]);
 });
+
+it.each([false, true])(
+  'a raw image of a volume gets its checksums (before activation: %s)',
+  async (checksums) => {
+    const disk = Buffer.alloc(4_096, 'disk');
+    remains.volumes.set('volume', disk);
+    const id = await newImage(world, ann);
+    const reported: number[] = [];
+    await world.forVolumes.fill(
+      id,
+      { volume: 'volume', snapshot: 'now' },
+      { checksums, progress: (done) => reported.push(done) },
+    );
+    expect(reported).toEqual(checksums ? [disk.length] : []);
+    const shown = async () => (await world.call(ann, 'GET', `/v2/images/${id}`)).json;
+    const hashes = { checksum: hash('md5', disk), os_hash_value: hash('sha512', disk) };
+    await download(ann, id, 'bytes=0-99');
+    expect(await shown()).toMatchObject({
+      status: 'active',
+      checksum: checksums ? hashes.checksum : null,
+    });
+    expect(await download(ann, id)).toEqual(disk);
+    expect(await shown()).toMatchObject(hashes);
+  },
+);

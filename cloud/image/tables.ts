@@ -39,7 +39,7 @@ export type MemberRow = {
 };
 
 /**
- * Bytes in the object store. `filling`: an upload writes them now. `stored`: whole, and `sha512` is unique among these.
+ * Bytes in the object store. `filling`: an upload writes them now. `stored`: whole, and `sha512` is unique among these; the raw clone of a volume may have none.
  * `dropping`: nothing refers to them and nothing ever will again; their object is deleted, then the row.
  */
 export type ContentRow = {

@@ -2,7 +2,9 @@
  * What the volume service asks of its neighbours; `server/` hands them in. The block gateway's volume service has the shape of
  * `VolumeEngine`, whose calls may be repeated with the same id.
  */
+
 import type { AnyTransaction } from '#cloud/state';
+import type { SparseBytes } from '#common/system/sparse';
 
 export interface EngineQos {
   readonly iops?: number;
@@ -21,7 +23,7 @@ export interface EngineBytes {
   hold(
     name: string,
   ): Promise<readonly { readonly id: string; readonly length: number }[] | undefined>;
-  read(): AsyncIterable<Buffer>;
+  read(): SparseBytes;
 }
 
 export type EngineSource =
@@ -263,6 +265,10 @@ export interface VolumeImages {
   fill(
     imageId: string,
     source: { readonly volume: string; readonly snapshot: string },
+    options: {
+      readonly checksums: boolean;
+      progress(done: number, total: number, unit: string): void;
+    },
   ): Promise<void>;
   /** The bytes will not come: the image is deleted, or says why it has none. */
   abandon(imageId: string): Promise<void>;

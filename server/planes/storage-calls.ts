@@ -1,16 +1,24 @@
 /** The parts of objects, volumes and rows that the control plane may use, as plain objects of async functions: these can cross to another process. */
+
 import type { StoredBytes, VolumeService } from '#block-gateway';
 import type { Rows, Tables } from '#cluster';
+import type { SparseBytes } from '#common/system/sparse';
 import type { Container, ObjectService } from '#objects';
 import { type Identity, mayReadObject, type ObjectReader } from '#proxy';
 import type { Gateway } from '../roles/gateway.ts';
-import { type ReadPart, readVolume, snapshotBytes } from '../roles/volumes/volume-bytes.ts';
+import {
+  allocatedBytes,
+  type ReadPart,
+  readVolume,
+  snapshotBytes,
+} from '../roles/volumes/volume-bytes.ts';
 
 export type ObjectStore = ReturnType<typeof objectCalls>;
 
 export interface VolumeCalls extends Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
   /** Of a sealed volume or a snapshot. */
-  read(id: string, part: ReadPart): AsyncIterable<Buffer>;
+  read(id: string, part: ReadPart): SparseBytes;
+  allocatedBytes(id: string): Promise<number>;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
 }
 
@@ -51,6 +59,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
       read: (id, part) => readVolume(volumes, id, part),
+      allocatedBytes: (id) => allocatedBytes(volumes, id),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
     },
   };

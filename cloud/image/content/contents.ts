@@ -57,20 +57,23 @@ export async function settleContent(
   filled: {
     readonly id: string;
     readonly size: number;
-    readonly md5: string;
-    readonly sha512: string;
+    readonly md5: string | null;
+    readonly sha512: string | null;
     readonly format: string;
     readonly virtualSize: number;
   },
 ): Promise<string> {
-  const same = await tx
-    .updateTable('image_content')
-    .set({ state: 'stored' })
-    .where('sha512', '=', filled.sha512)
-    .where('size', '=', filled.size)
-    .where('state', '=', 'stored')
-    .returning('id')
-    .executeTakeFirst();
+  const same =
+    filled.sha512 === null
+      ? undefined
+      : await tx
+          .updateTable('image_content')
+          .set({ state: 'stored' })
+          .where('sha512', '=', filled.sha512)
+          .where('size', '=', filled.size)
+          .where('state', '=', 'stored')
+          .returning('id')
+          .executeTakeFirst();
   if (same !== undefined) {
     await updateRows(tx, 'image_content', { id: filled.id }, { state: 'dropping' });
     return same.id;

@@ -1,4 +1,5 @@
 /** What the image service needs of storage; `server/` hands it in. */
+import type { SparseBytes } from '#common/system/sparse';
 
 export interface StoredContent {
   readonly sizeBytes: number;
@@ -23,7 +24,13 @@ export interface ContentStore {
 export interface NewImageVolume {
   readonly id: string;
   readonly sizeBytes: number;
-  readonly bytes: AsyncIterable<Buffer>;
+  readonly bytes: SparseBytes;
+}
+
+export interface VolumeContent extends StoredContent {
+  /** The whole volume. */
+  readSparse(): SparseBytes;
+  allocatedBytes(): Promise<number>;
 }
 
 /** Volumes that hold what a guest sees of an image. */
@@ -36,7 +43,7 @@ export interface ImageVolumes {
     source: { readonly volume: string; readonly snapshot: string },
   ): Promise<string>;
   /** The content of the volume under this id. */
-  open(id: string): Promise<StoredContent>;
+  open(id: string): Promise<VolumeContent>;
   /** The volume that `ensure` or `clone` made under this id, if they did; may be repeated. */
   delete(id: string): Promise<void>;
 }

@@ -6,11 +6,14 @@
  *  2. The child gets both as open descriptors (`/dev/fd/3`, `/dev/fd/4`): it never learns a path, and needs no folder.
  *  3. The other file is handed on as a stream, and both files go, whatever happened.
  */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { constants, createReadStream } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, rm, stat } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Failure } from '#common';
+import { lengthOfRun, type SparseBytes } from '#common/system/sparse';
 import type { ImageSettings } from '../settings.ts';
 
 export type ConverterSettings = Pick<
@@ -43,16 +46,16 @@ export interface Conversion {
   readonly id: string;
   /** `qemu-img`'s word for the format; it is never guessed. */
   readonly format: Tool;
-  readonly bytes: AsyncIterable<Uint8Array>;
+  readonly bytes: SparseBytes;
   readonly diskBytes: number;
   readonly signal?: AbortSignal;
 }
 
-type Use<T> = (bytes: AsyncIterable<Buffer>) => Promise<T>;
+type Use<T, Result = AsyncIterable<Buffer>> = (result: Result) => Promise<T>;
 
 export interface Converter {
   /** The raw disk that an image holds. */
-  convert<T>(conversion: Conversion, use: Use<T>): Promise<T>;
+  convert<T>(conversion: Conversion, use: Use<T, SparseBytes>): Promise<T>;
   /** The other way: an image that holds the raw disk which comes. */
   wrap<T>(conversion: Conversion, use: Use<T>): Promise<T>;
 }
@@ -61,7 +64,7 @@ export interface Converter {
 const nobody = 65_534;
 
 export function qemuImgConverter(folder: string, settings: ConverterSettings): Converter {
-  const through = async <T>(conversion: Conversion, way: Way, use: Use<T>): Promise<T> => {
+  const through = async <T>(conversion: Conversion, way: Way, use: Use<T, string>): Promise<T> => {
     if (conversion.diskBytes > settings.convertBytesMax)
       throw refused(`its disk is larger than ${settings.convertBytesMax} bytes`);
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -70,9 +73,7 @@ export function qemuImgConverter(folder: string, settings: ConverterSettings): C
     try {
       await writeFile(source, conversion.bytes, settings.convertBytesMax);
       await run({ source, target, conversion, settings, way });
-      const { size } = await stat(target);
-      const end = way.outBytes === undefined ? size : Math.min(size, way.outBytes);
-      return await use(createReadStream(target, { end: end - 1, highWaterMark: 1 << 20 }));
+      return await use(target);
     } finally {
       await rm(source, { force: true });
       await rm(target, { force: true });
@@ -82,14 +83,48 @@ export function qemuImgConverter(folder: string, settings: ConverterSettings): C
     convert: (conversion, use) => {
       const { format, diskBytes } = conversion;
       const options = ['-n', '--target-is-zero', '-f', format, '-O', 'raw'];
-      return through(conversion, { options, outBytes: diskBytes }, use);
+      return through(conversion, { options, outBytes: diskBytes }, (path) =>
+        use(readSparse(path, diskBytes)),
+      );
     },
     wrap: (conversion, use) => {
       const { format } = conversion;
       const options = ['-f', 'raw', '-O', format, ...written[format]];
-      return through(conversion, { options, outBytes: undefined }, use);
+      return through(conversion, { options, outBytes: undefined }, (path) =>
+        use(createReadStream(path, { highWaterMark })),
+      );
     },
   };
+}
+
+const highWaterMark = 1 << 20;
+
+/** Bounds the list of extents, however fragmented the file is. */
+const mapWindowBytes = 2 ** 30;
+
+interface Extent {
+  readonly start: number;
+  readonly length: number;
+  readonly zero: boolean;
+}
+
+/** Node cannot seek to holes, so `qemu-img` lists them. With `-f raw` it does not interpret the content. */
+async function* readSparse(path: string, sizeBytes: number): SparseBytes {
+  for (let at = 0; at < sizeBytes; at += mapWindowBytes) {
+    const window = [
+      `--start-offset=${at}`,
+      `--max-length=${Math.min(mapWindowBytes, sizeBytes - at)}`,
+    ];
+    const { stdout } = await promisify(execFile)(
+      '/usr/bin/qemu-img',
+      ['map', '-f', 'raw', '--output=json', ...window, path],
+      { maxBuffer: 64 * 2 ** 20 },
+    );
+    for (const { start, length, zero } of JSON.parse(stdout) as Extent[]) {
+      if (zero) yield length;
+      else yield* createReadStream(path, { start, end: start + length - 1, highWaterMark });
+    }
+  }
 }
 
 interface Way {
@@ -104,19 +139,16 @@ export async function clearScratch(folder: string): Promise<void> {
     if (/\.(image|raw)$/.test(name)) await rm(join(folder, name), { force: true });
 }
 
-async function writeFile(
-  path: string,
-  bytes: AsyncIterable<Uint8Array>,
-  bytesMax: number,
-): Promise<void> {
+async function writeFile(path: string, bytes: SparseBytes, bytesMax: number): Promise<void> {
   const file = await open(path, 'w', 0o600);
   let at = 0;
   try {
     for await (const chunk of bytes) {
-      if (at + chunk.length > bytesMax) throw refused(`its file is larger than ${bytesMax} bytes`);
+      if (at + lengthOfRun(chunk) > bytesMax)
+        throw refused(`its file is larger than ${bytesMax} bytes`);
       // What a disk does not hold takes no room here either.
-      if (!isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
-      at += chunk.length;
+      if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
+      at += lengthOfRun(chunk);
     }
     await file.truncate(at);
   } finally {

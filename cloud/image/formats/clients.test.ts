@@ -1,4 +1,5 @@
 /** Every format as `qemu-img` makes it: recognised, sized as it says, and converted back to the same bytes. */
+
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defaultsOf, seededRandom } from '#common';
+import { withoutHoles } from '#common/system/sparse';
 import { qemuImgConverter, tools } from '../content/qemu-img.ts';
 import { imageSettings } from '../settings.ts';
 import { ImageInspector } from './inspector.ts';
@@ -64,7 +66,7 @@ describe('images made by qemu-img', () => {
       const job = { id: 'job', format: tool, bytes, diskBytes: found.virtualBytes, signal };
       const raw = await converter.convert(job, async (stream) => {
         const chunks: Buffer[] = [];
-        for await (const chunk of stream) chunks.push(chunk);
+        for await (const chunk of withoutHoles(stream)) chunks.push(chunk);
         return Buffer.concat(chunks);
       });
       expect(raw.subarray(0, diskBytes).equals(disk)).toBe(true);

@@ -1,8 +1,10 @@
 /** An image's bytes: upload, stage, download. */
+
 import { parseRange, type Route } from '#cloud/api';
 import { lendForeign } from '#common';
 import { type ImageCaller, isAdmin, type Request, route } from '../caller.ts';
 import { openContent } from '../content/contents.ts';
+import { recordingChecksums } from '../content/from-volume.ts';
 import { receiveData, stageData } from '../content/transfers.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
@@ -98,7 +100,11 @@ async function download(core: ImageCore, request: Request) {
       ...(image.checksum === null ? {} : { 'Content-MD5': image.checksum }),
       ...(partial ? { 'Content-Range': `bytes ${offset}-${offset + length - 1}/${size}` } : {}),
     },
-    stream: async () => (await openContent(core, contentId)).read(offset, length),
+    stream: async () => {
+      const bytes = (await openContent(core, contentId)).read(offset, length);
+      if (image.checksum !== null || length < size) return bytes;
+      return recordingChecksums(core, { id: image.id, content_id: contentId }, bytes);
+    },
   };
 }
 

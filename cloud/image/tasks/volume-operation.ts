@@ -47,9 +47,9 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         name: 'convert',
         timeoutMs: 2 * core.settings.convertTimeoutMs,
         retriesMax: 3,
-        run: ({ input, signal }) =>
+        run: ({ input, signal, progress }) =>
           plainFailure(async () => {
-            const made = await makeVolume(core, converter, input.contentId, signal);
+            const made = await makeVolume(core, converter, input.contentId, { signal, progress });
             if (made === undefined) return undefined;
             return {
               commit: (transaction) =>

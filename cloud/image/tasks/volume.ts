@@ -2,6 +2,7 @@
 
 import { findRow } from '#cloud/state';
 import { Failure } from '#common';
+import { type SparseBytes, withProgress } from '#common/system/sparse';
 import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
 import { type Converter, tools } from '../content/qemu-img.ts';
@@ -11,6 +12,7 @@ import type { ContentFormat } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
 import { OvaChecker } from '../formats/ova.ts';
 import type { ContentRow } from '../tables.ts';
+import type { ImportProgress } from './import-progress.ts';
 
 const sectorBytes = 512;
 
@@ -25,7 +27,7 @@ export async function makeVolume(
   core: ImageCore,
   converter: Converter,
   contentId: string,
-  signal: AbortSignal,
+  { signal, progress }: Pick<ImportProgress, 'signal' | 'progress'>,
 ): Promise<MadeVolume | undefined> {
   const content = await findRow(core.db, 'image_content', { id: contentId });
   if (content?.state !== 'stored' || content.volume_state !== 'wanted') return undefined;
@@ -33,8 +35,12 @@ export async function makeVolume(
   if (!(await hasObject(core, contentId)) && (await holds(core, content)))
     return { volumeId: contentId, holdsBytes: true };
   const stored = await openContent(core, contentId);
-  const make = (sizeBytes: number, bytes: AsyncIterable<Buffer>) =>
-    volumesOf(core).ensure({ id: contentId, sizeBytes: roundUp(sizeBytes), bytes });
+  const make = (sizeBytes: number, bytes: SparseBytes) =>
+    volumesOf(core).ensure({
+      id: contentId,
+      sizeBytes: roundUp(sizeBytes),
+      bytes: withProgress(bytes, (done) => progress(done, sizeBytes, 'bytes')),
+    });
   const disk = await diskOf(core, content, stored);
   const tool = tools[disk.format];
   if (tool === undefined) {

@@ -1,6 +1,9 @@
 /** Content and volumes in memory, which outlive the process that a test pretends to kill. */
+
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { Failure } from '#common';
+import { withoutHoles } from '#common/system/sparse';
 import type { ContentStore, ImageVolumes, UserObjects } from '../content/interfaces.ts';
 
 /** Called before each effect, so that tests can stop there. */
@@ -39,7 +42,7 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
   return {
     ensure: async ({ id, bytes }) => {
       const chunks: Buffer[] = [];
-      for await (const chunk of bytes) chunks.push(chunk);
+      for await (const chunk of withoutHoles(bytes)) chunks.push(chunk);
       await hook('volume', id);
       volumes.set(id, Buffer.concat(chunks));
       return id;
@@ -52,6 +55,8 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
       const bytes = volumes.get(id) ?? Buffer.alloc(0);
       return {
         sizeBytes: bytes.length,
+        readSparse: () => Readable.from([bytes]),
+        allocatedBytes: async () => bytes.length,
         read: async function* (offset, length) {
           yield bytes.subarray(offset, offset + length);
         },

@@ -2,9 +2,11 @@
  * Another type for a volume that is there. Limits change in place. Between types of which one is encrypted the volume is migrated: its content is replaced
  * by a copy that is encrypted with a new key, or not at all.
  */
+
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { type AnyTransaction, roomOf } from '#cloud/state';
+import { withProgress } from '#common/system/sparse';
 import type { VolumeCore } from '../core.ts';
 import type { EngineBytes } from '../engine.ts';
 import { ensureVolumeKey } from '../key-holders.ts';
@@ -82,12 +84,12 @@ function migrateWorkflow(core: VolumeCore): Workflow {
       },
       {
         columns: async (wanted) => migratedColumns(wanted),
-        fill: async (row, replace, { operation: { id: snapshot } }) => {
+        fill: async (row, replace, { operation: { id: snapshot }, progress }) => {
           await ensureVolumeKey(core, row);
           await core.engine.create({
             ...contentFor(row),
             ...(await termsOf(core, row.type_id)),
-            from: { bytes: snapshotBytes(core, row, snapshot) },
+            from: { bytes: snapshotBytes(core, row, snapshot, progress) },
             replace: { ...replace, copyOf: snapshot },
           });
           return true;
@@ -99,12 +101,18 @@ function migrateWorkflow(core: VolumeCore): Workflow {
 }
 
 /** Looked up only when they are read: a step that is repeated after the swap no longer finds the snapshot, and does not need it. */
-function snapshotBytes(core: VolumeCore, row: VolumeRow, snapshot: string): EngineBytes {
+function snapshotBytes(
+  core: VolumeCore,
+  row: VolumeRow,
+  snapshot: string,
+  progress: (done: number, total: number, unit: string) => void,
+): EngineBytes {
   return {
     sizeBytes: row.size_gib * 2 ** 30,
     hold: async () => undefined,
     async *read() {
-      yield* (await core.engine.contents(row.id, snapshot)).read();
+      const content = await core.engine.contents(row.id, snapshot);
+      yield* withProgress(content.read(), (done) => progress(done, content.sizeBytes, 'bytes'));
     },
   };
 }

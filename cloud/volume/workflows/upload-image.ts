@@ -32,11 +32,15 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
         name: 'image',
         timeoutMs: shipTimeoutMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId, imageId }, operation }) => {
+        run: async ({ input: { volumeId, imageId }, operation, progress }) => {
           // The image is sealed with the volume's key, and is not heard of again: the key stays with it.
           const row = await findRow(core.db, 'volume', volumeId);
           await holdKey(core, row?.encryption_key_id, { kind: 'images', id: imageId });
-          await core.images.fill(imageId, { volume: volumeId, snapshot: operation.id });
+          await core.images.fill(
+            imageId,
+            { volume: volumeId, snapshot: operation.id },
+            { checksums: true, progress },
+          );
           return undefined;
         },
         undo: async ({ input: { imageId } }) => {

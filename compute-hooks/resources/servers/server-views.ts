@@ -87,7 +87,7 @@ export function serverDetail(
     accessIPv4: row.access_ip_v4,
     accessIPv6: row.access_ip_v6,
     'OS-DCF:diskConfig': row.disk_config,
-    ...(withProgress.has(serverStatus(row)) ? { progress: 0 } : {}),
+    ...(withProgress.has(serverStatus(row)) ? { progress: progressOf(core, row) } : {}),
     'OS-EXT-AZ:availability_zone': row.host === null ? '' : (row.zone ?? core.settings.zone),
     config_drive: row.config_drive === 1 ? 'True' : '',
     key_name: row.key_name,
@@ -117,7 +117,13 @@ export function serverDetail(
   };
 }
 
-/** Statuses that upstream shows a progress with, which it hardly ever fills in. */
+/** The percentage of memory that a live migration has copied. */
+function progressOf(core: ComputeCore, { operation_id }: ServerRow): number {
+  const { totalBytes = 0, leftBytes = 0 } = core.moving.get(operation_id ?? '') ?? {};
+  return totalBytes === 0 ? 0 : Math.floor(100 * (1 - leftBytes / totalBytes));
+}
+
+/** The statuses in which Nova shows `progress`. */
 const withProgress = new Set([
   'ACTIVE',
   'BUILD',

@@ -3,6 +3,7 @@
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createImages, type Images, type ImageVolumes } from '#cloud/image';
 import { Failure, systemClock, type Undo } from '#common';
+import { withoutHoles } from '#common/system/sparse';
 import type { DataFolder } from '#membership/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import type { Endpoints } from '../../cloud-types.ts';
@@ -90,7 +91,12 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
           'The image has no backing volume. Use an active image in a disk format',
         );
       const read = (offset: number, length: number) => volumes.read(present.id, { offset, length });
-      return { sizeBytes: present.sizeBytes, read };
+      return {
+        sizeBytes: present.sizeBytes,
+        read: (offset, length) => withoutHoles(read(offset, length)),
+        readSparse: () => read(0, present.sizeBytes),
+        allocatedBytes: () => volumes.allocatedBytes(present.id),
+      };
     },
     delete: async (id) => {
       const present = await find(id);

@@ -1,12 +1,12 @@
 /** A volume that is only read, or a snapshot, as a stream of bytes. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import type { StoredBytes } from '#block-gateway';
 import { Failure } from '#common';
+import type { SparseBytes } from '#common/system/sparse';
 import type { Gateway } from '../gateway.ts';
 
 const readBytes = 1024 * 1024;
 const sectorBytes = 512;
-const zeros = Buffer.alloc(readBytes);
 
 export interface ReadPart {
   /** The volume itself when left out: it must be sealed. */
@@ -20,22 +20,23 @@ export async function* readVolume(
   volumes: Gateway['volumes'],
   id: string,
   { snapshot, offset, length }: ReadPart,
-): AsyncGenerator<Buffer> {
+): SparseBytes {
   const at = snapshot === undefined ? undefined : { snapshot };
   const { volume, release } = await volumes.openReadOnly(id, at);
   try {
     const end = offset + length;
-    for (let from = offset - (offset % sectorBytes); from < end; from += readBytes) {
-      const bytes = Math.min(readBytes, Math.ceil((end - from) / sectorBytes) * sectorBytes);
-      let chunk = zeros;
-      if (bytes === readBytes && volume.isHole(from, bytes)) {
-        // Nothing waits for anything here, and a terabyte of nothing is a million rounds.
-        await nextTurn();
+    const sectorsEnd = Math.ceil(end / sectorBytes) * sectorBytes;
+    for (let from = offset - (offset % sectorBytes); from < end; ) {
+      let bytes = Math.min(readBytes, sectorsEnd - from);
+      if (volume.isHole(from, bytes)) {
+        bytes = volume.allocation(from, sectorsEnd - from, 1)[0]?.bytes ?? bytes;
+        yield Math.min(from + bytes, end) - Math.max(from, offset);
       } else {
-        chunk = Buffer.allocUnsafe(bytes);
+        const chunk = Buffer.allocUnsafe(bytes);
         await volume.read(from, bytes, chunk, 0);
+        yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
       }
-      yield chunk.subarray(Math.max(0, offset - from), Math.min(bytes, end - from));
+      from += bytes;
     }
   } finally {
     await release();
@@ -59,4 +60,12 @@ export async function snapshotBytes(
     hold: async () => undefined,
     read: () => readVolume(volumes, id, { snapshot, offset: 0, length: sizeBytes }),
   };
+}
+
+/** Of a read-only volume, including the data that it shares with others. */
+export async function allocatedBytes(volumes: Gateway['volumes'], id: string): Promise<number> {
+  const { volume, release } = await volumes.openReadOnly(id, undefined);
+  const { liveBytes } = volume;
+  await release();
+  return liveBytes;
 }

@@ -1,0 +1,138 @@
+/**
+ * An image of a volume's snapshot. The image gets a read-only clone of the snapshot; only a format other than raw needs a file as well.
+ *
+ * MD5 and SHA-512 must read every zero of a raw disk, so a raw image may become active without checksums. Its first complete download records them.
+ */
+import { updateRows } from '#cloud/state';
+import { Failure } from '#common';
+import { type SparseBytes, withoutHoles, withProgress } from '#common/system/sparse';
+import type { ImageCore } from '../core.ts';
+import { imageMissing } from '../failures.ts';
+import { roomFor } from '../images/quotas.ts';
+import { findImage } from '../images/records.ts';
+import { settleContent } from './contents.ts';
+import type { Found } from './digests.ts';
+import { takeIn } from './intake.ts';
+import type { VolumeContent } from './interfaces.ts';
+import { type Converter, tools } from './qemu-img.ts';
+import { beginTransfer, carry, refer, renewal, settleTransfer } from './transfers.ts';
+
+export interface VolumeSnapshot {
+  readonly volume: string;
+  readonly snapshot: string;
+}
+
+export interface FillOptions {
+  /** Computes the checksums of a raw image before it becomes active, unless the disk is mostly unallocated. */
+  readonly checksums?: boolean;
+  progress?(done: number, total: number, unit: string): void;
+}
+
+export async function fillFromVolume(
+  core: ImageCore,
+  converter: Converter,
+  {
+    imageId,
+    source,
+    checksums,
+    progress,
+  }: FillOptions & { readonly imageId: string; readonly source: VolumeSnapshot },
+): Promise<void> {
+  const image = await findImage(core, imageId, { projectId: undefined });
+  if (image === undefined) throw imageMissing(imageId);
+  if (image.content_id !== null) return;
+  const { volumes } = core;
+  if (volumes === undefined)
+    throw new Failure(
+      'conflict',
+      'no-volumes',
+      `Image ${imageId} cannot be created: the image service has no block storage. Run pileus doctor`,
+    );
+  const transfer = await beginTransfer(core, image, 'saving', { again: true });
+  const { contentId: id } = transfer;
+  const diskFormat = image.disk_format ?? 'raw';
+  const tool = tools[diskFormat];
+  const renew = renewal(core, transfer);
+  const read = (disk: VolumeContent) =>
+    withProgress(disk.readSparse(), (doneBytes) => {
+      progress?.(doneBytes, disk.sizeBytes, 'bytes');
+      return renew();
+    });
+  const describe = async (disk: VolumeContent) => {
+    const size = disk.sizeBytes;
+    if (tool === undefined) {
+      const isHashed = checksums === true && (await isWorthHashing(disk));
+      const hashes = isHashed ? await hashesOf(core, read(disk), renew) : undefined;
+      return {
+        size,
+        virtualSize: size,
+        format: 'raw',
+        md5: hashes?.md5 ?? null,
+        sha512: hashes?.sha512 ?? null,
+      };
+    }
+    const declared = { diskFormat, containerFormat: 'bare' };
+    const bytesMax = await roomFor(core, image.owner, 'size_total');
+    const { inspection, ...file } = await converter.wrap(
+      { id, format: tool, diskBytes: size, bytes: read(disk) },
+      (body) => takeIn(core, { contentId: id, body, declared, onProgress: renew, bytesMax }),
+    );
+    return { ...file, format: inspection.format, virtualSize: inspection.virtualBytes };
+  };
+  await carry(core, transfer, async () => {
+    // Recorded first, so that the clone is deleted with the content if the rest fails.
+    await updateRows(
+      core.db,
+      'image_content',
+      { id },
+      {
+        volume_state: 'made',
+        volume_id: await volumes.clone(id, source),
+        source: tool === undefined ? JSON.stringify({ kind: 'volume' }) : null,
+      },
+    );
+    const content = await describe(await volumes.open(id));
+    await core.change(async (tx) => {
+      await settleTransfer(core, tx, transfer);
+      await refer(core, tx, imageId, await settleContent(tx, { id, ...content }));
+    });
+  });
+}
+
+/** Holes may double the work, or add a GiB to it. */
+async function isWorthHashing(disk: VolumeContent): Promise<boolean> {
+  const dataBytes = await disk.allocatedBytes();
+  return disk.sizeBytes - dataBytes <= Math.max(dataBytes, 2 ** 30);
+}
+
+async function hashesOf(
+  core: ImageCore,
+  runs: SparseBytes,
+  renew: () => Promise<void>,
+): Promise<Found | undefined> {
+  let hashes: Found | undefined;
+  const hashed = core.digests.of(withoutHoles(runs), ['md5', 'sha512'], (found) => {
+    hashes = found;
+  });
+  for await (const _ of hashed) await renew();
+  return hashes;
+}
+
+/** Passes a complete download through. The last chunk is held back until the image has its checksums, because the client may disconnect after it. */
+export async function* recordingChecksums(
+  core: ImageCore,
+  image: { readonly id: string; readonly content_id: string },
+  bytes: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
+  let columns = {};
+  let held: Buffer | undefined;
+  const hashed = core.digests.of(bytes, ['md5', 'sha512'], ({ md5, sha512 }) => {
+    columns = { checksum: md5, os_hash_value: sha512 };
+  });
+  for await (const chunk of hashed) {
+    if (held !== undefined) yield held;
+    held = chunk;
+  }
+  await updateRows(core.db, 'image_image', image, columns);
+  if (held !== undefined) yield held;
+}
