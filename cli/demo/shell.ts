@@ -1,21 +1,33 @@
-/** Command lines as a person types them: shown, run by bash in one folder, timed, what they print shown too. */
+/** Runs the commands of the demo with bash, and prints each with its output and duration. */
+
 import { spawn } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '#common/failure';
 import { withoutClientVariables } from '../client-variables.ts';
 
 export interface ShellOptions {
   readonly folder: string;
   readonly say: (line: string) => void;
+  /** The interval of progress messages during a long wait. */
+  readonly progressMs?: number;
 }
 
 export interface LineOptions {
-  /** Not shown: the waiting between two lines of the tour. */
+  /** Prints neither the command nor its output. */
   readonly quietly?: boolean;
   readonly timeoutMs?: number;
 }
 
-const timeoutMs = 180_000;
+/** Only meant to end a command that hangs: on an overloaded machine the start of `openstack` alone can take minutes. */
+const timeoutMs = 900_000;
 const outputBytesMax = 1024 * 1024;
+
+export const demoFailure = (cause: string): Failure =>
+  new Failure(
+    'unreachable',
+    'demo-command-failed',
+    `${cause}. Run pileus demo --keep to keep the cloud's logs`,
+  );
 
 export class Shell {
   private readonly options: ShellOptions;
@@ -31,32 +43,69 @@ export class Shell {
     const { say } = this.options;
     if (options.quietly !== true) say(`\n$ ${text}`);
     const startedMs = performance.now();
-    const { code, out, err } = await this.run(text, options.timeoutMs ?? timeoutMs);
+    const limitMs = options.timeoutMs ?? timeoutMs;
+    const { out, problem } = await this.withProgress(
+      () => 'the command',
+      () => this.run(text, limitMs),
+    );
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
-    if (code !== 0)
-      throw new Failure('unreachable', 'demo-command-failed', `${text}: ${err.trim() || out}`);
+    if (problem !== undefined) throw demoFailure(`The command \`${text}\` ${problem}`);
     const printed = out.trim();
     if (options.quietly !== true) say(`${printed === '' ? '' : `${printed}\n`}(${seconds} s)`);
     return printed;
   }
 
-  /** Runs it again until it succeeds. */
-  async until(text: string, withinMs: number): Promise<string> {
+  /** Repeats a command until it succeeds. */
+  until(text: string, subject: string, withinMs = timeoutMs): Promise<string> {
+    return this.waitFor(subject, withinMs, async (leftMs) => {
+      const { out, problem } = await this.run(text, leftMs);
+      return problem === undefined
+        ? { result: out.trim() }
+        : { state: `the last attempt ${problem}` };
+    });
+  }
+
+  /** Polls until there is a result. A poll may take all the time that is left. */
+  waitFor<T>(
+    subject: string,
+    withinMs: number,
+    poll: (leftMs: number) => Promise<{ readonly result: T } | { readonly state: string }>,
+  ): Promise<T> {
     const untilMs = performance.now() + withinMs;
-    for (;;) {
-      try {
-        return await this.line(text, { quietly: true, timeoutMs: 15_000 });
-      } catch (error) {
-        if (performance.now() > untilMs) throw error;
-        await new Promise((resolve) => setTimeout(resolve, 250));
-      }
+    let status = subject;
+    return this.withProgress(
+      () => status,
+      async () => {
+        for (let leftMs = withinMs; leftMs > 0; leftMs = untilMs - performance.now()) {
+          const answer = await poll(Math.ceil(leftMs));
+          if ('result' in answer) return answer.result;
+          status = `${subject} (${answer.state})`;
+          await sleep(250);
+        }
+        throw demoFailure(`The demo timed out after ${withinMs / 1000} s waiting for ${status}`);
+      },
+    );
+  }
+
+  private async withProgress<T>(subject: () => string, work: () => Promise<T>): Promise<T> {
+    const { say, progressMs = 15_000 } = this.options;
+    const startedMs = performance.now();
+    const timer = setInterval(
+      () =>
+        say(`  ${Math.round((performance.now() - startedMs) / 1000)} s: waiting for ${subject()}`),
+      progressMs,
+    );
+    try {
+      return await work();
+    } finally {
+      clearInterval(timer);
     }
   }
 
   private run(
     text: string,
     limitMs: number,
-  ): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
+  ): Promise<{ readonly out: string; readonly problem?: string }> {
     return new Promise((resolve, reject) => {
       const child = spawn('bash', ['-c', text], {
         cwd: this.options.folder,
@@ -72,7 +121,19 @@ export class Shell {
         err = (err + chunk.toString('utf8')).slice(-outputBytesMax);
       });
       child.on('error', reject);
-      child.on('close', (code) => resolve({ code: code ?? -1, out, err }));
+      child.on('exit', () => {
+        if (!child.killed) return;
+        // Other processes of a pipeline may hold the pipes open.
+        child.stdout.destroy();
+        child.stderr.destroy();
+      });
+      child.on('close', (code, signal) => {
+        const end = child.killed
+          ? `timed out after ${limitMs / 1000} s`
+          : `ended with ${signal ?? `exit code ${code}`}`;
+        const output = err.trim() || out.trim();
+        resolve(code === 0 ? { out } : { out, problem: output === '' ? end : `${end}: ${output}` });
+      });
     });
   }
 }

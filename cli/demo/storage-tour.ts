@@ -19,7 +19,12 @@ export async function giveStorageTour({ folder, portBase, say }: TourOptions): P
   await shell.line('pileus volume snapshot disk --name before');
   await shell.line(`kill -9 ${pid} && pileus up > /dev/null`);
   const read = await shell.line(`${s3} ${object}`);
-  if (read !== proof) throw new Failure('corrupt', 'demo-data-lost', `The object reads: ${read}`);
+  if (read !== proof)
+    throw new Failure(
+      'corrupt',
+      'demo-data-lost',
+      `The object first/proof changed after the restart: it contains "${read}". Report this as a bug`,
+    );
   await shell.line('pileus volume show disk');
   await shell.line('pileus down');
   say('\nDone: the object and the volume were there after the kill.');

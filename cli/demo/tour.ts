@@ -2,18 +2,21 @@
  * The tour that `pileus demo` gives, which is the README's: a network, a server, ssh to it, a disk for it, the whole cloud killed under it,
  * an image of it, its end. Every line is one that a person types; the openstack client is the real one.
  */
+
 import { join } from 'node:path';
 import { Failure } from '#common/failure';
+import { dataFolder } from '#membership/data-folder';
 import type { CloudInfo } from '#server/cloud-types';
+import { call } from '#server/control/client';
 import { ensurePackages, packagesFor } from '#server/packages';
-import { Shell } from './shell.ts';
+import { demoFailure, Shell } from './shell.ts';
 
 const launcher = join(import.meta.dirname, '../../pileus');
-const imageMs = 600_000;
-const bootMs = 180_000;
+/** Longer than the time limits of the operation that builds the image. */
+const imageMs = 2_400_000;
 const proof = 'written before the cloud was killed';
 const ssh =
-  'ssh -i key -o BatchMode=yes -o ConnectTimeout=3 -o LogLevel=ERROR -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
+  'ssh -i key -o BatchMode=yes -o ConnectTimeout=120 -o LogLevel=ERROR -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
 
 export interface TourOptions {
   /** Everything that it makes is in here. */
@@ -35,9 +38,15 @@ export async function giveTour(options: TourOptions): Promise<void> {
   await tour.pullThePlug(address);
   await tour.end(address);
   await tour.down();
-  say(
-    '\nDone: every line did what it says, and what the guest had synced was there after the kill.',
-  );
+  say('\nDone: all commands succeeded, and what the guest had synced was there after the kill.');
+}
+
+interface Operation {
+  readonly state: string;
+  readonly step: string;
+  readonly error: { readonly message: string } | null;
+  readonly created_at: string;
+  readonly ended_at: string | null;
 }
 
 class Tour {
@@ -68,11 +77,24 @@ class Tour {
       OS_CLOUD: 'pileus',
     });
     if (more === '') return;
-    this.say('the guest image is made ready beside it (built once from Debian packages)');
-    await this.shell.until(
-      'openstack image show pileus-guest -f value -c status | grep -q active',
-      imageMs,
-    );
+    this.say('preparing the image pileus-guest (the first run builds it from packages)');
+    await this.shell.waitFor('the image pileus-guest', imageMs, async () => {
+      const operation = await this.lastOperation('pileus-guest');
+      if (operation === undefined) return { state: 'not started' };
+      if (operation.state === 'succeeded') return { result: undefined };
+      if (operation.ended_at === null) return { state: `step ${operation.step}` };
+      throw demoFailure(
+        `The image pileus-guest could not be created: ${operation.error?.message ?? operation.state}`,
+      );
+    });
+  }
+
+  private async lastOperation(resource: string) {
+    const [operation] = (await call(dataFolder(this.data), 'operation-list', {
+      resource,
+      limit: 1,
+    })) as readonly Operation[];
+    return operation;
   }
 
   async network(): Promise<void> {
@@ -104,9 +126,14 @@ class Tour {
     );
     await shell.line(`openstack server add floating ip web ${address}`);
     this.say(`\n$ ssh -i key root@${address} hostname`);
-    this.say(await shell.until(`${ssh} root@${address} hostname`, bootMs));
+    // A short limit for the TCP connection only: the SSH handshake of an emulated guest can be slow.
+    await shell.until(
+      `timeout 3 bash -c ': < /dev/tcp/${address}/22'`,
+      'the guest to open port 22',
+    );
+    this.say(await shell.until(`${ssh} root@${address} hostname`, 'the guest to accept SSH'));
     this.say(
-      `from \`server create\` to the ssh prompt: ${secondsSince(startedMs)} s; Pileus's own share (the server's creation as an operation, ` +
+      `from \`server create\` to the ssh prompt: ${secondsSince(startedMs)} s; time in Pileus (` +
         `scheduling to running guest): ${await this.ownShare(id)} s; the rest is the guest's boot and the start of four clients`,
     );
     return address;
@@ -114,13 +141,13 @@ class Tour {
 
   /** How long the operation took that made the server, as the cloud has it written down. */
   private async ownShare(serverId: string): Promise<string> {
-    const found = await this.shell.line(
-      `'${launcher}' operation list --resource ${serverId} --json --data '${this.data}'`,
-      { quietly: true },
-    );
-    const [made] = JSON.parse(found) as { created_at: string; ended_at: string }[];
-    if (made === undefined)
-      throw new Failure('bug', 'demo-no-operation', 'The server was made by no operation');
+    const made = await this.lastOperation(serverId);
+    if (!made?.ended_at)
+      throw new Failure(
+        'bug',
+        'demo-no-operation',
+        `Server ${serverId} has no finished operation. Report this as a bug`,
+      );
     return ((Date.parse(made.ended_at) - Date.parse(made.created_at)) / 1000).toFixed(2);
   }
 
@@ -128,6 +155,7 @@ class Tour {
     const { shell } = this;
     await shell.line('openstack volume create --size 1 data -f value -c id');
     await shell.line('openstack server add volume web data -f value -c Device');
+    await shell.until(`${ssh} root@${address} test -b /dev/vdb`, 'the guest to detect the volume');
     await this.inGuest(
       address,
       `mkfs.ext4 -q /dev/vdb && mkdir -p /data && mount /dev/vdb /data && echo '${proof}' > /data/proof && sync && df -h /data`,
@@ -151,7 +179,11 @@ class Tour {
       'cat /data/proof && echo and after it >> /data/proof && sync && uptime',
     );
     if (!answer.startsWith(proof))
-      throw new Failure('corrupt', 'demo-data-lost', `The guest read: ${answer}`);
+      throw new Failure(
+        'corrupt',
+        'demo-data-lost',
+        `The volume lost synced data: the guest read "${answer}". Report this as a bug`,
+      );
   }
 
   async end(address: string): Promise<void> {
@@ -159,12 +191,12 @@ class Tour {
     await this.inGuest(address, 'umount /data');
     await shell.line('openstack server remove volume web data');
     await shell.line(
-      'openstack server image create --name web-as-it-was --wait web -f value -c status',
+      'openstack server image create --name web-snapshot --wait web -f value -c status',
     );
     await shell.line(`openstack floating ip delete ${address}`);
     await shell.line('openstack server delete --wait web');
     await shell.line(
-      'openstack server create --image web-as-it-was --flavor m1.tiny --network inside --wait again -f value -c status',
+      'openstack server create --image web-snapshot --flavor m1.tiny --network inside --wait again -f value -c status',
     );
     await shell.line('openstack server delete --wait again');
     await shell.line('openstack volume list -f value -c Name -c Status');
