@@ -121,7 +121,7 @@ async function attach(
     core,
     request,
     wanted.net_id === undefined && wanted.port_id === undefined
-      ? 'auto'
+      ? []
       : [
           {
             ...(wanted.net_id === undefined ? {} : { uuid: wanted.net_id }),
