@@ -215,7 +215,11 @@ test('a volume says that it is on its way from the answer until the guest has le
   });
   const unplug = vi.spyOn(hypervisor, 'unplugDisk').mockImplementation(async () => {
     await asked;
-    throw new Failure('conflict', 'device-kept', 'The guest does not let the device go');
+    throw new Failure(
+      'conflict',
+      'device-kept',
+      'The guest did not release the device. Stop using it in the guest, or stop the server, and detach it again',
+    );
   });
   expect((await cloud.call('member', 'DELETE', `${path}/${volumeId}`)).status).toBe(202);
   expect(volumes.detaching.size).toBe(1);

@@ -106,7 +106,11 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   host(name: string | null): ComputeHost {
     const host = this.hosts.get(name ?? '');
     if (host !== undefined) return host;
-    throw new Failure('unreachable', 'host-unreachable', `Host ${name} cannot be reached`);
+    throw new Failure(
+      'unreachable',
+      'host-unreachable',
+      `Compute host ${name} is unreachable. Check it with pileus host list`,
+    );
   }
 
   /** A change that touches a project's quotas; such changes run one at a time. */

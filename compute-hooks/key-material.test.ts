@@ -39,8 +39,8 @@ test.each([
 });
 
 test.each([
-  ['cut short', whole.slice(0, 60), 'cut short'],
-  ['wrapped over two lines', `${whole.slice(0, 50)}\n${whole.slice(50)}`, 'cut short'],
+  ['truncated', whole.slice(0, 60), 'truncated'],
+  ['wrapped over two lines', `${whole.slice(0, 50)}\n${whole.slice(50)}`, 'truncated'],
   ['with a no-break space', whole.replace(' ', '\u00a0'), 'expected one line'],
   ['that is private', '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNza', 'private key'],
   ['of PuTTY', '---- BEGIN SSH2 PUBLIC KEY ----\nAAAA', 'PuTTY'],

@@ -90,7 +90,8 @@ function reasonOf(text: string): string {
   if (text.includes('PRIVATE KEY')) return ': this is a private key; give the public one (.pub)';
   if (text.includes('BEGIN SSH2 PUBLIC KEY'))
     return ': this is in the format of PuTTY; convert it with ssh-keygen -i';
-  if (/^\s*[\w@.-]+[ \t]+[A-Za-z0-9+/]/.test(text)) return ': the key is cut short or broken';
+  if (/^\s*[\w@.-]+[ \t]+[A-Za-z0-9+/]/.test(text))
+    return ': the key is truncated or damaged; copy the whole line of the .pub file';
   return ': expected one line such as "ssh-ed25519 AAAA… name"';
 }
 

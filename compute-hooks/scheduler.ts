@@ -68,7 +68,7 @@ function whyIncompatible(hosts: readonly HostView[], check: DestinationCheck): s
 }
 
 const whyOf = (filter: string, asked: number) =>
-  `No valid host was found. There are not enough hosts available (${asked === 0 ? 'there is no host' : `${filter} left none of ${asked}`}).`;
+  `No valid host was found. There are not enough hosts available (${asked === 0 ? 'no compute host is registered' : `${filter} left none of ${asked}`}). Try another flavor or zone, or add capacity.`;
 
 /** Host → what the server would take there and of what belongs to it; undefined where the flavor's sizes say it all. */
 async function searched(

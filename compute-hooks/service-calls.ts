@@ -22,7 +22,7 @@ export async function attempt(
   question: Question,
 ): Promise<ServiceAnswer> {
   if (core.services === undefined)
-    throw computeFailure('not-implemented', { what: `Asking the ${question.service} service` });
+    throw computeFailure('not-implemented', { what: `Calling the ${question.service} service` });
   return await core.services.call({ ...question, token: callerOf(request).token });
 }
 
@@ -36,7 +36,9 @@ export async function ask(
   const { status, body } = await attempt(core, request, question);
   if (status < 400) return body;
   const code = status === 409 ? conflict : (codes[status] ?? 'refused');
-  const why = messageIn(body) ?? `The ${question.service} service answers ${status}.`;
+  const why =
+    messageIn(body) ??
+    `The ${question.service} service returned status ${status}. Retry, or check it with pileus status.`;
   throw computeFailure(code, { why, what: why });
 }
 

@@ -156,8 +156,8 @@ describe('money', () => {
 
   it('refuses price books that say nothing clear', () => {
     const wrong = (text: string) => () => parsePriceBook(text);
-    expect(wrong('a: [')).toThrow('no YAML');
-    expect(wrong(book('2026-01-01', '-1'))).toThrow('price book is wrong');
+    expect(wrong('a: [')).toThrow('not valid YAML');
+    expect(wrong(book('2026-01-01', '-1'))).toThrow('price book is invalid');
     expect(wrong(book('2026-01-01', '1,5'))).toThrow();
     expect(wrong(book('2026-02-31', '1').replace('name: Memory', 'name: Disks'))).toThrow();
   });

@@ -17,8 +17,16 @@ export const billingFailures = {
     status: 400,
     say: (facts) => `Invalid input: ${facts.detail}`,
   },
-  'body-invalid': { kind: 'invalid', status: 400, say: () => 'The body is no JSON' },
-  'body-too-large': { kind: 'invalid', status: 413, say: () => 'The request is too large' },
+  'body-invalid': {
+    kind: 'invalid',
+    status: 400,
+    say: () => 'The request body is not valid JSON. Check its syntax',
+  },
+  'body-too-large': {
+    kind: 'invalid',
+    status: 413,
+    say: () => 'The request body exceeds the size limit. Send a smaller body',
+  },
 } as const satisfies FailureTable;
 
 export const billingDialect: Dialect = {

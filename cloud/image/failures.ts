@@ -47,7 +47,7 @@ export const imageFailures = {
     say: ({ format, reason }) =>
       format === undefined
         ? String(reason)
-        : `The image data was refused: as ${format}, ${reason}.`,
+        : `The image data was refused: as ${format}, ${reason}. Convert the image with qemu-img convert, and upload it again.`,
   },
   'over-quota': {
     kind: 'conflict',

@@ -133,7 +133,7 @@ async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRo
   if (content.volume_state === 'failed')
     throw refused(
       'image-without-disk',
-      `No disk could be made of image ${image.id}: ${content.volume_reason}`,
+      `Image ${image.id} could not be converted to a volume: ${content.volume_reason}`,
     );
   if (content.volume_state === 'none')
     await core.change((tx) => wantVolume(core, tx, content, image.owner));
@@ -168,13 +168,18 @@ async function createQueued(
   owner: string | undefined,
 ): Promise<string> {
   if (wanted.containerFormat !== 'bare')
-    throw imageFailure('invalid', { why: 'An image of a volume has a bare container.' });
+    throw imageFailure('invalid', {
+      why: 'An image of a volume must have the container format bare.',
+    });
   const formats = ['raw', ...Object.keys(tools)];
   if (!formats.includes(wanted.diskFormat))
     throw imageFailure('invalid', {
-      why: `An image of a volume has one of these disk formats: ${formats.join(', ')}.`,
+      why: `An image of a volume must have one of these disk formats: ${formats.join(', ')}.`,
     });
-  if (owner === undefined) throw imageFailure('invalid', { why: 'An image belongs to a project.' });
+  if (owner === undefined)
+    throw imageFailure('invalid', {
+      why: 'An image must belong to a project. Use a project-scoped token.',
+    });
   const id = core.newId();
   const parts = { tags: [], properties: new Map(Object.entries(wanted.properties)) };
   checkCounts(parts, core.settings);

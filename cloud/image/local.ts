@@ -113,12 +113,21 @@ async function volumeOf(core: ImageCore, idOrName: string): Promise<ImageVolume>
     .limit(2)
     .execute();
   const [image, another] = found;
-  if (image === undefined) throw refused('missing', `There is no image ${idOrName} with data`);
-  if (another !== undefined) throw refused('conflict', `Several images are called ${idOrName}`);
+  if (image === undefined)
+    throw refused(
+      'missing',
+      `Image ${idOrName} does not exist or has no data. Check its status with pileus image list`,
+    );
+  if (another !== undefined)
+    throw refused('conflict', `Several images are named ${idOrName}. Use the image ID`);
   const { volume_state: state, volume_id: volumeId, volume_reason: reason } = image;
   if (state === 'wanted')
-    throw refused('busy', 'The volume of this image is being made; try again soon');
-  if (volumeId === null) throw refused('conflict', `This image has no volume. ${reason}`.trim());
+    throw refused('busy', 'The image is still being converted to a volume. Try again shortly');
+  if (volumeId === null)
+    throw refused(
+      'conflict',
+      `The image has no backing volume; upload it again in a supported disk format. ${reason}`.trim(),
+    );
   return { volumeId, virtualBytes: image.virtual_size ?? 0 };
 }
 

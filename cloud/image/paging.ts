@@ -40,7 +40,8 @@ export function orderOf(query: URLSearchParams, columns: Record<string, SortColu
       `Invalid sort key: ${key.slice(0, 64)}. It must be one of the following: ${Object.keys(columns).join(', ')}.`,
     );
   });
-  if (asked.length > sortKeysMax) throw invalid('Too many sort keys.');
+  if (asked.length > sortKeysMax)
+    throw invalid('The image listing has too many sort keys. Remove some of them.');
   const ties = (asked.length === 1 && asked[0]?.[1]) || 'desc';
   return [...asked, ['created_at_us', ties], ['id', ties]];
 }

@@ -9,48 +9,54 @@ export const imageSettings = declareSettings({
     default: 1024 * 1024 * MiB,
     min: 1,
     max: 8 * 1024 * 1024 * MiB,
-    about: 'The largest upload of one image.',
+    about: 'Maximum size of an image upload.',
   },
   virtualBytesMax: {
     type: 'integer',
     default: 16 * 1024 * 1024 * MiB,
     min: 1,
     max: Number.MAX_SAFE_INTEGER,
-    about: 'The largest disk that an image may describe; one that says more is refused.',
+    about: 'Maximum virtual disk size of an image.',
   },
   formatMatch: {
     type: 'switch',
     default: true,
-    about: 'Data whose format is another than the `disk_format` of its image is refused.',
+    about: 'Rejects image data whose format differs from the `disk_format` of the image.',
   },
   limitDefault: {
     type: 'integer',
     default: 25,
     min: 1,
     max: 10_000,
-    about: 'Images of a page when the client does not say.',
+    about: 'Default page size of image listings.',
   },
   limitMax: {
     type: 'integer',
     default: 1_000,
     min: 1,
     max: 10_000,
-    about: 'Images of a page at most.',
+    about: 'Maximum page size of image listings.',
   },
   propertiesMax: {
     type: 'integer',
     default: 128,
     min: 0,
     max: 10_000,
-    about: 'Properties of one image.',
+    about: 'Maximum number of properties per image.',
   },
-  tagsMax: { type: 'integer', default: 128, min: 0, max: 10_000, about: 'Tags of one image.' },
+  tagsMax: {
+    type: 'integer',
+    default: 128,
+    min: 0,
+    max: 10_000,
+    about: 'Maximum number of tags per image.',
+  },
   membersMax: {
     type: 'integer',
     default: 128,
     min: 0,
     max: 100_000,
-    about: 'Members of one shared image.',
+    about: 'Maximum number of members per shared image.',
   },
   projectBytesMax: {
     type: 'integer',
@@ -58,21 +64,22 @@ export const imageSettings = declareSettings({
     min: 0,
     max: Number.MAX_SAFE_INTEGER,
     about:
-      'Bytes of all images of a project (`image_size_total`) unless its quota says otherwise; 0 is without limit.',
+      'Default quota: total size of a project’s images (`image_size_total`); 0 means unlimited.',
   },
   projectStagedBytesMax: {
     type: 'integer',
     default: 0,
     min: 0,
     max: Number.MAX_SAFE_INTEGER,
-    about: 'Staged bytes of a project (`image_stage_total`); 0 is without limit.',
+    about:
+      'Default quota: total size of a project’s staged data (`image_stage_total`); 0 means unlimited.',
   },
   projectImagesMax: {
     type: 'integer',
     default: 10_000,
     min: 0,
     max: Number.MAX_SAFE_INTEGER,
-    about: 'Images of a project (`image_count_total`); 0 is without limit.',
+    about: 'Default quota: images per project (`image_count_total`); 0 means unlimited.',
   },
   projectUploadsMax: {
     type: 'integer',
@@ -80,35 +87,36 @@ export const imageSettings = declareSettings({
     min: 0,
     max: 10_000,
     about:
-      'Images of a project that may be uploading at once (`image_count_uploading`); 0 is without limit.',
+      'Default quota: concurrent uploads per project (`image_count_uploading`); 0 means unlimited.',
   },
   transferLeaseMs: {
     type: 'integer',
     default: 30_000,
     min: 1_000,
     max: 3_600_000,
-    about: 'An upload or import ends when its process gives no sign of life for this time.',
+    about:
+      'Lease of an upload or import. The transfer is aborted if its process does not renew the lease.',
   },
   uploadIdleMs: {
     type: 'integer',
     default: 60_000,
     min: 1_000,
     max: 3_600_000,
-    about: 'An upload ends after this time without a byte.',
+    about: 'Idle timeout of an image upload.',
   },
   sweepMs: {
     type: 'integer',
     default: 5_000,
     min: 100,
     max: 3_600_000,
-    about: 'How often ended transfers are cleared up and unused content is deleted.',
+    about: 'Interval at which aborted transfers and unused image data are deleted.',
   },
   taskLifetimeS: {
     type: 'integer',
     default: 172_800,
     min: 60,
     max: 31_536_000,
-    about: 'How long an ended task is kept.',
+    about: 'How long finished image tasks are kept.',
   },
   webDownloadHosts: {
     type: 'text',
@@ -126,24 +134,22 @@ export const imageSettings = declareSettings({
     default: 3_600_000,
     min: 1_000,
     max: 86_400_000,
-    about: 'How long one download may take.',
+    about: 'Timeout of a `web-download` import.',
   },
   decompress: {
     type: 'switch',
     default: false,
-    about:
-      'An import whose data is compressed by gzip is unpacked, unless its `container_format` is `compressed`.',
+    about: 'Decompresses gzip data on import, unless the `container_format` is `compressed`.',
   },
   injectProperties: {
     type: 'text',
     default: '',
-    about: 'Properties that every imported image gets, `name=value,name=value`.',
+    about: 'Properties added to every imported image, as `name=value,name=value`.',
   },
   injectExemptRoles: {
     type: 'text',
     default: 'admin',
-    about:
-      'Imports by users with one of these roles get none of `injectProperties` (comma-separated).',
+    about: 'Roles whose imports are exempt from `injectProperties` (comma-separated).',
   },
   guest: {
     type: 'switch',
@@ -154,14 +160,15 @@ export const imageSettings = declareSettings({
   volumes: {
     type: 'switch',
     default: true,
-    about: 'Disk images are also turned into volumes, ready to be cloned.',
+    about:
+      'Converts each disk image to a read-only volume, from which servers and volumes are cloned.',
   },
   convertTimeoutMs: {
     type: 'integer',
     default: 1_800_000,
     min: 1_000,
     max: 86_400_000,
-    about: 'How long `qemu-img` may take for one image.',
+    about: 'Timeout of one `qemu-img` conversion.',
   },
   convertMemoryBytesMax: {
     type: 'integer',
@@ -169,14 +176,14 @@ export const imageSettings = declareSettings({
     min: 64 * MiB,
     max: 64 * 1024 * MiB,
     about:
-      'Address space of `qemu-img`: far more than it uses, since each of its threads reserves room.',
+      'Address space limit of `qemu-img`. It must exceed the memory in use, because each thread reserves address space.',
   },
   convertBytesMax: {
     type: 'integer',
     default: 64 * 1024 * MiB,
     min: MiB,
     max: 16 * 1024 * 1024 * MiB,
-    about: 'The largest file `qemu-img` may write while it converts an image.',
+    about: 'Maximum size of a file that `qemu-img` writes during a conversion.',
   },
 });
 

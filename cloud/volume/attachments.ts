@@ -48,7 +48,7 @@ export async function reserve(
     wanted.serverId !== null && attachments.some((each) => each.server_id === wanted.serverId);
   if (mine)
     throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} is attached to server ${wanted.serverId} already.`,
+      why: `Volume ${volume.id} is already attached to server ${wanted.serverId}. Use the existing attachment, or delete it first.`,
     });
   const row: AttachmentRow = {
     id: wanted.id ?? core.newId(),
@@ -68,7 +68,9 @@ export async function reserve(
   // Two reservations in the same instant have both seen a free volume: the row that is locked last sees both.
   const rivals = await findRows(transaction, 'volume_attachment', { volume_id: volume.id }, ['id']);
   if (volume.multiattach === 0 && rivals.length > 1)
-    throw volumeFailure('invalid-volume', { why: `Volume ${volume.id} has just been reserved.` });
+    throw volumeFailure('invalid-volume', {
+      why: `Volume ${volume.id} was reserved by a concurrent request. Retry when it is available.`,
+    });
   return row;
 }
 

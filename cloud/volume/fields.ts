@@ -53,7 +53,10 @@ export function gibOf(value: number | string): number {
 
 /** A dictionary in a query, as Python prints it (`{'key': 'value'}`) or as JSON. */
 export function parseDictionary(text: string): Record<string, string> {
-  if (text.length > 4096) throw volumeFailure('invalid-input', { why: 'filter is too long' });
+  if (text.length > 4096)
+    throw volumeFailure('invalid-input', {
+      why: 'the metadata filter is too long. Use at most 4096 characters',
+    });
   const asJson = text.replaceAll(/u?'((?:[^'\\]|\\.)*)'/g, (_whole, inner: string) =>
     JSON.stringify(inner),
   );
@@ -67,5 +70,7 @@ export function parseDictionary(text: string): Record<string, string> {
       // Not in this notation: the next one is tried, and being in none of them is an error.
     }
   }
-  throw volumeFailure('invalid-input', { why: `${text.slice(0, 64)} is not a dictionary` });
+  throw volumeFailure('invalid-input', {
+    why: `the filter ${text.slice(0, 64)} is not a dictionary. Use the form {"key": "value"}`,
+  });
 }

@@ -133,13 +133,14 @@ async function releaseAndDelete(core: VolumeCore, ending: Termination): Promise<
       .executeTakeFirst();
     const row = await findRow(transaction, 'volume', volumeId);
     if (row === undefined) return undefined;
-    if (numDeletedRows === 0n && !isUnused(row, ending)) return "it is no longer the server's";
+    if (numDeletedRows === 0n && !isUnused(row, ending))
+      return 'it is no longer attached to the server';
     const why = await whyNeeded(transaction, row);
     if (why === undefined) await beginDelete(core, transaction, row);
     return why;
   });
   if (whyKept !== undefined)
-    core.log.warn({ volume: volumeId }, `not deleted with its server: ${whyKept}`);
+    core.log.warn({ volume: volumeId }, `kept a volume of a deleted server: ${whyKept}`);
 }
 
 function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: Termination): boolean {

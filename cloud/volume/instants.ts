@@ -26,11 +26,11 @@ export async function keptInstant(
   const { oldestMs } = await core.engine.get(volumeId);
   if (oldestMs === undefined)
     throw volumeFailure('invalid-volume', {
-      why: `Volume ${volumeId} keeps no past: its type has no pileus:retention.`,
+      why: `Volume ${volumeId} has no point-in-time history. Retype it to a type with the extra spec pileus:retention.`,
     });
   const nowMs = core.clock.nowUs() / 1000;
   if (atMs >= oldestMs && atMs <= nowMs) return atMs;
   throw volumeFailure('invalid-input', {
-    why: `Volume ${volumeId} can be read as of ${timeOf(Math.ceil(oldestMs) * 1000)}Z to now, not as of ${text.slice(0, 64)}.`,
+    why: `Volume ${volumeId} has no history for ${text.slice(0, 64)}. Choose a time between ${timeOf(Math.ceil(oldestMs) * 1000)}Z and now.`,
   });
 }

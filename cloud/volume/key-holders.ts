@@ -22,9 +22,14 @@ export async function holdBackupKey(core: VolumeCore, row: VolumeRow): Promise<v
   const { encryption_key_id: keyId } = row;
   if (keyId === null) return;
   if (!(await core.keys.owned(keyId, row.project_id)))
-    throw new Failure('missing', 'backup-key-missing', 'The key of the backup is not there', {
-      facts: { keyId },
-    });
+    throw new Failure(
+      'missing',
+      'backup-key-missing',
+      'The encryption key of the backup was not found. Restore the backup in the cloud and project that hold its key',
+      {
+        facts: { keyId },
+      },
+    );
   await core.keys.hold(keyId, { kind: 'volumes', id: row.id });
 }
 

@@ -34,11 +34,13 @@ export async function findObject(
       why: `${fromObjectName} must be the URL of an object of this cloud, or swift://CONTAINER/OBJECT, or s3://BUCKET/KEY.`,
     });
   if (source.sizeBytes === 0)
-    throw volumeFailure('invalid-input', { why: `Object ${source.object} is empty.` });
+    throw volumeFailure('invalid-input', {
+      why: `Object ${source.object} is empty. Choose an object that contains a raw disk.`,
+    });
   const format = formatOf(await core.objects.head(source));
   if (format === undefined) return source;
   throw volumeFailure('invalid-input', {
-    why: `Object ${source.object} is a ${format} file and not the bytes of a disk. Import it as an image, and make the volume of that.`,
+    why: `Object ${source.object} is a ${format} file, not a raw disk. Import it as an image, and create the volume from the image.`,
   });
 }
 

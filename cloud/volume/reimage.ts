@@ -37,11 +37,13 @@ export async function refuseReimage(
     .where('volume_id', '=', volume.id)
     .executeTakeFirst();
   if (snapshot !== undefined)
-    throw volumeFailure('invalid-volume', { why: `Volume ${volume.id} has snapshots.` });
+    throw volumeFailure('invalid-volume', {
+      why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
+    });
   await refuseCopied(transaction, 'source_volid', volume.id);
   if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
     throw volumeFailure('refused', {
-      why: `Image ${image.id} does not fit into volume ${volume.id}.`,
+      why: `Image ${image.id} does not fit into volume ${volume.id}. Extend the volume first.`,
     });
 }
 

@@ -23,7 +23,7 @@ it('seals a volume, gives it another key, and unseals it', async () => {
     'is not encrypted',
   );
   expect((await retype(400, 'safe')).badRequest.message).toBe(
-    'Volume migration failed: Retype requires migration but is not allowed.',
+    'Volume migration failed: Retype requires migration but is not allowed. Set the migration policy to on-demand.',
   );
   const { snapshot } = await call(202, 'POST', '/snapshots', { snapshot: { volume_id: id } });
   expect((await retype(400, 'safe', 'on-demand')).badRequest.message).toBe(

@@ -7,28 +7,28 @@ export const volumeSettings = declareSettings({
     default: 1000,
     min: 1,
     max: 10_000,
-    about: 'Rows of one page of a listing.',
+    about: 'Maximum page size of listings.',
   },
   zone: {
     type: 'text',
     default: 'nova',
     pattern: /^\S{1,64}$/,
     example: 'nova',
-    about: 'Name of the availability zone that volumes are in.',
+    about: 'Availability zone of all volumes.',
   },
   defaultType: {
     type: 'text',
     default: '__DEFAULT__',
     pattern: /^\S{1,255}$/,
     example: '__DEFAULT__',
-    about: 'Volume type of volumes for which none is asked; made at first start.',
+    about: 'Default volume type. It is created at the first start.',
   },
   backupContainer: {
     type: 'text',
     default: 'volumebackups',
     pattern: /^[^/]{1,255}$/,
     example: 'volumebackups',
-    about: 'Container of the project that backups go to when the request names none.',
+    about: 'Default container for a project’s volume backups.',
   },
   restorableMs: {
     type: 'integer',
@@ -36,7 +36,7 @@ export const volumeSettings = declareSettings({
     min: 0,
     max: 2_592_000_000,
     about:
-      'How long volumes can be restored that are deleted with `?restorable=true`, as the dashboard does; 0 deletes them at once.',
+      'How long a volume deleted with `?restorable=true`, as the dashboard does, can be restored; 0 deletes it immediately.',
   },
   retiredQuotaMultiple: {
     type: 'integer',
@@ -51,7 +51,7 @@ export const volumeSettings = declareSettings({
     default: 30,
     min: 1,
     max: 3650,
-    about: 'How long messages to users about what failed are kept.',
+    about: 'How long user messages about failed operations are kept.',
   },
   volumesPerProject: {
     type: 'integer',

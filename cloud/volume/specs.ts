@@ -65,7 +65,7 @@ function badSpec(name: string, value: string): string | undefined {
   if (name === durabilitySpec && !isDurability(value))
     return `${durabilitySpec} must be local or replicated.`;
   if (name.startsWith('pileus:') && name !== retentionSpec && name !== durabilitySpec)
-    return `There is no extra spec ${name}; there are ${retentionSpec} and ${durabilitySpec}.`;
+    return `Unknown extra spec ${name}. Use ${retentionSpec} or ${durabilitySpec}.`;
   return undefined;
 }
 

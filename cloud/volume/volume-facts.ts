@@ -66,6 +66,6 @@ const consistentAmong = (db: Db | Tx, groupIds: readonly string[]) =>
 
 export async function factsOf(db: Db | Tx, row: VolumeRow): Promise<VolumeFacts> {
   const [facts] = await volumeFacts(db, [row]);
-  if (facts === undefined) throw new Error('a row has facts');
+  if (facts === undefined) throw new Error('every volume row has a status');
   return facts;
 }

@@ -64,7 +64,7 @@ export class ConsoleProxy {
       // Who cannot be asked about may not look.
       this.core.log.warn({ err: error }, `console: ${messageOf(error)}`);
     }
-    websocket.close(4003, 'not allowed any more');
+    websocket.close(4003, 'console access was revoked');
   }
 
   private async mayLook(standing: string | null): Promise<boolean> {

@@ -97,7 +97,9 @@ export class FakeHypervisor implements Hypervisor {
   private the(id: string): Kept {
     const kept = this.guests.get(id);
     if (kept !== undefined && kept.power !== 'off') return kept;
-    throw new Failure('conflict', 'guest-off', 'The guest is off', { facts: { id } });
+    throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
+      facts: { id },
+    });
   }
 
   async stop(id: string): Promise<void> {
@@ -137,7 +139,11 @@ export class FakeHypervisor implements Hypervisor {
     await this.step('wake');
     const kept = this.guests.get(spec.id);
     if (kept === undefined || (kept.power === 'off' && !kept.suspended))
-      throw new Failure('missing', 'memory-missing', 'What the guest had in memory is not here');
+      throw new Failure(
+        'missing',
+        'memory-missing',
+        'The saved memory of the suspended server is missing on its host. Hard reboot the server',
+      );
     kept.power = 'running';
     kept.suspended = false;
   }
@@ -223,7 +229,11 @@ export class FakeHypervisor implements Hypervisor {
     const kept = this.the(id);
     if (kept.spec.disks.some((one) => one.id === other.id && one.serial === other.serial)) return;
     if (!kept.mirrors.delete(other.id))
-      throw new Failure('conflict', 'no-mirror', 'The disk is not being copied');
+      throw new Failure(
+        'conflict',
+        'no-mirror',
+        'The copy of the volume is no longer running. Start the volume swap again',
+      );
     const disks = kept.spec.disks.map((one) => (one.id === other.id ? other : one));
     kept.spec = { ...kept.spec, disks };
   }

@@ -68,7 +68,10 @@ async function tell(
       await hypervisor.resizeDisk(server, disk, sizeBytes);
     return true;
   } catch (error) {
-    core.log.warn({ err: error, server, disk }, `a grown disk: ${messageOf(error)}`);
+    core.log.warn(
+      { err: error, server, disk },
+      `could not notify the guest of an extended volume: ${messageOf(error)}`,
+    );
     return false;
   }
 }

@@ -74,12 +74,18 @@ export async function guestPort(
   server: ServerRow,
   row: PortRow,
 ): Promise<GuestPort> {
-  if (core.ports === undefined) throw new Error('A port without a network');
+  if (core.ports === undefined)
+    throw new Error(
+      'A server has a port, but networking is not configured. Check the setting network.backend',
+    );
   return plugIn(host, server, await core.ports.bind(row.port_id, host.name));
 }
 
 async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): Promise<GuestPort> {
-  if (host.network === undefined) throw new Error('A port without a network');
+  if (host.network === undefined)
+    throw new Error(
+      'A server has a port, but networking is not configured. Check the setting network.backend',
+    );
   await host.network.ensure();
   const plugged = await host.network.plug(
     { id: port.id, macAddress: port.macAddress, mtu: port.mtu, deviceId: server.id },
@@ -127,7 +133,10 @@ export async function movedSpec(
 }
 
 const portOf = async (core: ComputeCore, row: PortRow): Promise<ServerPort> => {
-  if (core.ports === undefined) throw new Error('A port without a network');
+  if (core.ports === undefined)
+    throw new Error(
+      'A server has a port, but networking is not configured. Check the setting network.backend',
+    );
   return core.ports.get(row.port_id);
 };
 

@@ -87,7 +87,7 @@ export async function attachedSince(
           throw new Failure(
             'conflict',
             'too-many-disks',
-            `Server ${server.id} has no free device name`,
+            `Server ${server.id} has no free device name. Detach one of its volumes first`,
           );
         const disk: DiskRow = {
           id,

@@ -130,7 +130,7 @@ async function* compareServer(
   const guest = running.find(({ host }) => host === server.host) ?? running[0];
   if (wasInBin && lostDisks.length < Math.max(disks.length, 1))
     yield {
-      ...about('was in the bin at the time of the backup, and may have been restored since'),
+      ...about('was soft-deleted at the time of the backup, and may have been restored since'),
       kind: 'pending',
       atRisk: true,
       delete: remove,
@@ -166,10 +166,10 @@ async function leaveBin(
     // It has neither host nor quota, and only a restore by its owner finds it both.
     const nowUs = core.clock.nowUs();
     await amend(core, server, { retired_until_us: nowUs + dayUs, updated_at_us: nowUs });
-    return `it stays in the bin for another day: openstack server restore ${server.id}`;
+    return `it stays soft-deleted for another day: openstack server restore ${server.id}`;
   }
   await follow(core, server, guest);
-  return 'taken out of the bin';
+  return 'no longer soft-deleted';
 }
 
 /** Makes the row say where the guest is, and whether it runs. */

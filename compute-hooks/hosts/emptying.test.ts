@@ -47,7 +47,7 @@ test('what runs moves as it runs, what is off is off elsewhere', async () => {
     ['large', 'live', 'two'],
     ['runs', 'live', 'two'],
     ['off', 'off', 'two'],
-    ['sleeps', 'It cannot move while it is SUSPENDED', undefined],
+    ['sleeps', expect.stringContaining('SUSPENDED cannot be migrated'), undefined],
   ];
   const before = [await takenOf('one'), await takenOf('two')];
   expect(briefly(await cloud.emptying.plan('one'))).toEqual(expected);
@@ -75,7 +75,7 @@ test('what runs moves as it runs, what is off is off elsewhere', async () => {
   expect(body.instanceActions).toContainEqual(
     expect.objectContaining({ action: 'migrate', user_id: 'ada', request_id: 'req-1' }),
   );
-  await expect(cloud.emptying.plan('three')).rejects.toThrow('There is no compute host three');
+  await expect(cloud.emptying.plan('three')).rejects.toThrow('Compute host three was not found');
 });
 
 test('without room elsewhere everything stays', async () => {

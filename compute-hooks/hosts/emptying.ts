@@ -81,7 +81,7 @@ class Rehearsed extends Error {
   readonly planned: LeavingServer[];
 
   constructor(planned: LeavingServer[]) {
-    super('Nothing of this is kept');
+    super('Rolls back the preview of a host drain');
     this.planned = planned;
   }
 }
@@ -90,8 +90,16 @@ async function moved(server: ServerRow, go: () => Promise<string>): Promise<Leav
   const { id, name, project_id: projectId } = server;
   const seen = { id, name, projectId, status: serverStatus(server) };
   const way = ways[vmState(server)];
-  if (server.operation_id !== null) return { ...seen, reason: 'Something is being done to it' };
-  if (way === undefined) return { ...seen, reason: `It cannot move while it is ${seen.status}` };
+  if (server.operation_id !== null)
+    return {
+      ...seen,
+      reason: 'Another operation is in progress on the server. Retry when it has finished',
+    };
+  if (way === undefined)
+    return {
+      ...seen,
+      reason: `A server in status ${seen.status} cannot be migrated. Return it to ACTIVE or SHUTOFF first`,
+    };
   try {
     return { ...seen, way, to: await go() };
   } catch (error) {
@@ -114,7 +122,9 @@ async function placed(
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
   const found = await findRow(core.db, 'compute_host', { name }, ['id']);
   if (found === undefined)
-    throw computeFailure('missing', { why: `There is no compute host ${name.slice(0, 255)}` });
+    throw computeFailure('missing', {
+      why: `Compute host ${name.slice(0, 255)} was not found. List hosts with pileus host list`,
+    });
 }
 
 /** The largest first: they are the hardest to find room for. */

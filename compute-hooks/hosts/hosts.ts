@@ -60,7 +60,10 @@ export class HostKeeper {
       reportSuccess(this.core.log, { name: 'deleted server cleanup' });
     } catch (error) {
       reportFailure(this.core.log, { name: 'deleted server cleanup' }, error);
-      this.core.log.warn({ err: error }, `deleted servers: ${messageOf(error)}`);
+      this.core.log.warn(
+        { err: error },
+        `could not reclaim soft-deleted servers: ${messageOf(error)}`,
+      );
     }
   }
 
@@ -99,7 +102,10 @@ export class HostKeeper {
       reportSuccess(this.core.log, { name: 'host heartbeat' });
     } catch (error) {
       reportFailure(this.core.log, { name: 'host heartbeat' }, error);
-      this.core.log.warn({ err: error }, `sign of life: ${messageOf(error)}`);
+      this.core.log.warn(
+        { err: error },
+        `could not record the host heartbeat: ${messageOf(error)}`,
+      );
     }
   }
 
@@ -108,7 +114,10 @@ export class HostKeeper {
     try {
       await ended(this.core, host, id);
     } catch (error) {
-      this.core.log.warn({ err: error, server: id }, `ended guest: ${messageOf(error)}`);
+      this.core.log.warn(
+        { err: error, server: id },
+        `could not record the shutdown of a guest: ${messageOf(error)}`,
+      );
     }
   }
 
@@ -155,7 +164,7 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
   const known = new Set((await serversAt(core, host.name)).map(({ id }) => id));
   for (const id of guests.keys()) {
     if (known.has(id)) continue;
-    core.log.info({ server: id, host: host.name }, 'a guest without a server is removed');
+    core.log.info({ server: id, host: host.name }, 'removing a guest that belongs to no server');
     await host.hypervisor.remove(id);
   }
   const { network } = host;

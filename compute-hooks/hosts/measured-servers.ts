@@ -119,7 +119,10 @@ async function loadOf(
     };
   } catch (error) {
     // It may be stopping, or moving away, at this very moment; the next look is a minute from now.
-    core.log.debug({ err: error, server: row.id }, `no measures of a server: ${messageOf(error)}`);
+    core.log.debug(
+      { err: error, server: row.id },
+      `could not collect the metrics of a server: ${messageOf(error)}`,
+    );
     return {};
   }
 }
@@ -133,7 +136,10 @@ async function portsByServer(core: ComputeCore) {
         if (traffic !== undefined)
           found.set(deviceId, [...(found.get(deviceId) ?? []), { id, traffic }]);
     } catch (error) {
-      core.log.debug({ err: error, host: name }, `no measures of ports: ${messageOf(error)}`);
+      core.log.debug(
+        { err: error, host: name },
+        `could not collect the metrics of ports: ${messageOf(error)}`,
+      );
     }
   }
   return found;

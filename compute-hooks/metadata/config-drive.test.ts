@@ -63,7 +63,7 @@ describe('config drive', () => {
           ['a/b', ''],
         ]),
       ),
-    ).toThrow(/under a file/);
+    ).toThrow(/a file as its parent/);
     expect(() =>
       buildConfigDrive(
         new Map([
@@ -71,7 +71,7 @@ describe('config drive', () => {
           ['a', ''],
         ]),
       ),
-    ).toThrow(/twice/);
+    ).toThrow(/Duplicate/);
     const large = new Map([['a', Buffer.alloc(65 * 1024 * 1024)]]);
     expect(() => buildConfigDrive(large)).toThrow(/too large/);
   });

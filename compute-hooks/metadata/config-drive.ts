@@ -47,7 +47,7 @@ export function buildConfigDrive(files: ReadonlyMap<string, Uint8Array | string>
   }
   assert(
     next * SECTOR_BYTES <= CONFIG_DRIVE_BYTES_MAX,
-    `a config drive of ${next} sectors is too large`,
+    `The config drive is too large (${next} sectors). Reduce the user data or the injected files`,
   );
 
   const image = Buffer.alloc(next * SECTOR_BYTES);
@@ -67,20 +67,29 @@ function newEntry(name: string, parent?: Entry, body?: Uint8Array): Entry {
 }
 
 function buildTree(files: ReadonlyMap<string, Uint8Array | string>): Entry {
-  assert(files.size <= FILES_MAX, `a config drive holds at most ${FILES_MAX} files`);
+  assert(
+    files.size <= FILES_MAX,
+    `A config drive holds at most ${FILES_MAX} files. Inject fewer files`,
+  );
   const root = newEntry('');
   for (const [path, content] of files) {
     const parts = path.split('/');
     const fileName = parts.pop();
-    assert(fileName && parts.length < DEPTH_MAX, `not a path for a config drive: ${path}`);
+    assert(
+      fileName && parts.length < DEPTH_MAX,
+      `Invalid config drive path ${path}. Report this as a bug`,
+    );
     let at = root;
     for (const part of parts) {
       const found = at.children.get(part) ?? newEntry(checkName(part), at);
-      assert(found.body === undefined, `${path} lies under a file`);
+      assert(
+        found.body === undefined,
+        `Config drive path ${path} has a file as its parent. Report this as a bug`,
+      );
       at.children.set(part, found);
       at = found;
     }
-    assert(!at.children.has(fileName), `${path} is there twice`);
+    assert(!at.children.has(fileName), `Duplicate config drive path ${path}. Report this as a bug`);
     const body = typeof content === 'string' ? Buffer.from(content) : content;
     at.children.set(fileName, newEntry(checkName(fileName), at, body));
   }
@@ -90,7 +99,7 @@ function buildTree(files: ReadonlyMap<string, Uint8Array | string>): Entry {
 function checkName(name: string): string {
   assert(
     /^[a-z0-9_-]+(\.[a-z0-9_-]+)?$/.test(name) && name.length <= NAME_CHARS_MAX,
-    `not a name for a config drive: ${name}`,
+    `Invalid config drive file name ${name}. Report this as a bug`,
   );
   return name;
 }

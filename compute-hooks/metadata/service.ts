@@ -70,7 +70,7 @@ export class MetadataService {
       reply = await this.answer(request, who);
     } catch (error) {
       this.core.log.error({ err: error, port: who.portId }, `metadata: ${messageOf(error)}`);
-      reply = { status: 500, body: 'The metadata could not be read.\n' };
+      reply = { status: 500, body: "The server's metadata could not be read. Try again later.\n" };
     }
     const body = Buffer.from(reply.body as string);
     response.writeHead(reply.status, {

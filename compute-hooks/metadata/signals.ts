@@ -65,11 +65,15 @@ export class Signals {
 
   async answer(request: IncomingMessage, server: ServerRow, name: string) {
     if (!/^[\w.~-]{1,255}$/.test(name))
-      return { status: 400, body: 'A name has letters, digits and . _ ~ - only.\n' };
+      return { status: 400, body: 'Invalid signal name. Use only letters, digits and . _ ~ -\n' };
     if (!this.mayTell(server.id))
       return { status: 429, body: 'Too many signals. Try again in ten seconds.\n' };
     const body = await textOf(request, bodyBytesMax);
-    if (body === undefined) return { status: 413, body: `At most ${bodyBytesMax} bytes.\n` };
+    if (body === undefined)
+      return {
+        status: 413,
+        body: `The signal is too large. Send at most ${bodyBytesMax} bytes.\n`,
+      };
     try {
       await this.take({ serverId: server.id, projectId: server.project_id, name, body });
       return { status: 200, body: '' };

@@ -63,7 +63,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
             return { set: { [name]: written }, generation: written.resource_provider_generation };
           throw placementFailure(
             'concurrent_update',
-            `Update conflict: there is an inventory of class ${name} already.`,
+            `Update conflict: an inventory of class ${name} already exists. Update it with PUT.`,
           );
         });
         const shown = await showOne(request, name, 201);
@@ -196,7 +196,7 @@ function refuseDropping(
   const own = drop.filter((name) => reported[name] !== undefined);
   if (own.length > 0)
     throw conflicting(
-      `The inventory of ${own.join(', ')} is what compute host ${provider.name} reports: it cannot be deleted.`,
+      `The inventory of ${own.join(', ')} is reported by compute host ${provider.name} and cannot be deleted. Raise its reserved amount instead.`,
     );
   const used = drop.filter((name) => (provider.used[name] ?? 0) > 0);
   if (used.length > 0 && movesAllocations !== true)
@@ -235,7 +235,7 @@ function valuesOf(
   for (const field of ['total', 'min_unit', 'max_unit', 'step_size'] as const)
     if (whole[field] !== there[field])
       throw conflicting(
-        `The ${field} of ${name} is what compute host ${provider.name} reports: ${there[field]}. Only reserved and allocation_ratio can be changed.`,
+        `The ${field} of ${name} is reported by compute host ${provider.name} as ${there[field]}. Only reserved and allocation_ratio can be changed.`,
       );
   const { reserved, allocation_ratio } = whole;
   return {

@@ -183,7 +183,7 @@ async function update(
   const parent = wanted === undefined ? provider.parentId : wanted && idOf(wanted);
   if (provider.reported !== undefined && (name !== provider.name || parent !== null))
     throw conflicting(
-      `Resource provider ${provider.id} is a compute host: its name and place are the host's.`,
+      `Resource provider ${provider.id} is a compute host, so its name and parent cannot be changed. Create a child provider instead.`,
     );
   if (parent !== provider.parentId) refuseMove(world, provider, { parent, minor: request.minor });
   refuseTaken(world, name, provider.id);
@@ -229,7 +229,7 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
   if (provider.reported !== undefined)
     throw placementFailure(
       'resource_provider.inuse',
-      `${why} it is a compute host, which goes with its compute service.`,
+      `${why} it is a compute host. Delete its compute service instead.`,
     );
   await deleteRows(transaction, 'compute_provider', { id: provider.id });
   await forget(transaction, provider.id);

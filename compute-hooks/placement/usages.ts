@@ -79,7 +79,9 @@ async function ofProject(core: ComputeCore, request: Request) {
   if (minor < 38) return sumOf(rows);
   const wanted = query.get('consumer_type');
   if (wanted !== null && !/^([A-Z0-9_]+|all|unknown)$/.test(wanted))
-    throw refused(`Invalid query string parameters: '${wanted.slice(0, 64)}' is no consumer type`);
+    throw refused(
+      `Invalid query string parameters: '${wanted.slice(0, 64)}' is not a consumer type. Use all, unknown or an upper-case name`,
+    );
   const groups = Map.groupBy(rows, (row) => (wanted === 'all' ? 'all' : row.consumer_type));
   return Object.fromEntries(
     [...groups]

@@ -57,7 +57,7 @@ export class RemoteHypervisor implements Hypervisor {
         await Promise.all([watching, ...(round > 0 ? [this.catchUp()] : [])]);
       } catch (error) {
         if (signal.aborted) return;
-        log.warn({ err: error }, `watching guests: ${messageOf(error)}`);
+        log.warn({ err: error }, `lost the guest events of a compute host: ${messageOf(error)}`);
       }
       await clock.sleep(againMs);
     }

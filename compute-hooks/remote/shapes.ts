@@ -104,7 +104,7 @@ export function read<T extends TSchema>(shape: T, value: unknown): Static<T> {
   throw new Failure(
     'invalid',
     'bad-call',
-    `A call between hosts is malformed: ${first?.instancePath ?? ''} ${first?.message ?? ''}`,
+    `A call between the controller and a compute host is malformed: ${first?.instancePath ?? ''} ${first?.message ?? ''}. Check that both run compatible versions`,
   );
 }
 

@@ -112,7 +112,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '2.81' },
       handle: async () => {
         throw computeFailure('not-implemented', {
-          what: 'Caching images on hosts (they boot by reference)',
+          what: 'Image caching on hosts (servers boot from clones and need no cache)',
         });
       },
     }),

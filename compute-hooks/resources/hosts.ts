@@ -42,7 +42,9 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       };
     }
     if (query.has('limit') || query.has('marker'))
-      throw refused('Hypervisors that are looked for by a pattern have no pages.');
+      throw refused(
+        'Paging is not supported with hypervisor_hostname_pattern. Omit limit and marker.',
+      );
     const found = views.filter(({ row }) => row.name.includes(pattern));
     if (found.length === 0)
       throw computeFailure('missing', {
@@ -254,7 +256,9 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const found = (await all()).find(({ row }) => String(idOf(request, row.id)) === id);
     const other = central.find((one) => String(idOf(request, one.id)) === id);
     if (other !== undefined)
-      throw refused(`A ${other.binary} service cannot be changed: it is part of the controller.`);
+      throw refused(
+        `The ${other.binary} service is part of the controller and cannot be changed. Choose a nova-compute service.`,
+      );
     if (found === undefined) throw computeFailure('missing', { why: `Service ${id} not found.` });
     return found;
   };
@@ -319,7 +323,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const { row } = await byId(request);
         if ((await serversOn(core, row.name)).length > 0 || isUp(core, row))
           throw computeFailure('refused-conflict', {
-            why: 'Unable to delete compute service that is hosting instances or up.',
+            why: 'Unable to delete compute service that is hosting instances or up. Migrate or delete its servers, and stop the host first.',
           });
         await core.change((transaction) => removeHost(transaction, row.id));
         return { status: 204 };

@@ -132,7 +132,10 @@ async function attach(
         ],
     { projectId: row.project_id, many: false },
   );
-  if (wish === undefined) throw refused('No network to attach to.');
+  if (wish === undefined)
+    throw refused(
+      'The project has no network to attach to the server. Create one, or specify net_id or port_id.',
+    );
   const before = await portsOf(core.db, row.id);
   const port: PortRow = {
     port_id: wish.portId ?? core.newId(),

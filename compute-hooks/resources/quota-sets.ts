@@ -155,7 +155,7 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ quota_class_set: fields.object(amounts) }),
       handle: async (request) => {
         if (parameter(request, 'class_id') !== 'default')
-          throw refused('There is one class of quotas: default.');
+          throw refused('Only the quota class default exists. Use that name.');
         const wanted = request.body.quota_class_set as Record<string, unknown>;
         await core.quotas.setLimits('', limitsIn(request, wanted));
         return { body: { quota_class_set: await set(request, '') } };

@@ -114,7 +114,8 @@ async function attach(
     delete_on_termination?: boolean | string;
   },
 ): Promise<DiskRow> {
-  if (wanted.tag !== undefined && request.minor < 49) throw refused('tag needs version 2.49');
+  if (wanted.tag !== undefined && request.minor < 49)
+    throw refused('The field tag requires microversion 2.49 or later');
   const volume = await findVolume(core, row.project_id, wanted.volumeId);
   const shared = volume.multiattach && volume.status === 'in-use' && request.minor >= 60;
   if (volume.status !== 'available' && !shared)
@@ -130,7 +131,10 @@ async function attach(
     });
   const free = [...letters].map((letter) => `vd${letter}`).find((name) => !taken.includes(name));
   const device = named ?? free;
-  if (device === undefined) throw computeFailure('forbidden', { why: 'Too many volumes.' });
+  if (device === undefined)
+    throw computeFailure('forbidden', {
+      why: 'The server has no free device name. Detach a volume first.',
+    });
   const disk: DiskRow = {
     id: core.newId(),
     server_id: row.id,

@@ -85,7 +85,12 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
   const the = (name: string): Change => {
     const found = Object.hasOwn(changes, name) ? changes[name] : undefined;
     if (found !== undefined) return found;
-    throw new Failure('bug', 'unknown-change', 'There is no such change', { facts: { name } });
+    throw new Failure(
+      'bug',
+      'unknown-change',
+      'The server operation is unknown to this controller. Upgrade all controllers to the same version',
+      { facts: { name } },
+    );
   };
   const writer = (serverId: string, operation: Operation) => (values: Partial<ServerRow>) =>
     core.change((transaction) => change(core, transaction, serverId, operation, values));

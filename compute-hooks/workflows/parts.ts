@@ -14,9 +14,14 @@ export const gib = 2 ** 30;
 export async function getServer(core: ComputeCore, id: string): Promise<ServerRow> {
   const row = await findServer(core.db, id);
   if (row !== undefined) return row;
-  throw new Failure('missing', 'server-row-missing', 'The server is not known any more', {
-    facts: { id },
-  });
+  throw new Failure(
+    'missing',
+    'server-row-missing',
+    'The server was deleted during the operation. Choose another server',
+    {
+      facts: { id },
+    },
+  );
 }
 
 /** Returns false while what a disk is made of is being made itself: the server's new volume, or the volume of an image. */

@@ -53,7 +53,11 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
     'host-remove': async (args) => {
       const { name } = parseArguments(Name, args);
       if (!(await members().remove(name)))
-        throw new Failure('missing', 'no-such-host', `There is no compute host ${name}`);
+        throw new Failure(
+          'missing',
+          'no-such-host',
+          `Compute host ${name} was not found. List hosts with pileus host list`,
+        );
       await parts.dismiss(name);
       return {};
     },
@@ -68,10 +72,14 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
     throw new Failure(
       'conflict',
       'hosts-played',
-      'This machine plays several hosts itself (compute.hosts): set it to 1 and start again to add others',
+      'Compute hosts cannot be added while this machine simulates several. Set compute.hosts to 1 and restart',
     );
   if (hostNames(1).includes(name))
-    throw new Failure('conflict', 'host-exists', `${name} is this machine (${os.hostname()})`);
+    throw new Failure(
+      'conflict',
+      'host-exists',
+      `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
+    );
   const authority = await authorityOf(folder, random, clusterId);
   const issued = await issueCertificate({
     authority,

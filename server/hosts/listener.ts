@@ -76,7 +76,7 @@ export class HostsListener {
     );
     server.maxConnections = connectionsMax;
     server.on('tlsClientError', (error) =>
-      this.parts.log.debug({ err: error }, 'a TLS handshake at the hosts port failed'),
+      this.parts.log.debug({ err: error }, 'a TLS handshake on the cluster listener failed'),
     );
     await systemNet.listen(server, this.parts.address);
     return server;
@@ -88,7 +88,10 @@ export class HostsListener {
     socket.on('error', () => socket.destroy());
     this.lead(socket).catch((error: unknown) => {
       const host = this.sockets.get(socket);
-      this.parts.log.warn({ host }, `a connection to the hosts port failed: ${messageOf(error)}`);
+      this.parts.log.warn(
+        { host },
+        `a connection to the cluster listener failed: ${messageOf(error)}`,
+      );
       socket.destroy();
     });
   }

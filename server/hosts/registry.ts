@@ -21,9 +21,14 @@ export async function takeOverList(folder: DataFolder, members: Members): Promis
   if (!fs.existsSync(path)) return;
   const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
   if (!Value.Check(List, document))
-    throw new Failure('corrupt', 'hosts-damaged', 'The list of compute hosts cannot be read', {
-      facts: { path },
-    });
+    throw new Failure(
+      'corrupt',
+      'hosts-damaged',
+      'The list of compute hosts is damaged. Restore the file from a backup, or remove it and add the hosts again',
+      {
+        facts: { path },
+      },
+    );
   for (const host of document.hosts) await members.put(systemClock.nowUs(), () => host);
   fs.rmSync(path);
 }
@@ -38,9 +43,14 @@ export function tunnelAddress(range: string, place: number): string {
   const number = first.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + place;
   const parts = [24, 16, 8, 0].map((shift) => Math.floor(number / 2 ** shift) % 256);
   if (place >= 2 ** (32 - Number(bits)) - 1)
-    throw new Failure('busy', 'tunnel-range-full', 'There is no address left in tunnelRange', {
-      facts: { range },
-    });
+    throw new Failure(
+      'busy',
+      'tunnel-range-full',
+      'No tunnel address is free for the compute host. Remove an unused host, or enlarge network.tunnelRange',
+      {
+        facts: { range },
+      },
+    );
   return `${parts.join('.')}/${bits}`;
 }
 

@@ -54,7 +54,10 @@ export class HostSessions {
   take(connection: HostConnection, socket: Socket): void {
     this.lead(connection, socket).catch((error: unknown) => {
       const host = connection.host.name;
-      this.parts.context.log.warn({ host }, `a host's connection failed: ${messageOf(error)}`);
+      this.parts.context.log.warn(
+        { host },
+        `the connection of a compute host failed: ${messageOf(error)}`,
+      );
       socket.destroy();
     });
   }
@@ -87,7 +90,11 @@ export class HostSessions {
     const asking = new Asking(socket, { clock: systemClock });
     const hello = await asking.call('hello', {});
     if (!Value.Check(Hello, hello))
-      throw new Failure('invalid', 'bad-hello', 'A host does not say what it must');
+      throw new Failure(
+        'invalid',
+        'bad-hello',
+        'A compute host sent a malformed response. Check that it runs a compatible version',
+      );
     const leaveNetwork = networks.hosts.join({
       hostname: name,
       asking,
@@ -115,7 +122,7 @@ export class HostSessions {
     void this.work.follow(name, asking);
     context.log.info({ host: name }, 'a compute host has joined');
     void asking.ended.then(() => {
-      context.log.warn({ host: name }, 'a compute host is out of reach');
+      context.log.warn({ host: name }, 'a compute host is unreachable');
       member.leave();
     });
   }

@@ -22,7 +22,7 @@ let cloud: TestCloud;
 let service: ObjectService;
 let objects: UserObjects;
 
-const nothing = /There is no such object that you may read/;
+const nothing = /does not exist or is not readable/;
 const bytes = (letter: string) => Buffer.alloc(40_000, letter);
 const containerOf = (account: string, name: string) =>
   service.containers.open(accountOf(projects[account] ?? ''), name);

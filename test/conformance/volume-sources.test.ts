@@ -147,7 +147,7 @@ it('what is no disk, not there, or somebody else’s is refused', async () => {
   for (const uri of ['swift://disks/none', 'swift://none/none', 's3://none/none'])
     expect(await refused(uri)).toMatchObject([
       400,
-      { message: expect.stringContaining('no such object that you may read') },
+      { message: expect.stringContaining('does not exist or is not readable') },
     ]);
   for (const uri of ['http://example.org/x', 'file:///etc/passwd', 'swift://disks'])
     expect(await refused(uri)).toMatchObject([400, {}]);
@@ -178,5 +178,5 @@ it('a volume whose type keeps its past is read and branched as of any instant of
 
   const args2020 = snapshot.map((arg) => arg.replace(then, '2020-01-01T00:00:00Z'));
   const early = await client.refused(args2020.join(' '));
-  expect(early).toMatch(/can be read as of 20\d\d-.* to now, not as of 2020-01-01/);
+  expect(early).toMatch(/no history for 2020-01-01.* between 20\d\d-.* and now/);
 });

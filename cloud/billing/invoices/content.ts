@@ -73,7 +73,8 @@ export function monthOf(text: string): { readonly fromUs: number; readonly toUs:
   const fromUs = /^\d{4}-(0[1-9]|1[0-2])$/.test(text)
     ? Date.parse(`${text}-01T00:00:00Z`) * 1_000
     : Number.NaN;
-  if (Number.isNaN(fromUs)) throw invalid(`No month: ${text.slice(0, 40)}; write it as 2026-12`);
+  if (Number.isNaN(fromUs))
+    throw invalid(`Invalid month ${text.slice(0, 40)}. Use the form 2026-12`);
   return { fromUs, toUs: monthStartUs(fromUs, 1) };
 }
 
@@ -89,7 +90,10 @@ export async function contentOf(
     ...monthOf(head.month),
   });
   const currencies = new Set(charges.map(({ book }) => book.currency));
-  if (currencies.size > 1) throw invalid('Prices changed their currency within the month');
+  if (currencies.size > 1)
+    throw invalid(
+      `The invoice for ${head.month} cannot be computed, because the month has price books in different currencies. Use the report /v2/summary for each period`,
+    );
   const last = charges.at(-1)?.book ?? (await core.priceBooks(head.price_book)).at(-1);
   const digits = Math.max(0, ...charges.map(({ book }) => book.digits));
   const sign = head.corrects === null ? 1n : -1n;

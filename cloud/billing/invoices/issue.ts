@@ -50,7 +50,10 @@ export async function issue(
   projectId: string,
   month: string,
 ): Promise<InvoiceRow> {
-  if (monthOf(month).toUs > core.nowUs()) throw conflict(`${month} is not over yet`);
+  if (monthOf(month).toUs > core.nowUs())
+    throw conflict(
+      `The month ${month} has not ended and cannot be invoiced. Request a draft instead`,
+    );
   const head = { project_id: projectId, month, corrects: null, price_book: await newestBook(core) };
   const customer = await customerOf(core.db, projectId);
   const content = await contentOf(core, head, customer);
@@ -64,7 +67,9 @@ export async function issue(
       .where('corrected_by', 'is', null)
       .executeTakeFirst();
     if (there !== undefined)
-      throw conflict(`Invoice ${there.number} is for that project and month`);
+      throw conflict(
+        `Invoice ${there.number} already covers this project and month. Correct it before issuing another`,
+      );
     const credits = await payable(tx, content);
     await payBy(tx, credits);
     return await add(core, tx, { content, terms: { customer, credits, format: currentFormat } });
@@ -80,9 +85,14 @@ export async function correct(core: BillingCore, number: number): Promise<Invoic
   const content = await contentOf(core, head, terms.customer);
   return await core.change(async (tx) => {
     const row = await found(tx, number);
-    if (row.corrects !== null) throw conflict('A credit note is not taken back');
+    if (row.corrects !== null)
+      throw conflict(
+        `Document ${number} is a credit note and cannot be corrected. Issue a new invoice instead`,
+      );
     if (row.corrected_by !== null)
-      throw conflict(`Credit note ${row.corrected_by} has taken it back already`);
+      throw conflict(
+        `Invoice ${number} was already cancelled by credit note ${row.corrected_by}. Issue a new invoice instead`,
+      );
     await payBack(tx, terms.credits);
     const note = await add(core, tx, { content, terms });
     await updateRows(tx, 'billing_invoice', { number }, { corrected_by: note.number });
@@ -92,7 +102,8 @@ export async function correct(core: BillingCore, number: number): Promise<Invoic
 
 export async function found(db: BillingCore['db'] | Tx, number: number): Promise<InvoiceRow> {
   const row = await findRow(db, 'billing_invoice', { number });
-  if (row === undefined) throw missing(`There is no invoice ${number}`);
+  if (row === undefined)
+    throw missing(`Invoice ${number} was not found. List invoices with GET /v1/invoices`);
   return row;
 }
 
@@ -102,7 +113,7 @@ export async function newestBook(core: BillingCore): Promise<number> {
     .selectFrom('billing_price_book')
     .select((select) => select.fn.max('version').as('version'))
     .executeTakeFirstOrThrow();
-  if (version === null) throw missing('There is no price book yet');
+  if (version === null) throw missing('No price book exists. Create one with POST /v1/price_books');
   return Number(version);
 }
 

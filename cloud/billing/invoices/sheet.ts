@@ -90,6 +90,6 @@ function explainedRows(line: InvoiceLine, amount: string): Sheet['rows'] {
 }
 
 function titleOf(corrects: number | null, number: number | undefined): string {
-  if (number === undefined) return 'Draft of an invoice';
+  if (number === undefined) return 'Draft invoice';
   return corrects === null ? `Invoice ${number}` : `Credit note ${number} for invoice ${corrects}`;
 }

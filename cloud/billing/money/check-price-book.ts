@@ -15,7 +15,7 @@ const bareReturn = /\r(?!\n)/;
 /** The price book, and its text as it is to be stored. */
 export function acceptPriceBook(given: string): { book: PriceBook; text: string } {
   // Tools such as jq put the bytes of any file into the request's JSON.
-  if (given.includes('\0')) throw invalid('The price book is UTF-16 or no text: save it as UTF-8');
+  if (given.includes('\0')) throw invalid('The price book is UTF-16 or binary: save it as UTF-8');
   const text = bareReturn.test(given) ? withLineFeeds(given) : given;
   const book = parsePriceBook(text);
   const [problem] = priceBookProblems(text, book);
@@ -32,10 +32,12 @@ function textProblems(text: string, book: PriceBook): string[] {
   const document = parseDocument(text, { schema: 'core' });
   const problems = document.warnings.map(({ message }) => message.replace(/:\n.*/s, ''));
   if (bareReturn.test(text))
-    problems.push('it has carriage returns as line ends, so a comment hides the lines after it');
+    problems.push(
+      'it has carriage returns as line ends, so a comment hides the lines after it; save it with LF or CRLF line ends',
+    );
   const day = document.get('valid_from');
   if (isoDate(book.validFromUs) !== day)
-    problems.push(`valid_from ${day} is not a day of the calendar`);
+    problems.push(`valid_from ${day} is not a valid date; use a date such as 2026-12-01`);
   visit(document, (_, node) => {
     if (!isScalar(node)) return;
     const { value, source = '' } = node;
@@ -51,7 +53,9 @@ function textProblems(text: string, book: PriceBook): string[] {
 function lineProblems({ name, kind, quantity, when }: PriceLine): string[] {
   const conditions = Object.entries(when).flatMap(([fact, values]) =>
     values.length === 0
-      ? [`the condition on ${fact} has no values, so it never holds`]
+      ? [
+          `the condition on ${fact} has no values and never matches; add a value or remove the condition`,
+        ]
       : values.map((value) => factProblem(kind, fact, value)),
   );
   return [quantity && quantityProblem(kind, quantity.fact), ...conditions].flatMap((problem) =>

@@ -43,7 +43,7 @@ export function factProblem(kind: UsageKind, name: string, value: unknown): stri
 export function quantityProblem(kind: UsageKind, name: string): string | undefined {
   const numbers = factNames(kind).filter((one) => factTypes[kind][one] === 'number');
   if (numbers.includes(name)) return undefined;
-  const remedy = numbers.length === 0 ? 'leave it out' : `use one of ${numbers.join(', ')}`;
+  const remedy = numbers.length === 0 ? 'omit the quantity' : `use one of ${numbers.join(', ')}`;
   return `${kind} has no quantity ${JSON.stringify(name)}; ${remedy}`;
 }
 

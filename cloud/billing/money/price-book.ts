@@ -101,11 +101,15 @@ export interface PriceBook {
 export function parsePriceBook(text: string): PriceBook {
   const given = contentOf(text);
   if (!Value.Check(Book, given))
-    throw invalid(`The price book is wrong at ${schemaProblem(given)}${typingHint(text)}`);
+    throw invalid(`The price book is invalid at ${schemaProblem(given)}${typingHint(text)}`);
   const validFromMs = Date.parse(`${given.valid_from}T00:00:00Z`);
-  if (Number.isNaN(validFromMs)) throw invalid(`valid_from is no day: ${given.valid_from}`);
+  if (Number.isNaN(validFromMs))
+    throw invalid(
+      `valid_from ${given.valid_from} is not a valid date; use a date such as 2026-12-01`,
+    );
   const names = new Set(given.lines.map(({ name }) => name));
-  if (names.size < given.lines.length) throw invalid('Two lines of the price book have one name');
+  if (names.size < given.lines.length)
+    throw invalid('Two lines of the price book have the same name. Give each line a unique name');
   return {
     currency: given.currency,
     digits: given.digits ?? 2,
@@ -135,7 +139,7 @@ function schemaProblem(given: unknown): string {
     return `${place}: must be one of ${error.params.allowedValues.join(', ')}`;
   if (given === null) return `${place}: it is empty`;
   if (path === '/currency') return `${place}: must be three capital letters, such as EUR`;
-  if (path === '/valid_from') return `${place}: must be a day written as 2026-12-01`;
+  if (path === '/valid_from') return `${place}: must be a date written as 2026-12-01`;
   return `${place}: ${error?.message}`;
 }
 
@@ -144,11 +148,11 @@ function contentOf(text: string): unknown {
   const document = parseDocument(text, { uniqueKeys: true, schema: 'core' });
   const [error] = document.errors;
   if (error !== undefined)
-    throw invalid(`The price book is no YAML${typingHint(text)}: ${messageOf(error)}`);
+    throw invalid(`The price book is not valid YAML${typingHint(text)}: ${messageOf(error)}`);
   try {
     return document.toJS({ maxAliasCount: 0 });
   } catch (failure) {
-    throw invalid(`The price book is no YAML: ${messageOf(failure)}`);
+    throw invalid(`The price book is not valid YAML: ${messageOf(failure)}`);
   }
 }
 
@@ -157,7 +161,7 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
     const found = decimalOf(plainText(value));
     if (found === undefined || found.units < 0n)
       throw invalid(
-        `The ${name} of ${line.name} is no amount: ${value}; write a plain number such as 0.05, without a unit`,
+        `Price line ${line.name} has an invalid ${name}: ${value}; write a plain number such as 0.05, without a unit`,
       );
     return found;
   };
@@ -166,8 +170,8 @@ function lineOf(line: Static<typeof Line>, usualTax: string | number): PriceLine
   if (isCounted !== (line.per === undefined))
     throw invalid(
       isCounted
-        ? `${line.name} is counted, so its price is for a unit and not per ${line.per}`
-        : `${line.name} says not whether its price is per hour or per month`,
+        ? `Price line ${line.name} charges for counted units, not for time. Remove "per: ${line.per}"`
+        : `Price line ${line.name} has no period. Add "per: hour" or "per: month"`,
     );
   const when = Object.entries(line.when ?? {}).map(([name, value]) => [name, [value].flat()]);
   return {
@@ -198,7 +202,9 @@ function tiersOf(
   const { free, tiers: given = [] } = line;
   if (free === undefined && given.length === 0) return undefined;
   if (line.monthly_cap !== undefined)
-    throw invalid(`${line.name} has a monthly_cap for each resource, so no tiers of all together`);
+    throw invalid(
+      `Price line ${line.name} combines monthly_cap with free or tiers. Remove one of them`,
+    );
   const first = { above: nothing, price: decimal('price', line.price) };
   const tiers = [
     ...(free === undefined
@@ -216,13 +222,19 @@ function tiersOf(
     const before = tiers[at - 1]?.above;
     return before !== undefined && above.units * before.scale <= before.units * above.scale;
   });
-  if (isUnordered) throw invalid(`Each tier of ${line.name} must begin above the one before`);
+  if (isUnordered)
+    throw invalid(
+      `Each tier of price line ${line.name} must begin above the previous one. List the tiers in ascending order`,
+    );
   return tiers;
 }
 
 /** `vcpus`, `memory_mib / 1024` */
 function quantityOf(text: string): PriceLine['quantity'] {
   const found = /^\s*(\w+)\s*(?:\/\s*([1-9]\d{0,15}))?\s*$/.exec(text);
-  if (found === null) throw invalid(`A quantity is a fact, or one divided by a number: ${text}`);
+  if (found === null)
+    throw invalid(
+      `Invalid quantity "${text}". Use a fact such as vcpus, or a quotient such as memory_mib / 1024`,
+    );
   return { fact: found[1] ?? '', divisor: BigInt(found[2] ?? 1) };
 }

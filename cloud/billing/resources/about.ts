@@ -16,7 +16,7 @@ const metric = (name: (typeof chargedKinds)[number]) => ({
 
 const priceModule = {
   module_id: 'price-book',
-  description: 'Spans of usage times prices',
+  description: 'Rates recorded usage with price books',
   enabled: true,
   'hot-config': true,
   priority: 1,
@@ -57,7 +57,10 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: (request) => {
         const name = parameter(request, 'metric_name');
         const kind = chargedKinds.find((one) => one === name);
-        if (kind === undefined) throw missing(`There is no metric ${name.slice(0, 64)}`);
+        if (kind === undefined)
+          throw missing(
+            `Metric ${name.slice(0, 64)} was not found. List metrics with "openstack rating info metric list"`,
+          );
         return { body: metric(kind) };
       },
     }),
@@ -90,7 +93,7 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
         policy: 'rating:update_module',
         handle: () => {
           throw billingFailure('not-implemented', {
-            why: 'Prices stand in price books: POST /v1/price_books',
+            why: 'Rating modules cannot be configured. Set prices in price books: POST /v1/price_books',
           });
         },
       }),

@@ -10,7 +10,9 @@ export function amountIn(given: string | number): string {
   const text = String(given);
   const found = decimalOf(text);
   if (found === undefined || found.units <= 0n || found.scale > scaleMax)
-    throw invalid(`No amount of money: ${text.slice(0, 40)}`);
+    throw invalid(
+      `Invalid amount ${text.slice(0, 40)}. Use a positive decimal number such as 40.00`,
+    );
   return shortened(decimalText(found.units * (scaleMax / found.scale), places));
 }
 

@@ -35,7 +35,10 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async (request) => {
         const version = Number(parameter(request, 'version')) || 0;
         const row = await books().where('version', '=', version).executeTakeFirst();
-        if (row === undefined) throw missing(`There is no price book ${version}`);
+        if (row === undefined)
+          throw missing(
+            `Price book ${version} was not found. List price books with GET /v1/price_books`,
+          );
         return { body: { price_book: view(row) } };
       },
     }),
@@ -57,10 +60,12 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
           // Before the first one nothing had a price, so that one may begin whenever it likes.
           if (last !== undefined && validFromUs <= core.nowUs())
             throw conflict(
-              'Prices of days that have begun do not change: valid_from must lie ahead',
+              'A new price book cannot change current or past prices. Set valid_from to a future date',
             );
           if (last !== undefined && validFromUs <= last.valid_from_us)
-            throw conflict(`Price book ${last.version} begins on that day or later`);
+            throw conflict(
+              `Price book ${last.version} begins on or after this valid_from. Choose a later date`,
+            );
           const added: PriceBookRow = {
             version: (last?.version ?? 0) + 1,
             valid_from_us: validFromUs,

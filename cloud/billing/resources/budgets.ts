@@ -50,7 +50,7 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
       const row = await findRow(core.db, 'billing_budget', { id });
       const rule = ['GET', 'HEAD'].includes(request.method) ? 'budget:get' : 'budget:set';
       if (row !== undefined && request.may(rule, { project_id: row.project_id })) return row;
-      throw missing(`There is no budget ${id.slice(0, 64)}`);
+      throw missing(`Budget ${id.slice(0, 64)} was not found. List budgets with GET /v1/budgets`);
     },
     views: async (_request, rows) => {
       const spending = rows[0] && (await spendingOf(core, rows[0].project_id));
@@ -81,7 +81,9 @@ export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
         await core.change(async (tx) => {
           const there = await findRows(tx, 'billing_budget', { project_id: projectId }, ['id']);
           if (there.length >= budgetsMax)
-            throw conflict(`A project has ${budgetsMax} budgets at most`);
+            throw conflict(
+              `The project has reached the limit of ${budgetsMax} budgets. Delete one first`,
+            );
           await insertRows(tx, 'billing_budget', row);
         });
         return row;

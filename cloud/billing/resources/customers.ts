@@ -56,7 +56,10 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async (request) => {
         const { project_id } = ofPath(request);
         const row = await findRow(core.db, 'billing_customer', { project_id });
-        if (row === undefined) throw missing('Nobody said whom these invoices are for');
+        if (row === undefined)
+          throw missing(
+            'The project has no customer record. Create one with PUT /v1/customers/PROJECT',
+          );
         return { body: { customer: customerView(row) } };
       },
     }),
@@ -108,7 +111,8 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
       body: Credit,
       handle: async ({ body: { valid_until: until, amount: given, ...rest } }) => {
         const untilUs = until === undefined ? null : parseIsoTime(until);
-        if (untilUs === undefined) throw invalid(`valid_until is no day: ${until}`);
+        if (untilUs === undefined)
+          throw invalid(`valid_until ${until} is not a valid date. Use a date such as 2027-06-30`);
         const amount = amountIn(given);
         const row: CreditRow = {
           ...rest,
@@ -131,7 +135,10 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         const { numDeletedRows } = await core.change((tx) =>
           tx.deleteFrom('billing_credit').where('id', '=', id).executeTakeFirstOrThrow(),
         );
-        if (numDeletedRows === 0n) throw missing(`There is no credit ${id.slice(0, 64)}`);
+        if (numDeletedRows === 0n)
+          throw missing(
+            `Credit ${id.slice(0, 64)} was not found. List credits with GET /v1/credits`,
+          );
         return { status: 204 };
       },
     }),

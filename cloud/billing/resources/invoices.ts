@@ -63,7 +63,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
   const visible = async (request: Request): Promise<InvoiceRow> => {
     const row = await found(core.db, numberOf(request));
     if (!request.may('invoice:get', { project_id: row.project_id }))
-      throw missing(`There is no invoice ${row.number}`);
+      throw missing(`Invoice ${row.number} was not found. List invoices with GET /v1/invoices`);
     return row;
   };
   const ofProject = (request: Request): PolicyTarget => ({
@@ -116,7 +116,8 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         const head = { project_id, month: parameter(request, 'month'), corrects: null };
         const draft = await written(core, { ...head, price_book: await newestBook(core) });
         const format = formats.find((name) => name === (request.query.get('format') ?? 'csv'));
-        if (format === undefined) throw invalid(`An invoice is ${formats.join(', ')}`);
+        if (format === undefined)
+          throw invalid(`Unknown invoice format. Use one of ${formats.join(', ')}`);
         return await reply(draft, format, undefined);
       },
     }),

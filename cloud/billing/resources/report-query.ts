@@ -16,7 +16,8 @@ export function projectAsked({
 }: Pick<Request, 'query' | 'caller'>): string | undefined {
   const text = query.get('all_tenants') || 'false';
   const isAll = parseFlag(text);
-  if (isAll === undefined) throw invalid(`all_tenants is true or false, not ${text.slice(0, 64)}`);
+  if (isAll === undefined)
+    throw invalid(`all_tenants must be true or false, not ${text.slice(0, 64)}`);
   return isAll ? undefined : query.get('tenant_id') || caller?.projectId;
 }
 
@@ -27,13 +28,15 @@ export function periodOf(core: BillingCore, { query }: Pick<Request, 'query'>): 
     if (text === null || text === '') return usual;
     const us = parseIsoTime(text);
     if (us === undefined)
-      throw invalid(`${name} is no time: ${text.slice(0, 64)}; write it as 2026-12-01T00:00:00`);
+      throw invalid(
+        `Invalid time in ${name}: ${text.slice(0, 64)}. Use the form 2026-12-01T00:00:00`,
+      );
     return us;
   };
   const nowUs = core.nowUs();
   const fromUs = time('begin', monthStartUs(nowUs));
   const toUs = time('end', monthStartUs(nowUs, 1));
-  if (fromUs > toUs) throw invalid('The period ends before it begins');
+  if (fromUs > toUs) throw invalid('The report period is invalid. Set end to a time after begin');
   return { fromUs, toUs };
 }
 

@@ -70,7 +70,9 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
       handle: async (request) => {
         refuseUnknownArguments(request.query, ['filters']);
         if (listOf(request, 'filters').length > 1)
-          throw invalid('Labels are listed for one project at a time');
+          throw invalid(
+            'Labels can be listed for only one project at a time. Filter by a single project_id',
+          );
         const { projectId } = filtersOf(request, ['project_id']);
         return { body: { labels: await core.labelNames(projectId) } };
       },
@@ -167,7 +169,9 @@ const labelled = /^label:(.+)$/;
 async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   const { fromUs, toUs } = periodOf(core, request);
   if (request.query.get('custom_fields'))
-    throw billingFailure('not-implemented', { why: 'custom_fields is not there yet' });
+    throw billingFailure('not-implemented', {
+      why: 'The parameter custom_fields is not implemented. Omit it',
+    });
   refuseUnknownArguments(request.query, [
     ...v2Arguments,
     'groupby',
@@ -176,15 +180,16 @@ async function table(core: BillingCore, request: Request): Promise<ApiReply> {
   ]);
   const format = request.query.get('response_format') || 'table';
   if (format !== 'table' && format !== 'object')
-    throw invalid(`response_format is table or object, not ${format.slice(0, 64)}`);
+    throw invalid(`response_format must be table or object, not ${format.slice(0, 64)}`);
   const by = listOf(request, 'groupby');
-  if (by.length > groupsMax) throw invalid(`groupby has at most ${groupsMax} names`);
+  if (by.length > groupsMax) throw invalid(`groupby has too many names. Use at most ${groupsMax}`);
   const labels = by.flatMap((one) => labelled.exec(one)?.[1] ?? []);
-  if (labels.length > 1) throw invalid('Costs are told apart by one label at a time');
+  if (labels.length > 1)
+    throw invalid('groupby has more than one label. Request one report per label');
   const unknown = by.find((one) => !labelled.test(one) && !groupable.some((name) => name === one));
   if (unknown !== undefined)
     throw billingFailure('not-implemented', {
-      why: `Groups by ${unknown.slice(0, 64)} are not there yet`,
+      why: `Grouping by ${unknown.slice(0, 64)} is not implemented. Use project_id, type or label:NAME`,
     });
   const charges = await chargesFor(core, request, { ...filtersOf(request), label: labels[0] });
   const groups = Map.groupBy(charges, ({ projectId, line, label = null }) =>

@@ -23,7 +23,8 @@ export interface ImageComparison {
   readonly defaultOwner: string | null;
 }
 
-const lost = 'The image data was deleted before the control plane was restored.';
+const lost =
+  'The image data was deleted before the control plane was restored. Upload the data again.';
 
 export async function* compareImages(core: ImageCore, comparison: ImageComparison): Differences {
   const images = inPages((afterId, limit) =>

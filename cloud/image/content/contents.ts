@@ -137,7 +137,7 @@ export async function deleteDropped(core: ImageCore): Promise<number> {
     } catch (error) {
       reportFailure(core.log, work, error);
       // The next sweep tries again; the others do not have to wait for this one.
-      core.log.warn({ err: error, contentId: row.id }, 'cannot delete the bytes of an image yet');
+      core.log.warn({ err: error, contentId: row.id }, 'could not delete image data; will retry');
     }
   }
   return rows.length;

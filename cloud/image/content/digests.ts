@@ -132,7 +132,7 @@ class Digest {
         this.failure = new Failure(
           'unreachable',
           'hashing-failed',
-          'The thread that hashes ended',
+          'The thread that computes image checksums stopped. Retry the request',
           options,
         );
         this.heard?.();

@@ -56,7 +56,9 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
   };
   const { md5 } = await core.store.put(intake.contentId, pass(), intake.lengthBytes);
   if (inspection === undefined)
-    throw imageFailure('invalid', { why: 'The image ended before it was looked at.' });
+    throw imageFailure('invalid', {
+      why: 'The image upload ended before its format was checked. Upload the data again.',
+    });
   return { size, md5, sha512: sha512.digest('hex'), inspection };
 }
 
@@ -86,7 +88,7 @@ export async function lookOver(
 
 const tooLarge = (bytesMax: number) =>
   imageFailure('limit-exceeded', {
-    why: `The provided image is too large: more than ${bytesMax} bytes.`,
+    why: `The provided image is too large: more than ${bytesMax} bytes. Compress the image, or ask the operator to raise the limit.`,
   });
 
 export function checkDeclared(

@@ -66,7 +66,9 @@ const nobody = 65_534;
 export function qemuImgConverter(folder: string, settings: ConverterSettings): Converter {
   const through = async <T>(conversion: Conversion, way: Way, use: Use<T, string>): Promise<T> => {
     if (conversion.diskBytes > settings.convertBytesMax)
-      throw refused(`its disk is larger than ${settings.convertBytesMax} bytes`);
+      throw refused(
+        `its disk is larger than ${settings.convertBytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
+      );
     await mkdir(folder, { recursive: true, mode: 0o700 });
     const source = join(folder, `${conversion.id}.image`);
     const target = join(folder, `${conversion.id}.raw`);
@@ -145,7 +147,9 @@ async function writeFile(path: string, bytes: SparseBytes, bytesMax: number): Pr
   try {
     for await (const chunk of bytes) {
       if (at + lengthOfRun(chunk) > bytesMax)
-        throw refused(`its file is larger than ${bytesMax} bytes`);
+        throw refused(
+          `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
+        );
       // What a disk does not hold takes no room here either.
       if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
       at += lengthOfRun(chunk);
@@ -255,17 +259,21 @@ async function endOf(child: ChildProcess): Promise<void> {
           new Failure(
             'busy',
             'conversion-aborted',
-            `qemu-img gave up: ${complaint.slice(0, 300).trim()}`,
+            `qemu-img aborted the image conversion: ${complaint.slice(0, 300).trim()}. Retry, or raise image.convertMemoryBytesMax`,
           ),
         );
       else
-        reject(refused(`qemu-img ended with ${signal ?? code}: ${complaint.slice(0, 300).trim()}`));
+        reject(
+          refused(
+            `qemu-img ended with ${signal ?? code}: ${complaint.slice(0, 300).trim()}. Check the file with qemu-img check`,
+          ),
+        );
     });
   });
 }
 
 const refused = (reason: string): Failure =>
-  new Failure('invalid', 'conversion-failed', `The image cannot become a volume: ${reason}`, {
+  new Failure('invalid', 'conversion-failed', `The image cannot be converted: ${reason}`, {
     facts: { reason },
   });
 

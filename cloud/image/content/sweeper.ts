@@ -47,7 +47,7 @@ export class Sweeper {
     } catch (error) {
       reportFailure(core.log, { name: 'image cleanup' }, error);
       // The next sweep repeats it.
-      if (!this.closed) core.log.error({ err: error }, 'cannot sweep images');
+      if (!this.closed) core.log.error({ err: error }, 'image cleanup failed');
     }
   }
 }

@@ -17,7 +17,9 @@ export async function objectAt(
     return await core.objects?.find(uri, { token, projectId });
   } catch (error) {
     if (isFailure(error, 'missing'))
-      throw invalid(`There is no such object that you may read: ${uri.slice(0, 255)}`);
+      throw invalid(
+        `Object ${uri.slice(0, 255)} does not exist or is not readable. Check the URL and your access to it`,
+      );
     throw error;
   }
 }

@@ -2,5 +2,10 @@
 import { Failure } from '#common';
 
 export function assertFact(fact: boolean): asserts fact {
-  if (!fact) throw new Failure('bug', 'inspector-broken', 'An image inspector lost its place');
+  if (!fact)
+    throw new Failure(
+      'bug',
+      'inspector-broken',
+      'The image inspector reached an inconsistent state. Report this as a bug',
+    );
 }

@@ -26,7 +26,7 @@ export function mismatch(
   const isArchive = found.format === 'ova' || found.format === 'ovf';
   if (isArchive && found.format === containerFormat) return undefined;
   if (containerFormat === 'ova')
-    return `The image is declared an OVA but its content is ${found.format}.`;
+    return `The image is declared an OVA but its content is ${found.format}. Create it with the container format bare.`;
   const formats = Object.hasOwn(allowed, diskFormat) ? allowed[diskFormat] : undefined;
   if (formats === undefined || formats.includes(found.format)) return undefined;
   const advice = isArchive ? `container_format ${found.format}` : `disk_format ${found.format}`;

@@ -39,8 +39,11 @@ export function checkedSize(
   { virtualBytesMax }: InspectionLimits,
 ): number {
   if (bytes > BigInt(virtualBytesMax))
-    throw refuse(format, `its virtual size of ${bytes} bytes is more than ${virtualBytesMax}`);
-  if (bytes <= 0n) throw refuse(format, 'its virtual size is nothing');
+    throw refuse(
+      format,
+      `its virtual size of ${bytes} bytes exceeds the limit of ${virtualBytesMax}`,
+    );
+  if (bytes <= 0n) throw refuse(format, 'its virtual size is zero');
   return Number(bytes);
 }
 

@@ -45,25 +45,21 @@ const cases: readonly (readonly [string, Buffer, string])[] = [
     'it names the format of a backing file',
   ],
   ['qcow2 marked corrupt', qcow2({ incompatible: 2n }), 'it is marked as corrupt'],
-  [
-    'qcow2 of the future',
-    qcow2({ incompatible: 1n << 40n }),
-    'it uses features that are not known',
-  ],
+  ['qcow2 of the future', qcow2({ incompatible: 1n << 40n }), 'it uses unknown features'],
   ['qcow2 encrypted', qcow2({ encryption: 2 }), 'it is encrypted'],
   ['qcow2 with tiny clusters', qcow2({ clusterBits: 4 }), 'clusters of 2^4 bytes are not allowed'],
   [
     'qcow2 of 16 EiB',
     qcow2({ virtualBytes: 2n ** 64n - 1n }),
-    'its virtual size of 18446744073709551615 bytes is more than 17592186044416',
+    'its virtual size of 18446744073709551615 bytes exceeds the limit of 17592186044416',
   ],
-  ['qcow2 of nothing', qcow2({ virtualBytes: 0n }), 'its virtual size is nothing'],
+  ['qcow2 of nothing', qcow2({ virtualBytes: 0n }), 'its virtual size is zero'],
   [
     'qcow2 whose table is elsewhere',
     qcow2({ firstTable: 1n << 40n }),
-    'its first table lies beyond the end of the file',
+    'its L1 table is beyond the end of the file',
   ],
-  ['qcow2 cut off', qcow2().subarray(0, 90), 'it ends within its header'],
+  ['qcow2 cut off', qcow2().subarray(0, 90), 'its header is truncated'],
   ['vmdk', vmdk(), 'vmdk 1048576'],
   [
     'vmdk with an extent in another file',
@@ -83,7 +79,7 @@ const cases: readonly (readonly [string, Buffer, string])[] = [
   [
     'vmdk of a raw device',
     vmdk({ createType: 'fullDevice' }),
-    'its kind fullDevice is not one of monolithicSparse, streamOptimized',
+    'its createType fullDevice is not one of monolithicSparse, streamOptimized',
   ],
   [
     'vmdk with a parent',
@@ -93,38 +89,42 @@ const cases: readonly (readonly [string, Buffer, string])[] = [
   [
     'vmdk that contradicts itself',
     vmdk({ sectors: 4096n }),
-    'its extent has another size than its header',
+    'its extent and its header have different sizes',
   ],
   [
     'vmdk as text',
     Buffer.from('# Disk DescriptorFile\ncreateType="monolithicFlat"\nRW 8 FLAT "/etc/passwd" 0\n'),
-    'it is a description alone, and its extents are other files',
+    'it is only a descriptor, and its extents are other files',
   ],
   ['ova', ova(), 'ova 1048576'],
   ['ova in GiB', ova(ovf({ capacity: '2', units: 'byte * 2^30' })), 'ova 2147483648'],
   [
     'ova that promises 16 EiB',
     ova(ovf({ capacity: '16', units: 'byte * 2^60' })),
-    'its virtual size of 18446744073709551616 bytes is more than 17592186044416',
+    'its virtual size of 18446744073709551616 bytes exceeds the limit of 17592186044416',
   ],
   [
     'ova with a compressed disk',
     ova(ovf({ file: 'ovf:compression="gzip"' })),
-    'its disks are compressed a second time',
+    'its disk files are compressed',
   ],
   [
     'ova with a disk elsewhere',
     ova(ovf({ href: 'http://x/y' })),
-    'its description names a file elsewhere',
+    'its OVF descriptor refers to an external file',
   ],
   [
     'ova that leaves its folder',
     ova(ovf(), { name: '../disk.vmdk' }),
     'it has a member whose name is not allowed',
   ],
-  ['ova with a link', ova(ovf(), { type: '2' }), 'it has a member that is no ordinary file'],
-  ['ova cut off', ova().subarray(0, 3_000), 'it is cut off'],
-  ['ova whose disk is longer than the file', ova(ovf(), { bytes: 2 ** 32 }), 'it is cut off'],
+  ['ova with a link', ova(ovf(), { type: '2' }), 'it has a member that is not a regular file'],
+  ['ova cut off', ova().subarray(0, 3_000), 'the archive is truncated'],
+  [
+    'ova whose disk is longer than the file',
+    ova(ovf(), { bytes: 2 ** 32 }),
+    'the archive is truncated',
+  ],
   [
     'ova with a stranger in it',
     tar([
@@ -132,20 +132,20 @@ const cases: readonly (readonly [string, Buffer, string])[] = [
       { name: 'disk.vmdk', data: vmdk() },
       { name: 'payload.bin', data: Buffer.from('x') },
     ]),
-    'its description does not name its member payload.bin',
+    'its OVF descriptor does not list the member payload.bin',
   ],
   [
     'ova with a billion laughs',
     ova(ovf({ head: '<!DOCTYPE x [<!ENTITY a "aaaa">]>' })),
-    'its description defines entities',
+    'its OVF descriptor defines XML entities',
   ],
   ['ovf', ovf(), 'ovf 1048576'],
   [
     'LUKS',
     Buffer.concat([Buffer.from('LUKS\xba\xbe', 'latin1'), Buffer.alloc(4096)]),
-    'encrypted images are not taken',
+    'encrypted images are not supported',
   ],
-  ['QED', Buffer.from('QED\0 and more'), 'QED images are not taken'],
+  ['QED', Buffer.from('QED\0 and more'), 'QED images are not supported'],
   ['a tar of anything', tar([{ name: 'notes.txt', data: Buffer.from('x') }]), 'raw 2048'],
   ['nothing', Buffer.alloc(0), 'raw 0'],
   ['text', Buffer.from('hello'), 'raw 5'],
@@ -164,7 +164,7 @@ describe('an image file', () => {
   it('that could be two things is refused', () => {
     const both = qcow2();
     both.write('CD001', 32_769);
-    expect(verdict(both)).toBe('it could be qcow2 or iso: that is no accident');
+    expect(verdict(both)).toBe('it has the signatures of both qcow2 and iso');
   });
 
   it('is taken or refused, whatever is bent in it', () => {

@@ -63,7 +63,7 @@ export class ImageInspector {
     this.head = [];
     const [format, another] = formatsOf(head);
     if (another !== undefined)
-      throw refuse('file', `it could be ${format} or ${another}: that is no accident`);
+      throw refuse('file', `it has the signatures of both ${format} and ${another}`);
     this.checker = checkerOf(format, this.limits);
     this.checker.feed(head);
   }
@@ -100,7 +100,7 @@ export function formatsOf(head: Buffer): ContentFormat[] {
   )
     found.push('ovf');
   // QEMU's other formats may name files too; nobody stores them as images.
-  if (starts('QED\0')) throw refuse('file', 'QED images are not taken');
+  if (starts('QED\0')) throw refuse('file', 'QED images are not supported');
   return found;
 }
 
@@ -133,7 +133,7 @@ function checkerOf(format: ContentFormat | undefined, limits: InspectionLimits):
     case 'ovf':
       return ovfChecker(limits);
     case 'luks':
-      throw refuse('luks', 'encrypted images are not taken');
+      throw refuse('luks', 'encrypted images are not supported');
     default:
       return rawChecker(limits);
   }
@@ -145,7 +145,7 @@ function ovfChecker(limits: InspectionLimits): Checker {
   return {
     feed: (chunk) => {
       length += chunk.length;
-      if (length > ovfBytesMax) throw refuse('ovf', 'its description is too large');
+      if (length > ovfBytesMax) throw refuse('ovf', 'its OVF descriptor is too large');
       kept.push(Buffer.from(chunk));
     },
     finish: () => inspectOvf(Buffer.concat(kept), limits),

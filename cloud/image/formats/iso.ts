@@ -13,12 +13,12 @@ export function isoChecker(limits: InspectionLimits): Checker {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {
       const descriptor = regions.find('descriptor');
-      if (descriptor === undefined) throw refuse('iso', 'it ends within its descriptor');
+      if (descriptor === undefined) throw refuse('iso', 'its volume descriptor is truncated');
       const blocks = descriptor.readUInt32LE(80);
       const blockBytes = descriptor.readUInt16LE(128);
       if (descriptor.readUInt32BE(84) !== blocks || blockBytes !== 2048)
-        throw refuse('iso', 'its volume descriptor contradicts itself');
-      if (blocks * blockBytes > totalBytes) throw refuse('iso', 'the file is cut off');
+        throw refuse('iso', 'its volume descriptor is inconsistent');
+      if (blocks * blockBytes > totalBytes) throw refuse('iso', 'the file is truncated');
       if (totalBytes > limits.virtualBytesMax) throw refuse('iso', 'it is too large');
       return { format: 'iso', virtualBytes: totalBytes };
     },

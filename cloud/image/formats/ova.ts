@@ -76,8 +76,8 @@ export class OvaChecker implements Checker {
       throw refuse('ova', `it has two members called ${name}`);
     if (this.members.length === 0) {
       if (!name.toLowerCase().endsWith('.ovf'))
-        throw refuse('ova', 'its first member is no OVF description');
-      if (bytes > descriptionBytesMax) throw refuse('ova', 'its description is too large');
+        throw refuse('ova', 'its first member is not an OVF descriptor');
+      if (bytes > descriptionBytesMax) throw refuse('ova', 'its OVF descriptor is too large');
       this.description = { bytes: Buffer.alloc(bytes), filled: 0 };
     }
     this.members.push({ name, offset: this.at, bytes });
@@ -87,23 +87,23 @@ export class OvaChecker implements Checker {
 
   finish(totalBytes: number): Inspection {
     if (this.description === undefined || this.skip > 0 || !this.ended)
-      throw refuse('ova', 'it is cut off');
+      throw refuse('ova', 'the archive is truncated');
     const disks = readOvf(this.description.bytes, 'ova', this.limits);
     for (const disk of disks)
       if (!this.members.some(({ name }) => name === disk.file))
-        throw refuse('ova', `its description names ${disk.file}, which is not in it`);
+        throw refuse('ova', `its OVF descriptor refers to the missing file ${disk.file}`);
     for (const { name } of this.members.slice(1)) this.checkNamed(name, disks);
     const [disk, another] = disks;
-    if (disk === undefined) throw refuse('ova', 'its description names no disk');
+    if (disk === undefined) throw refuse('ova', 'its OVF descriptor lists no disk');
     if (another !== undefined) throw refuse('ova', 'it has more than one disk');
-    if (this.at > totalBytes) throw refuse('ova', 'it is cut off');
+    if (this.at > totalBytes) throw refuse('ova', 'the archive is truncated');
     return { format: 'ova', virtualBytes: disk.virtualBytes, detail: disk.file };
   }
 
   private checkNamed(name: string, disks: readonly OvfDisk[]): void {
     if (disks.some(({ file }) => file === name)) return;
     if (/\.(mf|cert|nvram|iso|xml)$/i.test(name)) return;
-    throw refuse('ova', `its description does not name its member ${name}`);
+    throw refuse('ova', `its OVF descriptor does not list the member ${name}`);
   }
 }
 
@@ -113,7 +113,7 @@ function parseHeader(header: Buffer): { name: string; bytes: number } {
   if (octal(header.subarray(148, 156)) !== sum) throw refuse('ova', 'a tar header is damaged');
   const type = String.fromCharCode(header[156] ?? 0);
   if (type !== '0' && type !== '\0')
-    throw refuse('ova', 'it has a member that is no ordinary file');
+    throw refuse('ova', 'it has a member that is not a regular file');
   if (header.toString('latin1', 257, 262) === 'ustar' && header[345] !== 0)
     throw refuse('ova', 'it has a member in a folder');
   const name = fieldText(header.subarray(0, 100));
@@ -125,9 +125,9 @@ function parseHeader(header: Buffer): { name: string; bytes: number } {
 /** Octal text, or GNU's binary form for more than 8 GiB. */
 function sizeOf(field: Buffer): number {
   if (((field[0] ?? 0) & 0x80) === 0) return octal(field);
-  if (field.readUInt32BE(0) !== 0x8000_0000) throw refuse('ova', 'a member has an impossible size');
+  if (field.readUInt32BE(0) !== 0x8000_0000) throw refuse('ova', 'a member has an invalid size');
   const bytes = field.readBigUInt64BE(4);
-  if (bytes > 1n << 50n) throw refuse('ova', 'a member has an impossible size');
+  if (bytes > 1n << 50n) throw refuse('ova', 'a member has an invalid size');
   return Number(bytes);
 }
 

@@ -27,12 +27,13 @@ const parser = new XMLParser({
 
 export function readOvf(bytes: Buffer, format: ContentFormat, limits: InspectionLimits): OvfDisk[] {
   const text = bytes.toString('utf8');
-  if (/<!(DOCTYPE|ENTITY)/i.test(text)) throw refuse(format, 'its description defines entities');
+  if (/<!(DOCTYPE|ENTITY)/i.test(text))
+    throw refuse(format, 'its OVF descriptor defines XML entities');
   if (depthOf(text) > 64 || XMLValidator.validate(text) !== true)
-    throw refuse(format, 'its description is no XML');
+    throw refuse(format, 'its OVF descriptor is not valid XML');
   const root = parse(text, format);
   const envelope = child(root, 'Envelope');
-  if (envelope === undefined) throw refuse(format, 'its description is no OVF');
+  if (envelope === undefined) throw refuse(format, 'its descriptor is not an OVF document');
   const files = filesOf(envelope, format);
   const disks = children(child(envelope, 'DiskSection'), 'Disk').flatMap((disk) => {
     const reference = attribute(disk, 'fileRef');
@@ -52,7 +53,7 @@ function parse(text: string, format: ContentFormat): unknown {
   try {
     return parser.parse(text);
   } catch (error) {
-    if (error instanceof Error) throw refuse(format, 'its description is no XML');
+    if (error instanceof Error) throw refuse(format, 'its OVF descriptor is not valid XML');
     throw error;
   }
 }
@@ -81,13 +82,13 @@ function filesOf(envelope: Node, format: ContentFormat): Map<string, string> {
     const id = attribute(file, 'id');
     const href = attribute(file, 'href');
     if (id === undefined || href === undefined)
-      throw refuse(format, 'its description names a file without a place');
-    if (/[/\\:]/.test(href)) throw refuse(format, 'its description names a file elsewhere');
+      throw refuse(format, 'its OVF descriptor lists a file without a location');
+    if (/[/\\:]/.test(href)) throw refuse(format, 'its OVF descriptor refers to an external file');
     const compression = attribute(file, 'compression') ?? 'identity';
     if (compression !== 'identity' && compression !== '')
-      throw refuse(format, 'its disks are compressed a second time');
+      throw refuse(format, 'its disk files are compressed');
     if (attribute(file, 'chunkSize') !== undefined)
-      throw refuse(format, 'its disks are cut in pieces');
+      throw refuse(format, 'its disk files are split into chunks');
     files.set(id, href);
   }
   return files;
@@ -96,10 +97,10 @@ function filesOf(envelope: Node, format: ContentFormat): Map<string, string> {
 /** `capacity` counts units such as `byte * 2^30`; without any, bytes. */
 function capacityOf(disk: Node, format: ContentFormat): bigint {
   const capacity = attribute(disk, 'capacity') ?? '';
-  if (!/^\d{1,19}$/.test(capacity)) throw refuse(format, 'a disk does not say its capacity');
+  if (!/^\d{1,19}$/.test(capacity)) throw refuse(format, 'a disk has no capacity attribute');
   const units = attribute(disk, 'capacityAllocationUnits') ?? 'byte';
   const match = /^\s*bytes?\s*(?:\*\s*2\^(\d{1,2}))?\s*$/i.exec(units);
-  if (match === null) throw refuse(format, 'a disk counts its capacity in unknown units');
+  if (match === null) throw refuse(format, 'the capacity of a disk has an unknown unit');
   return BigInt(capacity) << BigInt(match[1] ?? 0);
 }
 

@@ -29,7 +29,7 @@ export function qcow2Checker(limits: InspectionLimits): Checker {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {
       const head = regions.find('head');
-      if (head === undefined) throw refuse('qcow2', 'it ends within its header');
+      if (head === undefined) throw refuse('qcow2', 'its header is truncated');
       const header = checkHeader(head, totalBytes, limits);
       checkExtensions(regions.soFar('extensions'), header);
       const found: Inspection = { format: 'qcow2', virtualBytes: header.virtualBytes };
@@ -52,7 +52,7 @@ function checkHeader(head: Buffer, totalBytes: number, limits: InspectionLimits)
   checkTables(head, { totalBytes, clusterBits, virtualBytes });
   const headerBytes = version === 3 ? head.readUInt32BE(100) : 72;
   if (headerBytes < 72 || headerBytes > 4096 || headerBytes % 8 !== 0)
-    throw refuse('qcow2', 'its header has an impossible length');
+    throw refuse('qcow2', 'its header has an invalid length');
   return { version, virtualBytes, headerBytes };
 }
 
@@ -60,8 +60,7 @@ function checkFeatures(head: Buffer): void {
   const features = head.readBigUInt64BE(72);
   if ((features & externalData) !== 0n) throw refuse('qcow2', 'it keeps its data in another file');
   if ((features & corrupt) !== 0n) throw refuse('qcow2', 'it is marked as corrupt');
-  if ((features & ~knownIncompatible) !== 0n)
-    throw refuse('qcow2', 'it uses features that are not known');
+  if ((features & ~knownIncompatible) !== 0n) throw refuse('qcow2', 'it uses unknown features');
 }
 
 function checkTables(
@@ -75,12 +74,12 @@ function checkTables(
   const entries = head.readUInt32BE(36);
   const perEntry = 2 ** (clusterBits - 3 + clusterBits);
   if (entries < Math.ceil(virtualBytes / perEntry) || entries > 4 * 1024 * 1024)
-    throw refuse('qcow2', 'its first table has an impossible length');
+    throw refuse('qcow2', 'its L1 table has an invalid length');
   const inside = (offset: bigint, bytes: number) => offset + BigInt(bytes) <= BigInt(totalBytes);
   if (!inside(head.readBigUInt64BE(40), entries * 8))
-    throw refuse('qcow2', 'its first table lies beyond the end of the file');
+    throw refuse('qcow2', 'its L1 table is beyond the end of the file');
   if (!inside(head.readBigUInt64BE(48), 2 ** clusterBits))
-    throw refuse('qcow2', 'its reference counts lie beyond the end of the file');
+    throw refuse('qcow2', 'its refcount table is beyond the end of the file');
 }
 
 const dataFileName = 0x44415441;
@@ -95,7 +94,8 @@ function checkExtensions(first: Buffer, { headerBytes }: Header): void {
     if (type === endOfExtensions) return;
     if (type === dataFileName) throw refuse('qcow2', 'it names an external data file');
     if (type === backingFormat) throw refuse('qcow2', 'it names the format of a backing file');
-    if (count > 64 || length > first.length) throw refuse('qcow2', 'its extensions do not end');
+    if (count > 64 || length > first.length)
+      throw refuse('qcow2', 'its header extensions are not terminated');
     at += 8 + Math.ceil(length / 8) * 8;
   }
 }

@@ -13,8 +13,9 @@ export function vdiChecker(limits: InspectionLimits): Checker {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {
       const head = regions.find('head');
-      if (head === undefined) throw refuse('vdi', 'it ends within its header');
-      if (head.readUInt32LE(0x44) !== 0x00010001) throw refuse('vdi', 'its version is not known');
+      if (head === undefined) throw refuse('vdi', 'its header is truncated');
+      if (head.readUInt32LE(0x44) !== 0x00010001)
+        throw refuse('vdi', 'its version is not supported');
       const type = head.readUInt32LE(0x4c);
       // 1 grows, 2 is fixed; 3 (undo) and 4 (differencing) need another file.
       if (type !== 1 && type !== 2) throw refuse('vdi', 'it needs another file as its parent');
@@ -26,7 +27,7 @@ export function vdiChecker(limits: InspectionLimits): Checker {
       if (blockBytes !== 1024 * 1024 || blocks < Math.ceil(virtualBytes / blockBytes))
         throw refuse('vdi', 'its blocks do not cover its size');
       if (head.readUInt32LE(0x154) + blocks * 4 > totalBytes)
-        throw refuse('vdi', 'its block map lies beyond the end of the file');
+        throw refuse('vdi', 'its block map is beyond the end of the file');
       return { format: 'vdi', virtualBytes };
     },
   };

@@ -19,13 +19,13 @@ export function vhdChecker(limits: InspectionLimits): Checker {
     feed: (chunk) => regions.feed(chunk),
     finish: (_totalBytes, tail) => {
       const head = regions.find('head');
-      if (head === undefined) throw refuse('vhd', 'it ends within its header');
+      if (head === undefined) throw refuse('vhd', 'its header is truncated');
       const footer = tail.subarray(-footerBytes);
-      if (!isVhdFooter(footer)) throw refuse('vhd', 'its footer is missing: the file is cut off');
+      if (!isVhdFooter(footer)) throw refuse('vhd', 'its footer is missing: the file is truncated');
       const type = checkFooter(head);
       if (type !== dynamic) throw refuse('vhd', `disks of type ${type} need another file`);
       if (head.readBigUInt64BE(16) !== BigInt(footerBytes))
-        throw refuse('vhd', 'its dynamic header is not where it should be');
+        throw refuse('vhd', 'its dynamic header has an invalid offset');
       checkDynamic(head.subarray(footerBytes));
       if (!footer.subarray(0, 64).equals(head.subarray(0, 64)))
         throw refuse('vhd', 'its footer and the copy of it differ');
@@ -61,6 +61,6 @@ export function fixedVhd(
   if (checkFooter(footer) !== fixed) throw refuse('vhd', 'its header is missing');
   const virtualBytes = checkedSize('vhd', footer.readBigUInt64BE(48), limits);
   if (virtualBytes !== totalBytes - footerBytes)
-    throw refuse('vhd', 'its size is not that of the file');
+    throw refuse('vhd', 'its declared size differs from the file size');
   return { format: 'vhd', virtualBytes };
 }

@@ -21,7 +21,7 @@ export function vhdxChecker(limits: InspectionLimits): Checker {
       if (table === undefined || regions.has('metadata')) return;
       const at = metadataAt(table);
       // Behind us already: a layout that nobody writes, and that cannot be read as it comes.
-      if (at < regions.position) throw refuse('vhdx', 'its metadata are not where they may be');
+      if (at < regions.position) throw refuse('vhdx', 'its metadata region has an invalid offset');
       // The table, and behind it the items it points to.
       regions.want('metadata', at, tableBytes * 2);
     },
@@ -44,7 +44,7 @@ function metadataAt(table: Buffer): number {
     if (guid(table, at) !== metadataRegion) continue;
     const offset = table.readBigUInt64LE(at + 16);
     if (offset < 1024n * 1024n || offset > 1n << 40n)
-      throw refuse('vhdx', 'its metadata are not where they may be');
+      throw refuse('vhdx', 'its metadata region has an invalid offset');
     return Number(offset);
   }
   throw refuse('vhdx', 'it has no metadata');
@@ -52,9 +52,9 @@ function metadataAt(table: Buffer): number {
 
 function checkMetadata(metadata: Buffer, limits: InspectionLimits): number {
   if (metadata.toString('latin1', 0, 8) !== 'metadata')
-    throw refuse('vhdx', 'its metadata are damaged');
+    throw refuse('vhdx', 'its metadata table is damaged');
   const count = metadata.readUInt16LE(10);
-  if (count > 2047) throw refuse('vhdx', 'it has too many metadata');
+  if (count > 2047) throw refuse('vhdx', 'it has too many metadata entries');
   let size: bigint | undefined;
   for (let entry = 0; entry < count; entry++) {
     const at = 32 + entry * 32;
@@ -62,11 +62,12 @@ function checkMetadata(metadata: Buffer, limits: InspectionLimits): number {
     const offset = metadata.readUInt32LE(at + 16);
     if (item === parentLocator) throw refuse('vhdx', 'it names a parent image');
     if (item !== sizeItem && item !== fileParameters) continue;
-    if (offset + 8 > metadata.length) throw refuse('vhdx', 'its metadata point too far');
+    if (offset + 8 > metadata.length)
+      throw refuse('vhdx', 'a metadata entry has an invalid offset');
     if (item === sizeItem) size = metadata.readBigUInt64LE(offset);
     else if ((metadata.readUInt32LE(offset + 4) & 2) !== 0)
       throw refuse('vhdx', 'it needs another file as its parent');
   }
-  if (size === undefined) throw refuse('vhdx', 'it does not say its size');
+  if (size === undefined) throw refuse('vhdx', 'it has no virtual size');
   return checkedSize('vhdx', size, limits);
 }

@@ -23,12 +23,12 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
       kept ??= chunk;
       regions.feed(chunk);
       if (isText(regions.soFar('head')))
-        throw refuse('vmdk', 'it is a description alone, and its extents are other files');
+        throw refuse('vmdk', 'it is only a descriptor, and its extents are other files');
       const head = regions.find('head');
       if (head === undefined || regions.has('descriptor')) return;
       const { at, length } = descriptorOf(head);
       if (at < regions.position && kept.length < regions.position)
-        throw refuse('vmdk', 'its descriptor is not where it may be');
+        throw refuse('vmdk', 'its descriptor has an invalid offset');
       regions.want('descriptor', at, length, kept);
     },
     finish: (_totalBytes, tail) => {
@@ -50,9 +50,9 @@ function descriptorOf(head: Buffer): { at: number; length: number } {
   const at = head.readBigUInt64LE(28) * BigInt(sector);
   const length = head.readBigUInt64LE(36) * BigInt(sector);
   if (at < BigInt(sector) || at > BigInt(descriptorBytesMax))
-    throw refuse('vmdk', 'its descriptor is not where it may be');
+    throw refuse('vmdk', 'its descriptor has an invalid offset');
   if (length === 0n || length > BigInt(descriptorBytesMax))
-    throw refuse('vmdk', 'its descriptor has an impossible length');
+    throw refuse('vmdk', 'its descriptor has an invalid length');
   return { at: Number(at), length: Number(length) };
 }
 
@@ -72,7 +72,7 @@ function checkDisk(
 function checkStreamFooter(head: Buffer, tail: Buffer): void {
   const footer = tail.subarray(-2 * sector, -sector);
   if (footer.length < sector || footer.toString('latin1', 0, 4) !== vmdkMagic)
-    throw refuse('vmdk', 'its footer is missing: the file is cut off');
+    throw refuse('vmdk', 'its footer is missing: the file is truncated');
   // Up to the directory's place it repeats the header: one that differs would be read instead of what we checked.
   if (!footer.subarray(0, 56).equals(head.subarray(0, 56)))
     throw refuse('vmdk', 'its header and footer differ');
@@ -87,7 +87,10 @@ function checkDescriptor(bytes: Buffer, capacity: bigint): string {
   const type = /^createType\s*=\s*"?([A-Za-z]{1,32})"?$/im.exec(lines.join('\n'))?.[1];
   const allowed = allowedTypes.find((known) => known.toLowerCase() === type?.toLowerCase());
   if (allowed === undefined)
-    throw refuse('vmdk', `its kind ${type ?? 'none'} is not one of ${allowedTypes.join(', ')}`);
+    throw refuse(
+      'vmdk',
+      `its createType ${type ?? 'none'} is not one of ${allowedTypes.join(', ')}`,
+    );
   if (lines.some((line) => /^parentFileNameHint\s*=/i.test(line)))
     throw refuse('vmdk', 'it names a parent image');
   const parent = lines.find((line) => /^parentCID\s*=/i.test(line));
@@ -107,5 +110,5 @@ function checkExtents(lines: readonly string[], capacity: bigint): void {
   // Tools take the name for a path; a name of this very file has no folders.
   if (/[/\\:]|^\.\.?$/.test(match[2] ?? '')) throw refuse('vmdk', 'its extent is in another file');
   if (BigInt(match[1] ?? 0) * BigInt(sector) !== capacity)
-    throw refuse('vmdk', 'its extent has another size than its header');
+    throw refuse('vmdk', 'its extent and its header have different sizes');
 }

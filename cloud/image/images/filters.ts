@@ -79,7 +79,8 @@ function textFilter(name: string, text: string, nowUs: number): Condition {
   if (operator === 'eq') return sql<boolean>`(${column}) = ${value}`;
   if (operator !== 'in') throw invalid(`Unable to filter by unknown operator '${operator}'.`);
   const values = splitQuoted(value);
-  if (values.length > 1_000) throw invalid('Too many values in a filter.');
+  if (values.length > 1_000)
+    throw invalid('An image filter has too many values. Split the query into several requests.');
   return sql<boolean>`(${column}) in (${sql.join(values)})`;
 }
 

@@ -23,7 +23,10 @@ const operations = ['add', 'remove', 'replace'] as const;
 export function parsePatch(body: unknown, draft: 4 | 10): Change[] {
   if (!Array.isArray(body))
     throw invalid('Request body must be a JSON array of operation objects.');
-  if (body.length > changesMax) throw invalid('Too many operations in one request.');
+  if (body.length > changesMax)
+    throw invalid(
+      `The image patch has too many operations. Send at most ${changesMax} per request.`,
+    );
   return body.map((raw: unknown) => {
     if (typeof raw !== 'object' || raw === null || Array.isArray(raw))
       throw invalid('Operations must be JSON objects.');
@@ -113,6 +116,7 @@ export function applyChange(draft: Draft, change: Change): void {
 }
 
 function textsOf(value: unknown): string[] {
-  if (!Array.isArray(value)) throw imageFailure('schema-invalid', { detail: 'tags is no list' });
+  if (!Array.isArray(value))
+    throw imageFailure('schema-invalid', { detail: 'tags must be a list' });
   return value.map(String);
 }

@@ -64,7 +64,9 @@ async function addLocation(
   const sha512 = hashOf(wanted);
   const object = await objectAt(core, request, url);
   if (object === undefined)
-    throw invalid(`Location ${url.slice(0, 255)} is invalid: it is no object of this cloud.`);
+    throw invalid(
+      `Location ${url.slice(0, 255)} is invalid: it is not an object in this cloud. Use the web-download import method for other URLs.`,
+    );
   await roomFor(core, image.owner, 'size_total');
   await core.change(async (tx) => {
     checkState(await getImage(core, request, 'get_image', tx));
@@ -86,7 +88,8 @@ function checkState(image: ImageRecord): void {
       `Location can only be added to an image in 'queued' state; image ${image.id} is ${image.status}`,
     );
   for (const name of ['container_format', 'disk_format'] as const)
-    if (image[name] === null) throw conflict(`'${name}' needs to be set before a location is`);
+    if (image[name] === null)
+      throw conflict(`The image has no '${name}'. Set it before adding a location`);
 }
 
 function hashOf(wanted: ValidationData | undefined): string | undefined {

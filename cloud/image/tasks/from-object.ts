@@ -58,7 +58,9 @@ export async function fromObject(
 
 function objectsOf(core: ImageCore): UserObjects {
   if (core.objects !== undefined) return core.objects;
-  throw imageFailure('invalid', { why: 'This image service knows of no objects.' });
+  throw imageFailure('invalid', {
+    why: 'The image service has no access to object storage. Upload the image data directly.',
+  });
 }
 
 async function copy(

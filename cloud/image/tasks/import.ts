@@ -82,7 +82,9 @@ export function importWorkflow(core: ImageCore): Workflow {
 async function importData(core: ImageCore, input: Input, progress: ImportProgress): Promise<void> {
   const image = await findImage(core, input.imageId, { projectId: undefined });
   if (image === undefined)
-    throw imageFailure('gone', { why: 'The image was deleted before its import.' });
+    throw imageFailure('gone', {
+      why: 'The image was deleted before its import. Create the image again.',
+    });
   // Done already, by a process that was killed before it could say so.
   if (image.content_id !== null) return;
   const { object: source, sha512 } = input;
@@ -93,7 +95,12 @@ async function importData(core: ImageCore, input: Input, progress: ImportProgres
   } catch (error) {
     if (!isFailure(error) || error.code !== 'gone') throw error;
     // The sweeper or an attempt that woke late ended the transfer. Whether the image is gone too, the next attempt finds out.
-    throw new Failure('busy', 'transfer-ended', 'The import was interrupted.', { cause: error });
+    throw new Failure(
+      'busy',
+      'transfer-ended',
+      'The image import was interrupted. Retry it if the image does not become active.',
+      { cause: error },
+    );
   }
 }
 
@@ -104,7 +111,9 @@ async function fromStaged(
 ): Promise<void> {
   const stagedId = image.staged_id;
   if (stagedId === null)
-    throw imageFailure('conflict', { why: 'There is no staged data to import.' });
+    throw imageFailure('conflict', {
+      why: 'The image has no staged data to import. Stage the data first.',
+    });
   if (unpacks(core, image)) {
     const stored = await openContent(core, stagedId);
     if (await startsPacked(stored)) {
@@ -177,7 +186,9 @@ async function receive(
 }
 
 const reasonOf = ({ state, error }: Operation): string =>
-  state === 'cancelled' ? 'The import was cancelled.' : (error?.message ?? 'The import failed.');
+  state === 'cancelled'
+    ? 'The image import was cancelled. Start it again to activate the image.'
+    : (error?.message ?? 'The image import failed. Run pileus operation list for the cause.');
 
 async function succeed(core: ImageCore, tx: Tx, input: Input): Promise<void> {
   await endTask(core, tx, input.taskId, {

@@ -25,7 +25,7 @@ export function injectedProperties({
       throw new Failure(
         'invalid',
         'bad-injection',
-        `image.injectProperties: "${pair}" is no name=value of a property that can be set`,
+        `image.injectProperties has the invalid entry "${pair}". Use name=value, with a property that is not reserved`,
       );
     properties.set(name, pair.slice(cut + 1).trim());
   }

@@ -80,7 +80,9 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         .updateTable('image_content')
         .set({
           volume_state: 'failed',
-          volume_reason: (error?.message ?? 'It was cancelled.').slice(0, 1_000),
+          volume_reason: (
+            error?.message ?? 'The conversion was cancelled. Upload the image again.'
+          ).slice(0, 1_000),
         })
         .where('id', '=', contentId)
         .execute();

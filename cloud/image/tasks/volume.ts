@@ -69,7 +69,11 @@ async function holds(core: ImageCore, content: ContentRow): Promise<boolean> {
 
 function volumesOf(core: ImageCore) {
   if (core.volumes === undefined)
-    throw new Failure('bug', 'no-volumes', 'Volumes are made where there are none');
+    throw new Failure(
+      'bug',
+      'no-volumes',
+      'An image conversion started without block storage. Report this as a bug',
+    );
   return core.volumes;
 }
 
@@ -107,7 +111,7 @@ async function diskInside(core: ImageCore, stored: StoredContent): Promise<Disk>
   if (found.virtualBytes > promised.virtualBytes)
     throw imageFailure('image-refused', {
       format: 'ova',
-      reason: 'its disk is larger than its description says',
+      reason: 'its disk is larger than its OVF descriptor declares',
     });
   return {
     format: found.format,

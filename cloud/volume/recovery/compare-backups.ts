@@ -122,7 +122,7 @@ async function chainOf(
     throw new Failure(
       'conflict',
       'parent-unknown',
-      `It is based on backup ${parentId}, which is not in the database: adopt that one first`,
+      `The backup depends on backup ${parentId}, which is not in the database: adopt that one first`,
     );
   const { chain, prefix } = parseRecord(parent.record_json);
   return [...chain, prefix];
@@ -138,7 +138,7 @@ async function deleteBackup(
       throw new Failure(
         'conflict',
         'backup-has-children',
-        `Backup ${id} is based on it: delete that one first`,
+        `Backup ${id} depends on this backup: delete that one first`,
       );
   const store = core.backups.open(entry.project_id, entry.container);
   await unlessMissing(core.engine.deleteBackup({ record: parseRecord(entry.record_json), store }));

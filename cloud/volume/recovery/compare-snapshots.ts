@@ -73,7 +73,7 @@ function missingPin(core: VolumeCore, volume: VolumeRow, id: string): Difference
     id,
     projectId: volume.project_id,
     kind: 'changed',
-    detail: `has lost its pin on volume ${volume.id}`,
+    detail: `has lost its reference snapshot on volume ${volume.id}`,
     repair: async () => {
       await updateRows(core.db, 'volume_backup', { id }, { pin_id: '' });
       return 'no incremental backup will be based on it';

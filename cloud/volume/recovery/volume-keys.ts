@@ -13,7 +13,7 @@ export async function takeKey({ core, keys }: Comparison, row: VolumeRow): Promi
     throw new Failure(
       'missing',
       'key-missing',
-      `Key ${keyId} is neither a secret nor copied in the store: it was deleted, or is an operator's key`,
+      `Encryption key ${keyId} is in neither the key manager nor the store: it was deleted, or is an operator's key. Manage the volume with pileus volume`,
     );
   await core.keys.hold(keyId, { kind: 'volumes', id });
 }

@@ -14,11 +14,7 @@ export const absent: readonly (readonly [
   methods: readonly Method[],
 ])[] = [
   ['Disabling a host (disable its services)', '/os-hosts/:host', ['PUT']],
-  [
-    'Cleaning up after workers (operations are resumed by themselves)',
-    '/workers/cleanup',
-    ['POST'],
-  ],
+  ['Worker cleanup (interrupted operations resume automatically)', '/workers/cleanup', ['POST']],
 ];
 
 export function absentRoutes(core: VolumeCore): Route<VolumeCaller>[] {

@@ -120,7 +120,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const wanted = request.body.attachment.connector;
         if (row.connected === 1 && row.host !== null && wanted.host && wanted.host !== row.host)
           throw volumeFailure('refused', {
-            why: `Invalid attachment: ${row.id} is connected to host ${row.host} already.`,
+            why: `Invalid attachment: ${row.id} is already connected to host ${row.host}. Create a new attachment for another host.`,
           });
         const after = await connect(core, row, connectorOf(wanted));
         return { body: { attachment: await detail(request, after) } };

@@ -129,7 +129,7 @@ async function refuseLeaving(
     const changing = row.operation_id !== null || row.size_gib > copy.size_gib;
     if (source.kind === 'volume' && changing)
       throw volumeFailure('invalid-volume', {
-        why: `Volume ${row.id} has begun to change since its size was read.`,
+        why: `Source volume ${row.id} changed during the request. Retry when it is available.`,
       });
   }
 }
@@ -165,7 +165,9 @@ async function sourceOf(
   if (wanted.snapshot_id) return fromSnapshot(core, request, wanted.snapshot_id);
   if (wanted.source_volid) return fromVolume(core, request, wanted.source_volid, asOf);
   if (asOf !== undefined)
-    throw volumeFailure('invalid-input', { why: `${asOfName} needs a source volume.` });
+    throw volumeFailure('invalid-input', {
+      why: `The scheduler hint ${asOfName} needs a source volume. Set source_volid.`,
+    });
   if (object !== undefined) return fromObject(core, request, object);
   if (image) return fromImage(core, request, image);
   if (backupId) return fromBackup(core, request, backupId);

@@ -19,7 +19,7 @@ export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promis
     const { operationId } = await releaseKept(transaction, row);
     if (operationId === undefined)
       throw volumeFailure('invalid-volume', {
-        why: `Volume ${id} has not been deleted so that it can be restored.`,
+        why: `Volume ${id} is not restorable. List the restorable volumes with the filter status=deleted.`,
       });
     await holdAgain(core, transaction, id);
     return operationId;

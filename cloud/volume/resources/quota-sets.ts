@@ -107,7 +107,9 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       body: classBody,
       handle: async (request) => {
         if (parameter(request, 'class_name') !== 'default')
-          throw volumeFailure('refused', { why: 'There is one class of quotas, default.' });
+          throw volumeFailure('refused', {
+            why: 'Only the quota class default exists. Use that name.',
+          });
         const { id: _id, class_name: _name, ...limits } = request.body.quota_class_set;
         await declareTypes(core);
         await quotas.setLimits('', await wantedLimits(core, undefined, limits));

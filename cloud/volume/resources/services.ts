@@ -127,7 +127,7 @@ async function changeService(
   const hosts = [core.host, `${core.host}@pileus`];
   if (replicates && !hosts.includes(host))
     throw volumeFailure('invalid-input', {
-      why: `there is no volume service on host ${host.slice(0, 64)}`,
+      why: `host ${host.slice(0, 64)} has no volume service. List hosts with "openstack volume service list"`,
     });
   if (what === 'freeze' || what === 'thaw') {
     await (what === 'freeze' ? freeze(core) : thaw(core));
@@ -175,7 +175,7 @@ export async function refuseDisabled(core: VolumeCore): Promise<void> {
   );
   if (off !== undefined)
     throw volumeFailure('refused', {
-      why: 'No valid backend was found: the volume service is disabled.',
+      why: 'No valid backend was found: the volume service is disabled. Enable it with "openstack volume service set --enable".',
     });
   await refuseFrozen(core, core.db);
 }

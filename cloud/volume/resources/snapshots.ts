@@ -236,7 +236,7 @@ export async function beginSnapshotDelete(
   await refuseCopied(transaction, 'snapshot_id', row.id);
   if (row.group_snapshot_id !== null)
     throw volumeFailure('invalid-snapshot', {
-      why: `Snapshot is part of group snapshot ${row.group_snapshot_id} and is deleted with it.`,
+      why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
     });
   await begin(core, transaction, request, {
     table: 'volume_snapshot',

@@ -244,7 +244,7 @@ async function refuseUnfit(core: VolumeCore, transaction: Tx, volume: VolumeRow)
   const { encryption_key_id: keyId } = volume;
   if (keyId !== null && (await core.keys.heldByOthers(keyId, { kind: 'volumes', id: volume.id })))
     throw volumeFailure('invalid-volume', {
-      why: `backups or images of encrypted volume ${volume.id} need its key.`,
+      why: `backups or images of encrypted volume ${volume.id} need its key. Delete them before transferring the volume.`,
     });
 }
 
@@ -262,7 +262,7 @@ async function move(
   ]);
   if (snapshots.length > 0 && noSnapshots)
     throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} has snapshots and was offered without them.`,
+      why: `Volume ${volume.id} has snapshots, but the transfer excludes them. Delete the snapshots first.`,
     });
   const typeName = await typeNameOf(transaction, volume.type_id);
   const change = { project_id: projectId, user_id: callerOf(request).userId };

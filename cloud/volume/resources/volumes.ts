@@ -198,7 +198,9 @@ export async function refuseCopied(
     .where('operation_id', 'is not', null)
     .executeTakeFirst();
   if (copy !== undefined)
-    throw volumeFailure('invalid-volume', { why: `Volume ${copy.id} is being made of ${id}.` });
+    throw volumeFailure('invalid-volume', {
+      why: `Volume ${copy.id} is being created from ${id}. Retry when it is available.`,
+    });
 }
 
 function refuseUnlessDeletable(
@@ -208,7 +210,7 @@ function refuseUnlessDeletable(
   const { row, status } = facts;
   if (row.group_id !== null && how.withGroup !== true)
     throw volumeFailure('invalid-volume', {
-      why: `Volume cannot be deleted while in group ${row.group_id}.`,
+      why: `Volume cannot be deleted while in group ${row.group_id}. Remove it from the group first.`,
     });
   if (facts.attachments.length > 0 && !how.force)
     throw volumeFailure('invalid-volume', {

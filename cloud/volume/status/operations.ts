@@ -70,7 +70,7 @@ export async function take(
     .executeTakeFirst();
   if (taken.numUpdatedRows !== 1n)
     throw volumeFailure('refused', {
-      why: `Invalid ${resourceTypes[table]}: another operation is at work on ${id}.`,
+      why: `Invalid ${resourceTypes[table]}: another operation is in progress on ${id}. Retry when it has finished.`,
     });
 }
 

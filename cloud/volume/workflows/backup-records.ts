@@ -12,9 +12,14 @@ export async function recordOf(
 ): Promise<{ readonly record: EngineBackupRecord; readonly store: EngineBackupStore }> {
   const row = await findRow(core.db, 'volume_backup', backupId);
   if (row === undefined || row.record_json === null)
-    throw new Failure('missing', 'backup-row-missing', 'The backup is not known any more', {
-      facts: { backupId },
-    });
+    throw new Failure(
+      'missing',
+      'backup-row-missing',
+      'The backup was deleted during the operation. Choose another backup',
+      {
+        facts: { backupId },
+      },
+    );
   return { record: parseRecord(row.record_json), store: storeOf(core, row) };
 }
 

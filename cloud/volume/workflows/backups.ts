@@ -30,9 +30,14 @@ export function backupWorkflows(core: VolumeCore): readonly Workflow[] {
 async function theBackup(core: VolumeCore, backupId: string): Promise<BackupRow> {
   const row = await findRow(core.db, 'volume_backup', backupId);
   if (row !== undefined) return row;
-  throw new Failure('missing', 'backup-row-missing', 'The backup is not known any more', {
-    facts: { backupId },
-  });
+  throw new Failure(
+    'missing',
+    'backup-row-missing',
+    'The backup was deleted during the operation. Choose another backup',
+    {
+      facts: { backupId },
+    },
+  );
 }
 
 function createWorkflow(core: VolumeCore): Workflow {

@@ -181,7 +181,12 @@ export async function theRow(
 ): Promise<VolumeRow> {
   const row = await findRow(db, 'volume', volumeId);
   if (row !== undefined) return row;
-  throw new Failure('missing', 'volume-row-missing', 'The volume is not known any more', {
-    facts: { volumeId },
-  });
+  throw new Failure(
+    'missing',
+    'volume-row-missing',
+    'The volume was deleted during the operation. Choose another volume',
+    {
+      facts: { volumeId },
+    },
+  );
 }

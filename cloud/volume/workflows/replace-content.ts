@@ -98,7 +98,10 @@ export function releaseStep(core: VolumeCore): Step<OneVolume> {
       } catch (error) {
         if (!isFailure(error) || attempt < releaseTriesMax) throw error;
         // The volume is complete. Its next replacement or its deletion deletes what is left.
-        core.log.warn({ err: error, volume: volumeId }, 'replaced content could not be deleted');
+        core.log.warn(
+          { err: error, volume: volumeId },
+          'could not delete the replaced content of a volume',
+        );
       }
       if (typeof oldKeyId === 'string')
         await releaseKey(core, oldKeyId, { kind: 'volumes', id: volumeId });

@@ -49,7 +49,11 @@ export class Agents {
   async setPassword(id: string, username: string, password: string): Promise<void> {
     const agent = await this.find(id);
     if (agent === undefined)
-      throw new Failure('conflict', 'agent-missing', 'no guest agent runs in the guest');
+      throw new Failure(
+        'conflict',
+        'agent-missing',
+        'no guest agent runs in the server. Install and start qemu-guest-agent in it',
+      );
     const hidden = Buffer.from(password).toString('base64');
     await agent.ask('guest-set-user-password', { username, password: hidden, crypted: false });
   }
@@ -70,7 +74,10 @@ export class Agents {
       if (Number(await agent.ask('guest-fsfreeze-freeze', {}, freezeMs)) > 0) return true;
     } catch (error) {
       if (!isFailure(error, 'conflict') && !isFailure(error, 'unreachable')) throw error;
-      this.parts.log.warn({ guest: id }, `not frozen: ${messageOf(error)}`);
+      this.parts.log.warn(
+        { guest: id },
+        `could not freeze the guest's file systems: ${messageOf(error)}`,
+      );
     }
     await this.thaw(id);
     return false;
@@ -88,7 +95,10 @@ export class Agents {
     try {
       await this.thaw(id);
     } catch (error) {
-      this.parts.log.warn({ guest: id }, `still frozen: ${messageOf(error)}`);
+      this.parts.log.warn(
+        { guest: id },
+        `could not thaw the guest's file systems: ${messageOf(error)}`,
+      );
     }
   }
 
@@ -126,7 +136,13 @@ class Agent {
     const { net, clock } = this.parts;
     const socket = await connectToGuest(this.path, net);
     const deadline = clock.after(withinMs, () =>
-      socket.destroy(new Failure('unreachable', 'agent-silent', 'The guest’s agent is silent')),
+      socket.destroy(
+        new Failure(
+          'unreachable',
+          'agent-silent',
+          'The guest agent did not respond. Check that qemu-guest-agent runs in the server',
+        ),
+      ),
     );
     try {
       const answers = answersOf(socket);
@@ -137,7 +153,11 @@ class Agent {
       say(socket, command, input);
       const answer = await nextOf(answers);
       if (answer.error === undefined) return answer.return;
-      throw new Failure('conflict', 'agent-refused', `The guest’s agent: ${answer.error.desc}`);
+      throw new Failure(
+        'conflict',
+        'agent-refused',
+        `The guest agent reported an error: ${answer.error.desc}. Check its log in the server`,
+      );
     } finally {
       deadline.cancel();
       socket.destroy();
@@ -156,7 +176,11 @@ const say = (socket: Socket, execute: string, input: object) =>
 async function nextOf(answers: AsyncGenerator<Answer>): Promise<Answer> {
   const { value, done } = await answers.next();
   if (done !== true) return value;
-  throw new Failure('unreachable', 'agent-silent', 'The guest’s agent has hung up');
+  throw new Failure(
+    'unreachable',
+    'agent-silent',
+    'The guest agent closed the connection. Restart qemu-guest-agent in the server',
+  );
 }
 
 /** A line each; whatever is not an answer is none. */

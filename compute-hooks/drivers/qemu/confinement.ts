@@ -98,7 +98,11 @@ export async function connectToGuest(path: string, net: Net): Promise<Socket> {
   try {
     const found = fs.fstatSync(handle);
     if (!found.isSocket() || found.uid !== fs.statSync(dirname(path)).uid)
-      throw new Failure('denied', 'not-the-guests', 'A guest’s socket is not its own');
+      throw new Failure(
+        'denied',
+        'not-the-guests',
+        "A socket of the server's QEMU process has the wrong type or owner. Hard reboot the server",
+      );
     const socket = net.connect({ path: `/proc/self/fd/${handle}` });
     await new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve);

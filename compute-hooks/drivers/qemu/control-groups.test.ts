@@ -35,14 +35,14 @@ test('a flavor says how much of the processors a guest gets', () => {
 });
 
 test('what a kernel does not give is said', () => {
-  expect(lackOfLimits(root)).toBe(`no control groups are mounted at ${root}`);
+  expect(lackOfLimits(root)).toBe(`no cgroup file system is mounted at ${root}`);
   fs.mkdirSync(join(root, 'memory'));
-  expect(lackOfLimits(root)).toMatch(/are of version 1/);
+  expect(lackOfLimits(root)).toMatch(/cgroups v1/);
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu hugetlb\n');
-  expect(lackOfLimits(root)).toBe('its control groups lack memory, pids');
+  expect(lackOfLimits(root)).toBe('the cgroup controllers memory, pids are not available');
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpuset cpu io memory pids\n');
   fs.mkdirSync(join(root, 'cgroup.subtree_control'));
-  expect(lackOfLimits(root)).toBe('its control groups may not be changed from here (EISDIR)');
+  expect(lackOfLimits(root)).toBe('the cgroup hierarchy is not writable (EISDIR)');
   fs.rmdirSync(join(root, 'cgroup.subtree_control'));
   expect(lackOfLimits(root)).toBeUndefined();
 });

@@ -27,11 +27,11 @@ export function lackOfLimits(root = groupsRoot): string | undefined {
   const path = join(root, 'cgroup.controllers');
   if (!fs.existsSync(path))
     return fs.existsSync(join(root, 'memory'))
-      ? 'its control groups are of version 1 (the kernel argument systemd.unified_cgroup_hierarchy=1 changes that)'
-      : `no control groups are mounted at ${root}`;
+      ? 'it uses cgroups v1 (boot with the kernel argument systemd.unified_cgroup_hierarchy=1)'
+      : `no cgroup file system is mounted at ${root}`;
   const there = fs.readFileSync(path, 'utf8').trim().split(' ');
   const missing = controllers.filter((name) => !there.includes(name));
-  if (missing.length > 0) return `its control groups lack ${missing.join(', ')}`;
+  if (missing.length > 0) return `the cgroup controllers ${missing.join(', ')} are not available`;
   try {
     fs.writeFileSync(join(root, 'cgroup.subtree_control'), give);
     fs.mkdirSync(join(root, parent), { recursive: true });
@@ -40,7 +40,7 @@ export function lackOfLimits(root = groupsRoot): string | undefined {
   } catch (error) {
     const code = systemCodeOf(error);
     if (code === undefined) throw error;
-    return `its control groups may not be changed from here (${code})`;
+    return `the cgroup hierarchy is not writable (${code})`;
   }
 }
 

@@ -36,7 +36,12 @@ export async function plug(monitor: Monitor, name: string, device: object): Prom
   if (await hasDevice(monitor, name)) return;
   const taken = Object.values(await placesOf(monitor));
   const bus = slotNames.slice(3).find((slot) => !taken.includes(slot));
-  if (bus === undefined) throw new Failure('conflict', 'slots-full', 'The guest has no free slot');
+  if (bus === undefined)
+    throw new Failure(
+      'conflict',
+      'slots-full',
+      'The server has no free PCIe slot. Detach a volume or port first',
+    );
   await monitor.run('device_add', { ...device, bus });
 }
 
@@ -59,7 +64,11 @@ export async function unplug(
   const untilMs = clock.monotonicMs() + unplugMs;
   for (let round = 0; await hasDevice(monitor, name); round++) {
     if (clock.monotonicMs() > untilMs || signal.aborted)
-      throw new Failure('busy', 'unplug-refused', 'The guest does not let the device go');
+      throw new Failure(
+        'busy',
+        'unplug-refused',
+        'The guest did not release the device. Stop using it in the guest, or stop the server, and detach it again',
+      );
     // Refused while an earlier request is pending, which is as good.
     if (round % 50 === 0) await whileRunning(() => monitor.run('device_del', { id: name }));
     await clock.sleep(50);
@@ -74,7 +83,7 @@ export async function checkPlace(pid: number | undefined, { enter }: GuestPort):
   throw new Failure(
     'conflict',
     'started-without-ports',
-    'The server was started without a port: stop it, and start it again with one',
+    'A port cannot be hot-plugged into a server that started without one. Stop the server, attach the port, and start it again',
   );
 }
 

@@ -208,7 +208,11 @@ export async function untilMigrated(
       });
     if (status === 'completed') return;
     if (status === 'failed' || status === 'cancelled' || signal.aborted)
-      throw new Failure('conflict', 'memory-failed', `The memory could not be moved: ${why ?? ''}`);
+      throw new Failure(
+        'conflict',
+        'memory-failed',
+        `The transfer of the server's memory failed: ${why ?? ''}. Check the host's free space and network, and retry`,
+      );
     await clock.sleep(everyMs);
   }
 }

@@ -60,7 +60,11 @@ export async function pivotDisk(monitor: Monitor, other: GuestDisk, clock: Clock
   if (!(await hasAlready(monitor, other))) {
     const now = await findJob(monitor, job);
     if (now === undefined)
-      throw new Failure('conflict', 'no-mirror', 'The disk is not being copied');
+      throw new Failure(
+        'conflict',
+        'no-mirror',
+        'The copy of the volume is no longer running. Start the volume swap again',
+      );
     if (now.status === 'ready') await monitor.run('job-complete', { id: job });
     const end = await untilConcluded(monitor, job, clock);
     if (end?.error !== undefined) throw await failed(monitor, job, end);
@@ -117,9 +121,14 @@ async function dropAllBut(used: string | undefined, { monitor, diskId, clock }: 
     const left = (await nodesOf(monitor, diskId)).filter((node) => node !== used);
     if (left.length === 0) return;
     if (clock.monotonicMs() > untilMs)
-      throw new Failure('busy', 'disk-in-use', 'QEMU does not let the disk go', {
-        facts: { diskId },
-      });
+      throw new Failure(
+        'busy',
+        'disk-in-use',
+        'QEMU did not release the volume. Retry, or stop the server first',
+        {
+          facts: { diskId },
+        },
+      );
     for (const node of left) await dropNode(monitor, node);
     await clock.sleep(dropEveryMs);
   }
@@ -134,7 +143,12 @@ export async function currentNode(monitor: Monitor, diskId: string): Promise<str
   const path = `/machine/peripheral/${diskName(diskId)}/`;
   const node = devices.find(({ qdev }) => qdev?.startsWith(path))?.inserted?.['node-name'];
   if (node !== undefined) return node;
-  throw new Failure('missing', 'no-such-disk', 'The guest has no such disk', { facts: { diskId } });
+  throw new Failure(
+    'missing',
+    'no-such-disk',
+    'The volume is not attached to the running guest. Hard reboot the server to reattach its volumes',
+    { facts: { diskId } },
+  );
 }
 
 async function nodesOf(monitor: Pick<Monitor, 'run'>, diskId: string): Promise<string[]> {
@@ -162,6 +176,10 @@ async function untilConcluded(monitor: Monitor, id: string, clock: Clock) {
 /** The guest goes on with what it has; who asks again begins again. */
 async function failed(monitor: Monitor, id: string, job: Job | undefined): Promise<Failure> {
   if (job !== undefined) await monitor.run('job-dismiss', { id });
-  const why = job?.error ?? 'it was ended';
-  return new Failure('conflict', 'mirror-failed', `The disk was not copied: ${why}`);
+  const why = job?.error ?? 'the copy was cancelled';
+  return new Failure(
+    'conflict',
+    'mirror-failed',
+    `The volume could not be copied: ${why}. Start the volume swap again`,
+  );
 }

@@ -67,7 +67,13 @@ export class Monitor {
     const deadline = this.clock.after(answerMs, () => {
       this.waiting
         .get(id)
-        ?.reject(new Failure('unreachable', 'guest-silent', `QEMU did not answer ${command}`));
+        ?.reject(
+          new Failure(
+            'unreachable',
+            'guest-silent',
+            `QEMU did not respond to ${command}. Check the load of the host, or hard reboot the server`,
+          ),
+        );
       this.waiting.delete(id);
     });
     try {
@@ -135,4 +141,9 @@ function refusalOf(error: { class?: string; desc?: string }): Failure {
   return new Failure(kind, code, `QEMU: ${error.desc ?? 'refused'}`);
 }
 
-const gone = () => new Failure('closed', 'guest-gone', 'The guest is not running');
+const gone = () =>
+  new Failure(
+    'closed',
+    'guest-gone',
+    "The server's QEMU process has exited. Start the server again",
+  );

@@ -45,9 +45,14 @@ export async function endProcess(pid: number, clock: Clock): Promise<void> {
   for (;;) {
     if (!signal(pid)) return;
     if (clock.monotonicMs() > untilMs)
-      throw new Failure('unreachable', 'guest-undying', 'The guest does not end', {
-        facts: { pid },
-      });
+      throw new Failure(
+        'unreachable',
+        'guest-undying',
+        "The server's QEMU process did not exit after SIGKILL. Check the host for blocked I/O",
+        {
+          facts: { pid },
+        },
+      );
     await clock.sleep(10);
   }
 }

@@ -100,7 +100,7 @@ export class Qemu implements Hypervisor {
 
   private path(id: string, ...rest: string[]): string {
     if (!/^[0-9a-f-]{36}$/.test(id))
-      throw new Failure('invalid', 'bad-guest-id', 'Guests are named by their UUID', {
+      throw new Failure('invalid', 'bad-guest-id', 'Invalid server ID. Use a UUID', {
         facts: { id },
       });
     return join(this.options.folder, id, ...rest);
@@ -137,7 +137,7 @@ export class Qemu implements Hypervisor {
       throw new Failure(
         'invalid',
         'path-too-long',
-        'The data folder’s path is too long for sockets',
+        "The path of the data directory is too long for QEMU's Unix sockets. Move the directory to a shorter path",
       );
     // The process that a killed program started and never connected to: two must not have the same disks.
     await this.endLeftover(spec.id);
@@ -201,12 +201,20 @@ export class Qemu implements Hypervisor {
     const untilMs = clock.monotonicMs() + startMs;
     while (clock.monotonicMs() < untilMs && !signal.aborted) {
       if (isOver()) {
-        throw new Failure('conflict', 'guest-failed', `QEMU ended: ${this.lastWords(id)}`);
+        throw new Failure(
+          'conflict',
+          'guest-failed',
+          `QEMU exited: ${this.lastWords(id)}. Correct the cause on the compute host and retry`,
+        );
       }
       if ((await this.find(id)) !== undefined) return;
       await clock.sleep(pollMs);
     }
-    throw new Failure('unreachable', 'guest-silent', 'QEMU did not start in time');
+    throw new Failure(
+      'unreachable',
+      'guest-silent',
+      'QEMU did not start in time. Check the load of the compute host and retry',
+    );
   }
 
   /** The guest's monitor, connected to when it was not; undefined when there is none. */
@@ -247,7 +255,9 @@ export class Qemu implements Hypervisor {
   private async get(id: string): Promise<Monitor> {
     const monitor = await this.find(id);
     if (monitor !== undefined) return monitor;
-    throw new Failure('conflict', 'guest-off', 'The guest is off', { facts: { id } });
+    throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
+      facts: { id },
+    });
   }
 
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
@@ -295,7 +305,9 @@ export class Qemu implements Hypervisor {
       fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
       await saveMemory(monitor, kept, this.options, signal);
     } else if (!fs.existsSync(kept))
-      throw new Failure('conflict', 'guest-off', 'The guest is off', { facts: { id } });
+      throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
+        facts: { id },
+      });
     await this.end(id);
   }
 
@@ -303,7 +315,11 @@ export class Qemu implements Hypervisor {
     const kept = this.path(spec.id, files.memory);
     if ((await this.power(spec.id)) === 'off') {
       if (!fs.existsSync(kept))
-        throw new Failure('missing', 'memory-missing', 'What the guest had in memory is not here');
+        throw new Failure(
+          'missing',
+          'memory-missing',
+          'The saved memory of the suspended server is missing on its host. Hard reboot the server',
+        );
       const places = this.keptPlaces(spec.id);
       await this.launch({ ...spec, places }, signal, ['-incoming', 'defer']);
       await serveMemory(await this.get(spec.id), kept, this.options, signal);
@@ -336,7 +352,11 @@ export class Qemu implements Hypervisor {
       await untilMigrated(await this.get(id), this.options.clock, signal);
     } catch (error) {
       if (!isFailure(error, 'closed') && !isFailure(error, 'conflict')) throw error;
-      throw new Failure('conflict', 'memory-refused', `QEMU ended: ${this.lastWords(id)}`);
+      throw new Failure(
+        'conflict',
+        'memory-refused',
+        `QEMU exited: ${this.lastWords(id)}. Correct the cause on the compute host and retry`,
+      );
     }
   }
 
@@ -449,7 +469,7 @@ export class Qemu implements Hypervisor {
         for (const id of this.monitors.keys())
           trimConsole(this.path(id, files.console), this.options.consoleBytesMax);
       } catch (error) {
-        this.options.log.warn({ err: error }, `console log: ${messageOf(error)}`);
+        this.options.log.warn({ err: error }, `could not trim a console log: ${messageOf(error)}`);
       }
       Object.assign(this.trimming, this.trimLater());
     });

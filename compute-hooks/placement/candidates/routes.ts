@@ -62,7 +62,8 @@ function namesIn({ query, minor }: Request): string[] {
       );
     if (!Object.hasOwn(wide, key)) names.add(name);
   }
-  if (names.size > groupsMax) throw refused(`At most ${groupsMax} request groups are taken.`);
+  if (names.size > groupsMax)
+    throw refused(`The query has too many request groups. Use at most ${groupsMax}.`);
   return [...names];
 }
 

@@ -107,7 +107,9 @@ export const addressActions: Readonly<Record<string, Action>> = {
       const port = ports.find(({ network_id: id }) => id === networkId);
       const [first] = port?.fixed_ips ?? [];
       if (port === undefined || first === undefined)
-        throw refused(`Network ${networkId} is not one of instance ${row.id}.`);
+        throw refused(
+          `Instance ${row.id} has no port on network ${networkId}. Attach the network first.`,
+        );
       await setFixedIps(core, request, port, [...port.fixed_ips, { subnet_id: first.subnet_id }]);
       return accepted;
     },
@@ -121,7 +123,9 @@ export const addressActions: Readonly<Record<string, Action>> = {
       const ports = await portsOf(core, request, row.id);
       const port = ports.find(({ fixed_ips: all }) => all.some(is));
       if (port === undefined)
-        throw refused(`Fixed IP ${wanted.address} is not one of instance ${row.id}.`);
+        throw refused(
+          `Instance ${row.id} does not have the fixed IP ${wanted.address}. List its addresses with "openstack server show".`,
+        );
       const left = port.fixed_ips.filter((one) => !is(one));
       await setFixedIps(core, request, port, left);
       return accepted;

@@ -12,7 +12,8 @@ import { type Action, accepted, checked } from './action.ts';
 
 async function sayBroken(core: ComputeCore, row: ServerRow): Promise<void> {
   const failed_at_us = core.clock.nowUs();
-  const failure = 'An administrator set this status.';
+  const failure =
+    'An administrator reset the server to ERROR. Hard reboot it, or reset its state to active.';
   const operation_kind = 'server.reboot-hard';
   await updateServers(core.db, idle(row), { failure, failed_at_us, operation_kind });
 }
@@ -74,7 +75,7 @@ export const adminActions: Readonly<Record<string, Action>> = {
     run: async (core, _request, row, { state }: { state: 'active' | 'error' }) => {
       if (row.operation_id !== null)
         throw computeFailure('refused-conflict', {
-          why: 'An operation is at work on the server; it ends by itself, or can be cancelled.',
+          why: 'An operation is in progress on the server. Wait for it, or cancel it with pileus operation cancel.',
         });
       if (state === 'error') {
         await sayBroken(core, row);

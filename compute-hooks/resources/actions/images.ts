@@ -33,7 +33,9 @@ async function beginImage(
 ): Promise<{ readonly imageId: string; readonly operationId: string }> {
   const disks = await disksOf(core.db, row.id);
   if (!disks.some(({ boot_index }) => boot_index === 0))
-    throw computeFailure('refused', { why: 'The server has no disk that it boots from.' });
+    throw computeFailure('refused', {
+      why: `Server ${row.id} has no boot disk to create an image from. Snapshot its volumes instead.`,
+    });
   const imageId = await core.images.create(
     {
       name: wanted.name.trim(),
@@ -153,7 +155,10 @@ export const imageActions: Readonly<Record<string, Action>> = {
         .outcome(operationId)
         .then(() => rotate(core, request, row, { kind, keep, imageId }))
         .catch((error: unknown) =>
-          core.log.warn({ err: error, server: row.id }, `rotating backups: ${messageOf(error)}`),
+          core.log.warn(
+            { err: error, server: row.id },
+            `could not rotate server backups: ${messageOf(error)}`,
+          ),
         );
       const headers = keep === 0 ? {} : imageLocation(request, imageId);
       return request.minor >= 45

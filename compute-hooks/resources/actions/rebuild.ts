@@ -52,7 +52,7 @@ async function newRoot(core: ComputeCore, request: Request, row: ServerRow, imag
   }
   const volume = disks.find(({ boot_index }) => boot_index === 0);
   if (volume === undefined || core.volumes === undefined)
-    throw refused(`Instance ${row.id} has no disk to boot from.`);
+    throw refused(`Instance ${row.id} has no boot disk to rebuild. Create a new server instead.`);
   refuseSmall(parseFlavor(row.flavor_json), image);
   const { volume_id: volumeId } = volume;
   if (request.minor >= reimageFrom) {
@@ -72,7 +72,9 @@ async function checkReimage(
   image: BootImage,
 ): Promise<void> {
   if ((await holdersOf(core.db, volumeId)) > 1)
-    throw refused(`Invalid volume: Volume ${volumeId} is attached to other servers as well.`);
+    throw refused(
+      `Invalid volume: Volume ${volumeId} is attached to other servers as well. Detach it from them first.`,
+    );
   try {
     await volumes.checkReimage(volumeId, image);
   } catch (error) {
@@ -176,7 +178,10 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
       argument: { rescue_image_ref?: string; adminPass?: string },
     ) => {
       const ref = argument.rescue_image_ref ?? row.image_id;
-      if (ref === null) throw refused(`Instance ${row.id} cannot be rescued: it has no image.`);
+      if (ref === null)
+        throw refused(
+          `Instance ${row.id} cannot be rescued: it has no image. Set rescue_image_ref.`,
+        );
       const image = await findImage(core, request, ref);
       await beginChange(core, request, row, {
         action: 'rescue',

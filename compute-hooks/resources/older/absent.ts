@@ -7,7 +7,7 @@ import { computeFailure } from '../../failures.ts';
 type Absent = readonly [what: string, path: string, methods: readonly Method[]];
 
 export const absent: readonly Absent[] = [
-  ['Snapshots by the hypervisor', '/os-assisted-volume-snapshots', ['POST']],
+  ['Hypervisor-assisted volume snapshots', '/os-assisted-volume-snapshots', ['POST']],
 ];
 
 export function absentRoutes(_core: ComputeCore): Route<ComputeCaller>[] {

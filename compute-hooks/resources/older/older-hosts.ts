@@ -55,7 +55,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
         versions: { until: '2.42' },
         handle: async (request) => {
           await theHost(core, request);
-          throw computeFailure('not-implemented', { what: 'Switching hosts on and off' });
+          throw computeFailure('not-implemented', { what: 'Host power management' });
         },
       }),
     ),
@@ -72,7 +72,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
         const { row } = await theHost(core, request);
         const { status, maintenance_mode } = request.body;
         if (maintenance_mode !== undefined)
-          throw computeFailure('not-implemented', { what: 'Maintenance mode of hosts' });
+          throw computeFailure('not-implemented', { what: 'Host maintenance mode' });
         const disabled = /^disable$/i.test(String(status)) ? 1 : 0;
         await core.change(async (transaction) => {
           await transaction

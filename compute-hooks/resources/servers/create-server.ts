@@ -116,7 +116,8 @@ export function createServerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const [first] = made;
         if (flagOf(wanted.return_reservation_id, 'return_reservation_id'))
           return { status: 202, body: { reservation_id: plan.reservationId } };
-        if (first === undefined) throw refused('Nothing was made.');
+        if (first === undefined)
+          throw refused('No server was created. Set min_count to at least 1.');
         const self = linksOf(request, 'servers', first.id);
         return {
           status: 202,
@@ -243,7 +244,9 @@ function countOf(core: ComputeCore, wanted: Wanted) {
   if (min < 1 || max < 1) throw refused('min_count and max_count must be at least 1');
   if (min > max) throw refused('min_count must be <= max_count');
   if (max > core.settings.createMax)
-    throw refused(`At most ${core.settings.createMax} servers can be made at once`);
+    throw refused(
+      `At most ${core.settings.createMax} servers can be created per request. Lower max_count`,
+    );
   return { min, max };
 }
 

@@ -114,7 +114,8 @@ export async function disksFor(
   // The disk that is booted from is the first that the guest sees. Empty ones of no size are none.
   const there = wishes.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
   const ordered = there.toSorted((a, b) => Number(b.bootIndex === 0) - Number(a.bootIndex === 0));
-  if (ordered.length > letters.length) throw refused('Too many block devices.');
+  if (ordered.length > letters.length)
+    throw refused(`Too many block devices. A server can have at most ${letters.length}.`);
   return ordered.map((wish, at) => ({ ...wish, device: `vd${letters[at]}` }));
 }
 
@@ -208,7 +209,9 @@ async function wishOf(
   }
   if (target === 'volume' && source !== 'volume')
     return await newVolumeWish(core, request, plan, { mapping, source, size, tag });
-  throw refused(`Block Device Mapping is Invalid: ${source} cannot become ${target}.`);
+  throw refused(
+    `Block Device Mapping is Invalid: source_type ${source} cannot have destination_type ${target}. Use destination_type volume.`,
+  );
 }
 
 /** A volume out of an image or a snapshot, or an empty one, made with the server. */
@@ -254,7 +257,7 @@ async function volumeWish(
   const volume = await findVolume(core, projectId, id);
   if (volume.status !== 'available' && !(volume.multiattach && volume.status === 'in-use'))
     throw refused(
-      `Block Device Mapping is Invalid: volume ${id} is ${volume.status}, not available.`,
+      `Block Device Mapping is Invalid: volume ${id} is ${volume.status}, not available. Detach it, or wait until it is available.`,
     );
   if (bootIndexOf(mapping) === 0 && !volume.bootable)
     throw refused(`Block Device ${id} is not bootable.`);

@@ -226,7 +226,8 @@ const patternMax = 255;
 
 /** Names are looked for by pattern. Only what cannot be slow: anchors, dots and stars; the rest stands for itself. */
 function matches(pattern: string, text: (row: SlimRow) => string): Keep {
-  if (pattern.length > patternMax) throw refused('The filter is too long');
+  if (pattern.length > patternMax)
+    throw refused(`A server filter is too long. Use at most ${patternMax} characters`);
   const parts = /^(\^?)(.*?)(\$?)$/s.exec(pattern);
   const [, start = '', middle = '', end = ''] = parts ?? [];
   const pieces = middle.split(/\.\*/).map((piece) => piece.replaceAll('\\', ''));

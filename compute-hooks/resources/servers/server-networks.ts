@@ -69,10 +69,15 @@ async function named(
   plan: { readonly projectId: string; readonly many: boolean },
 ): Promise<PortWish> {
   if (core.ports === undefined)
-    throw computeFailure('not-implemented', { what: 'Ports (the network service is not there)' });
+    throw computeFailure('not-implemented', {
+      what: 'Attaching ports without the network service',
+    });
   const tag = one.tag ?? null;
   if (one.port) {
-    if (plan.many) throw refused('One port cannot be given to several servers.');
+    if (plan.many)
+      throw refused(
+        'A port cannot be attached to several servers. Specify a network, or create the servers one by one.',
+      );
     return {
       portId: one.port,
       networkId: await networkOf(core, one.port, plan),
@@ -82,7 +87,9 @@ async function named(
   }
   if (one.uuid === undefined) throw refused("Bad networks format: missing 'uuid' or 'port'");
   if (one.fixed_ip !== undefined && plan.many)
-    throw refused('A fixed address cannot be given to several servers.');
+    throw refused(
+      'A fixed IP cannot be assigned to several servers. Omit fixed_ip, or create the servers one by one.',
+    );
   await refuseForeign(core.ports, plan.projectId, one.uuid);
   return { portId: undefined, networkId: one.uuid, fixedIp: one.fixed_ip ?? null, tag };
 }

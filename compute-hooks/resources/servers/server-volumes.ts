@@ -54,6 +54,9 @@ export async function dropVolumes(
       version,
     });
     if (status >= 400)
-      core.log.warn({ volume: volumeId, status }, 'a volume of a server that was not made stays');
+      core.log.warn(
+        { volume: volumeId, status },
+        'could not delete a volume of a server whose creation failed',
+      );
   }
 }

@@ -98,9 +98,9 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { server } = request.body;
         if (server.description !== undefined && request.minor < 19)
-          throw refused('description needs version 2.19');
+          throw refused('The field description requires microversion 2.19 or later');
         if (server.hostname !== undefined && request.minor < 90)
-          throw refused('hostname needs version 2.90');
+          throw refused('The field hostname requires microversion 2.90 or later');
         const row = await theServer(core, request);
         const set = {
           ...(server.name === undefined ? {} : { name: server.name.trim() }),

@@ -15,7 +15,11 @@ export const imageChanges: Readonly<Record<string, Change>> = {
     run: async (core, { server, input, operation }) => {
       const root = (await disksOf(core.db, server.id)).find(({ boot_index }) => boot_index === 0);
       if (root === undefined)
-        throw new Failure('conflict', 'no-root-disk', 'The server has no root disk');
+        throw new Failure(
+          'conflict',
+          'no-root-disk',
+          `Server ${server.id} has no root disk to create an image from. Snapshot its volumes instead`,
+        );
       const volume = root.volume_id;
       await whileStill(core, server, () =>
         core.engine.snapshot(volume, { id: operation.id, name: String(input.name) }),
@@ -47,7 +51,7 @@ async function whileStill(
       throw new Failure(
         'conflict',
         'not-quiesced',
-        'The image says os_require_quiesce, and the server has no guest agent that could do it',
+        `Server ${server.id} has os_require_quiesce set, but no guest agent froze its file systems. Start qemu-guest-agent, or stop the server first`,
       );
     await work();
   } finally {

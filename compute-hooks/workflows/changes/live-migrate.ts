@@ -140,7 +140,10 @@ async function leaving(
   try {
     await work();
   } catch (error) {
-    core.log.warn({ server: server.id, host: from }, `left behind: ${messageOf(error)}`);
+    core.log.warn(
+      { server: server.id, host: from },
+      `could not clean up the source host of a live migration: ${messageOf(error)}`,
+    );
   }
 }
 

@@ -73,7 +73,10 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       } catch (error) {
         if (!isFailure(error)) throw error;
         // The server ends in ERROR either way. Retrying without end would block its reboot and its deletion.
-        core.log.warn({ err: error, server: returned.id }, 'a failed resize left the guest off');
+        core.log.warn(
+          { err: error, server: returned.id },
+          'could not restart the guest after a failed resize',
+        );
       }
     },
   },

@@ -38,7 +38,11 @@ type RootSource = Pick<DiskRow, 'volume_id' | 'source_id' | 'image_id'>;
 async function rootOf(core: ComputeCore, serverId: string): Promise<DiskRow> {
   const root = (await disksOf(core.db, serverId)).find(({ kind }) => kind === 'root');
   if (root !== undefined) return root;
-  throw new Failure('conflict', 'no-root-disk', 'The server boots from a volume');
+  throw new Failure(
+    'conflict',
+    'no-root-disk',
+    'The server boots from a volume and has no root disk to replace. Rebuild it with microversion 2.93',
+  );
 }
 
 function beforeRebuild({ server, input }: ChangeStep, root: RootSource): BeforeRebuild {
@@ -68,9 +72,14 @@ async function checkAtWork(transaction: Tx, { server, operation }: ChangeStep): 
 }
 
 const superseded = (serverId: string) =>
-  new Failure('conflict', 'rebuild-superseded', 'Another operation has changed the server', {
-    facts: { serverId },
-  });
+  new Failure(
+    'conflict',
+    'rebuild-superseded',
+    'Another operation changed the server during the rebuild. Check its status and retry',
+    {
+      facts: { serverId },
+    },
+  );
 
 export const rebuildChanges: Readonly<Record<string, Change>> = {
   /** Of a server that boots from a volume, which stays; the image is missing when its content stays as well. */

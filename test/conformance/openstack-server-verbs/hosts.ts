@@ -51,7 +51,7 @@ export function hostVerbs(of: Of): void {
     const zones = await admin.json('availability zone list --compute');
     expect(column(zones, 'Zone Name')).toContain('here');
     const cached = await admin.refused('aggregate cache image rack blank');
-    expect(cached).toContain('they boot by reference');
+    expect(cached).toContain('need no cache');
     await admin.ok('aggregate unset rack --property ssd');
     await admin.ok(`aggregate remove host rack ${host}`);
     expect(await admin.json('aggregate list --long')).toMatchObject([{ Properties: {} }]);

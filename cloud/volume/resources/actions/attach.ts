@@ -32,7 +32,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
     if (rows.length === 0) {
       const { status } = await factsOf(core.db, volume);
       throw volumeFailure('invalid-volume', {
-        why: `Volume ${volume.id} is ${status}: not in a state for this action.`,
+        why: `Volume ${volume.id} is ${status}, which does not allow this action. Check its attachments and retry.`,
       });
     }
     for (const row of rows) await setStage(core, row, to);

@@ -121,7 +121,9 @@ async function upload(
   if (image.visibility === 'public' && !request.may(publicRule, { project_id: volume.project_id }))
     throw volumeFailure('forbidden-action', { action: publicRule });
   if (volume.encryption_key_id !== null && image.diskFormat !== 'raw')
-    throw volumeFailure('refused', { why: 'An image of an encrypted volume is raw.' });
+    throw volumeFailure('refused', {
+      why: 'An encrypted volume can only be uploaded as a raw image. Set disk_format to raw.',
+    });
   const { status, type } = await factsOf(core.db, volume);
   if (status !== 'available' && !(status === 'in-use' && force))
     throw volumeFailure('invalid-volume', {
@@ -185,7 +187,7 @@ async function beginReimage(
       status === 'available' || status === 'error' || (reserved && status === 'reserved');
     if (!fits)
       throw volumeFailure('refused-conflict', {
-        why: `Volume ${volumeId} status must be available, error${reserved ? ' or reserved' : ''} to be imaged anew, but it is ${status}.`,
+        why: `Volume ${volumeId} status must be available, error${reserved ? ' or reserved' : ''} to reimage, but current status is: ${status}.`,
       });
     await refuseReimage(transaction, volume, image);
     await begin(core, transaction, request, {

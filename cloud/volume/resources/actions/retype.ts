@@ -63,7 +63,7 @@ async function beginRetype(
     const multiattach = typeAllowsMultiattach(type);
     if (status === 'in-use' && multiattach !== (volume.multiattach === 1))
       throw volumeFailure('invalid-input', {
-        why: 'Changing multiattach of a volume that is in use is not possible.',
+        why: 'The multiattach capability of an in-use volume cannot be changed. Detach the volume first.',
       });
     const encrypted = encryptionOf(type) !== undefined;
     const converts = encrypted !== (volume.encryption_key_id !== null);
@@ -101,7 +101,7 @@ async function refuseUnlessCopied(
     });
   if (!mayCopy)
     throw volumeFailure('refused', {
-      why: 'Volume migration failed: Retype requires migration but is not allowed.',
+      why: 'Volume migration failed: Retype requires migration but is not allowed. Set the migration policy to on-demand.',
     });
   const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volume.id }, ['id']);
   if (snapshot !== undefined)
@@ -115,7 +115,9 @@ async function beginRekey(core: VolumeCore, request: Request, volumeId: string):
     const { status } = await factsOf(transaction, volume);
     refuseUnlessThere(volume, status, 'rotate its key');
     if (volume.encryption_key_id === null)
-      throw volumeFailure('invalid-volume', { why: `Volume ${volumeId} is not encrypted.` });
+      throw volumeFailure('invalid-volume', {
+        why: `Volume ${volumeId} is not encrypted. Retype it to an encrypted type first.`,
+      });
     await begin(core, transaction, request, {
       table: 'volume',
       id: volumeId,

@@ -298,14 +298,16 @@ async function importRecord(
 ): Promise<BackupRow> {
   if (!services.includes(given.backup_service))
     throw volumeFailure('invalid-backup', {
-      why: `there is no backup service ${given.backup_service.slice(0, 64)}.`,
+      why: `backup service ${given.backup_service.slice(0, 64)} is unknown. Use the backup_service of the exported record.`,
     });
   const document = parseExported(given.backup_url);
   const projectId = projectOf(request);
   const [container, place] = await placeOf(core, request, document);
   const keyId = document.encryption_key_id ?? null;
   if (keyId !== null && !(await core.keys.owned(keyId, projectId)))
-    throw volumeFailure('invalid-backup', { why: 'this project does not have its key.' });
+    throw volumeFailure('invalid-backup', {
+      why: 'this project does not have the encryption key of the backup. Import it into the project that owns the key.',
+    });
   const now = core.clock.nowUs();
   const row: BackupRow = {
     id: document.id,
@@ -390,7 +392,11 @@ async function containerOf(
       refusal = error;
     }
   }
-  throw volumeFailure('invalid-backup', { why: 'its objects are not there.' }, refusal);
+  throw volumeFailure(
+    'invalid-backup',
+    { why: 'the objects of the backup were not found. Copy them to its container first.' },
+    refusal,
+  );
 }
 
 function parseExported(url: string) {

@@ -85,7 +85,7 @@ export async function beginBackup(
     };
     if (parent !== undefined && parent.container !== row.container)
       throw volumeFailure('invalid-backup', {
-        why: `the parent backup lies in container ${parent.container}; an incremental one goes there too.`,
+        why: `the parent backup is stored in container ${parent.container}. Use that container, or create a full backup.`,
       });
     await hold(core, transaction, row.project_id, id, backupAmounts(row.size_gib));
     await transaction.insertInto('volume_backup').values(row).execute();
@@ -127,7 +127,7 @@ async function snapshotOf(
   const snapshot = await visibleRow(transaction, request, 'volume_snapshot', id);
   if (snapshot.volume_id !== volumeId)
     throw volumeFailure('invalid-snapshot', {
-      why: `Snapshot ${id} is not of volume ${volumeId}.`,
+      why: `Snapshot ${id} does not belong to volume ${volumeId}. Choose one of its snapshots.`,
     });
   if (snapshotStatus(snapshot) !== 'available')
     throw volumeFailure('invalid-snapshot', {

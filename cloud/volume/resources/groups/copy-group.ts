@@ -86,7 +86,9 @@ async function sourceOf(
 
 function filled(copies: readonly Copy[]): readonly Copy[] {
   if (copies.length === 0)
-    throw volumeFailure('refused', { why: 'The source has no volumes to make a group of.' });
+    throw volumeFailure('refused', {
+      why: 'The source group or group snapshot is empty. Choose one that has volumes.',
+    });
   return copies;
 }
 

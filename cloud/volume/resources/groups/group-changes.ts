@@ -38,7 +38,7 @@ export async function createGroup(
   const unfit = unfitSpec(groupType.specs_json);
   if (unfit !== undefined)
     throw volumeFailure('refused', {
-      why: `No valid backend was found: none has ${unfit}, as the group type asks.`,
+      why: `No valid backend was found: the group type requires ${unfit}, which is not supported. Remove that group spec.`,
     });
   const types = [];
   for (const name of wanted.volume_types) types.push(await visibleType(core.db, request, name));
@@ -113,7 +113,7 @@ async function join(transaction: Tx, request: Request, group: GroupRow, id: stri
     !['available', 'in-use'].includes(status)
   )
     throw volumeFailure('refused', {
-      why: `Cannot add volume ${id} to group ${group.id}: it is ${volume.group_id === null ? status : 'in a group already'}, or of a type that the group does not take.`,
+      why: `Cannot add volume ${id} to group ${group.id}: it is ${volume.group_id === null ? status : 'in a group already'}, or has the wrong type. Choose an available or in-use volume that has one of the group's types and is in no group.`,
     });
   await updateRows(transaction, 'volume', { id }, { group_id: group.id });
 }
@@ -141,7 +141,9 @@ export async function beginGroupDelete(
     .where('group_id', '=', group.id)
     .executeTakeFirst();
   if (snapshot !== undefined)
-    throw volumeFailure('refused', { why: `Group ${group.id} has dependent group snapshots.` });
+    throw volumeFailure('refused', {
+      why: `Group ${group.id} has dependent group snapshots. Delete them first.`,
+    });
   if (volumes.length > 0 && !withVolumes)
     throw volumeFailure('refused', {
       why: `Group ${group.id} still contains volumes. The delete-volumes flag is required to delete it.`,
@@ -167,7 +169,7 @@ async function refuseKept(transaction: Tx, volume: VolumeRow): Promise<void> {
     .executeTakeFirst();
   if (snapshot !== undefined || !['available', 'error'].includes(status))
     throw volumeFailure('refused', {
-      why: `Volume ${volume.id} in the group is ${status} or has dependent snapshots.`,
+      why: `Volume ${volume.id} in the group is ${status} or has dependent snapshots. Detach the volume and delete its snapshots first.`,
     });
 }
 

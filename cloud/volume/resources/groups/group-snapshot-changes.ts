@@ -32,7 +32,7 @@ export async function createGroupSnapshot(
     const volumes = await volumesOf(transaction, group.id);
     if (group.operation_id !== null || volumes.length === 0)
       throw volumeFailure('refused', {
-        why: `Group ${group.id} is empty or being changed. Cannot create group snapshot.`,
+        why: `Group ${group.id} is empty or being changed. Cannot create group snapshot. Add a volume, or wait until the group is available.`,
       });
     const row: GroupSnapshotRow = {
       id: core.newId(),
@@ -54,7 +54,7 @@ export async function createGroupSnapshot(
       const { status } = await factsOf(transaction, volume);
       if (status !== 'available' && status !== 'in-use')
         throw volumeFailure('refused', {
-          why: `Volume ${volume.id} of the group is ${status}.`,
+          why: `Volume ${volume.id} of the group is ${status}. Wait until it is available or in-use.`,
         });
       const { id } = await writeSnapshot(core, transaction, request, volume, {
         name: row.name,

@@ -117,7 +117,9 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       status: 202,
       run: async (_request, { id, name }) => {
         if (name === consistentType)
-          throw volumeFailure('refused', { why: `Group type ${name} cannot be deleted.` });
+          throw volumeFailure('refused', {
+            why: `Group type ${name} is built in and cannot be deleted.`,
+          });
         await onForeignKey(
           () => volumeFailure('refused', { why: 'Target group type is still in use.' }),
           () => db.deleteFrom('volume_group_type').where('id', '=', id).execute(),

@@ -66,7 +66,10 @@ async function manage(core: VolumeCore, request: Request, wanted: Wanted): Promi
     core.changeOf(row.project_id, async (transaction) => {
       // It may have been given away or deleted while the engine was asked.
       const { project_id: owner } = await visibleRow(transaction, request, 'volume', volume.id);
-      if (owner !== row.project_id) throw volumeFailure('invalid-volume', { why: 'it has moved.' });
+      if (owner !== row.project_id)
+        throw volumeFailure('invalid-volume', {
+          why: "the snapshot's volume changed during the request. Retry it.",
+        });
       await hold(core, transaction, row.project_id, row.id, amounts);
       await transaction.insertInto('volume_snapshot').values(row).execute();
       await follow(core, transaction, 'snapshot', row.id);

@@ -60,9 +60,9 @@ export async function manageableVolume(
 
 function unsafe({ state, sealed, encryption }: EngineVolume): string | undefined {
   if (state !== 'ready') return `it is ${state}`;
-  if (sealed) return 'it is the disk of an image';
+  if (sealed) return 'it is the backing volume of an image';
   // Its key is no secret of a project, so nobody here could give it on.
-  return encryption === undefined ? undefined : 'it is encrypted with a key of the operator';
+  return encryption === undefined ? undefined : "it is encrypted with an operator's key";
 }
 
 /** Every snapshot of volumes that are managed, but for what backups and uploads hold. */
@@ -108,7 +108,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
         ? 'already managed'
         : uuid.test(id)
           ? undefined
-          : 'its id is of another form',
+          : 'its ID is not a UUID',
     }));
 }
 
@@ -132,8 +132,9 @@ export function byReference(all: readonly Manageable[], reference: unknown): Man
       ? byId
       : all.filter(({ name, managed }) => name === wanted && !managed);
   const [one, ...more] = found;
-  if (one === undefined) throw refused(wanted, 'there is no such thing in this project');
-  if (more.length > 0) throw refused(wanted, 'several have that name; say source-id');
+  if (one === undefined)
+    throw refused(wanted, 'it was not found in this project; choose one from the manageable list');
+  if (more.length > 0) throw refused(wanted, 'the name is ambiguous; use source-id');
   if (one.unsafe !== undefined) throw refused(wanted, one.unsafe);
   return one;
 }
