@@ -43,7 +43,7 @@ export interface DiskEngine {
 export interface BootImage {
   readonly id: string;
   readonly name: string;
-  /** The sealed volume with its content; undefined while that is being made. */
+  /** The read-only volume with its content; undefined while that is being made. */
   readonly volumeId: string | undefined;
   readonly virtualBytes: number;
   readonly minDiskGib: number;
@@ -58,7 +58,7 @@ export interface BootImage {
 export interface BootImages {
   /** `missing` when the token's owner may not see it, `conflict` when it is not active. */
   find(imageId: string, token: string): Promise<BootImage>;
-  /** The sealed volume with its content; undefined while that is being made, `conflict` when there will be none. */
+  /** The read-only volume with its content; undefined while that is being made, `conflict` when there will be none. */
   volumeOf(imageId: string): Promise<string | undefined>;
   /** A queued image of the token's project. */
   create(

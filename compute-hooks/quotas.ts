@@ -35,7 +35,7 @@ export function quotaDeclarations(settings: ComputeSettings) {
   }));
 }
 
-/** Makes what `holder` counts these amounts; refused in Nova's words when there is no room. */
+/** Makes what `holder` counts these amounts; refused in Nova's words when the quota is exceeded. */
 export async function hold(
   core: ComputeCore,
   transaction: Tx,

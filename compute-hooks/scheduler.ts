@@ -9,7 +9,7 @@ import { type FlavorFacts, resourcesOf } from './guests/flavor-facts.ts';
 import { type HostView, hostViews, isUp, reportedFacts } from './hosts/host-views.ts';
 import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
-import { flavorWishes } from './placement/candidates/flavor-wishes.ts';
+import { flavorRequest } from './placement/candidates/flavor-request.ts';
 import { readWorld, type World } from './placement/world.ts';
 import type { GroupRow } from './tables.ts';
 
@@ -77,7 +77,7 @@ async function searched(
   { flavor, imageProperties = {} }: Pick<Placing, 'flavor' | 'imageProperties'>,
   world = (now: World) => now,
 ): Promise<ReadonlyMap<string, Takings> | undefined> {
-  const wishes = flavorWishes(flavor, imageProperties);
+  const wishes = flavorRequest(flavor, imageProperties);
   if (wishes === undefined) return undefined;
   const found = findCandidates(world(await readWorld(core, transaction)), wishes);
   return new Map(found.toReversed().map(({ rootId, takings }) => [rootId, takings]));
@@ -215,7 +215,7 @@ async function membersOf(transaction: Tx, placing: Placing): Promise<Map<string,
   return new Map(known.map((row) => [row.id, row.host ?? '']));
 }
 
-/** Room left spreads servers out; the soft policies of groups weigh more than that. */
+/** Free capacity spreads servers out; the soft policies of groups weigh more than that. */
 function weightOf(view: HostView, { placing, members }: Context): number {
   const left = (name: string) => 1 - (view.used[name] ?? 0) / Math.max(view.capacity[name] ?? 0, 1);
   const here = [...members.values()].filter((host) => host === view.row.name).length;

@@ -53,7 +53,7 @@ export type ServerRow = {
   readonly created_at_us: number;
   readonly updated_at_us: number;
   readonly launched_at_us: number | null;
-  /** What its guest has told, sealed with the owner's key. */
+  /** What its guest has told, encrypted with the owner's key. */
   readonly password: string | null;
   /** Of a soft-deleted server that has given up its host, ports and quota: when it is deleted for good. */
   readonly retired_until_us: number | null;

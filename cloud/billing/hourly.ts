@@ -1,4 +1,4 @@
-/** What things that are there cost an hour, by today's prices. */
+/** What resources that are there cost an hour, by today's prices. */
 import type { BillingCore } from './core.ts';
 import { estimateOf } from './money/estimate.ts';
 

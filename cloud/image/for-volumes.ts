@@ -1,6 +1,6 @@
 /**
  * Images as the volume and compute services use them: the volume that holds an image's disk, and an image whose disk is a volume's
- * snapshot. Neither copies a byte: what is made is a clone of something sealed. Only an image in another format than raw is a file of its own.
+ * snapshot. Neither copies a byte: what is made is a clone of a read-only volume. Only an image in another format than raw is a file of its own.
  */
 
 import type { Policy } from '#cloud/api';
@@ -31,7 +31,7 @@ export interface ImageWithDisk {
 }
 
 export interface BootableImage extends ImageWithDisk {
-  /** The sealed volume that holds its bytes as a guest sees them; undefined while that is being made. */
+  /** The read-only volume that holds its bytes as a guest sees them; undefined while that is being made. */
   readonly volumeId: string | undefined;
 }
 
@@ -49,7 +49,7 @@ export interface ImagesForVolumes {
   look(imageId: string, token: string): Promise<ImageWithDisk>;
   /** The same with the volume of its disk. */
   find(imageId: string, token: string): Promise<BootableImage>;
-  /** The sealed volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
+  /** The read-only volume that holds its bytes as a guest sees them; undefined while it is being made. `conflict` when there will be none. */
   volumeOf(imageId: string): Promise<string | undefined>;
   /** A queued image of the token's project, raw or in a format that disks can be converted to. Returns its id. */
   create(image: NewVolumeImage, token: string): Promise<string>;
@@ -69,7 +69,7 @@ export function imagesForVolumes(
   core: ImageCore,
   { converter, authenticate, policy }: Parts,
 ): ImagesForVolumes {
-  // A token that is held to rules may do here what it may do at the image service's own door.
+  // A token that is held to rules may do here what it may do at the image service's own API.
   const callerOf = async (token: string, method: 'GET' | 'POST', path: string) => {
     const caller = await authenticate(token, { method, path });
     if (caller === undefined) throw imageFailure('unauthorized');

@@ -8,7 +8,7 @@ import type { ImageCore } from './core.ts';
 import { imageMissing } from './failures.ts';
 import type { ContentFormat } from './formats/inspection.ts';
 import { insertImage, writeParts } from './images/changing.ts';
-import { reserve, roomFor } from './images/quotas.ts';
+import { quotaLeft, reserve } from './images/quotas.ts';
 import { findImage, type ImageRecord, selectImages, withParts } from './images/records.ts';
 import { startTask } from './tasks/task-rows.ts';
 import { follow } from './usage.ts';
@@ -41,7 +41,7 @@ export interface ImageVolume {
 export interface LocalImages {
   list(): Promise<LocalImage[]>;
   find(id: string): Promise<LocalImage | undefined>;
-  /** The sealed volume with what a guest would see of the image; fails while there is none, saying why. */
+  /** The read-only volume with what a guest would see of the image; fails while there is none, saying why. */
   volumeOf(idOrName: string): Promise<ImageVolume>;
   /** Makes the image, or goes on with the one of this id that has no data yet. */
   create(
@@ -188,7 +188,7 @@ async function createLocal(
       body,
       ...(lengthBytes === undefined ? {} : { lengthBytes }),
       onProgress: renewal(core, transfer),
-      bytesMax: await roomFor(core, image.owner, 'size_total'),
+      bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     });
     await core.change(async (tx) => {
       await settleTransfer(core, tx, transfer);

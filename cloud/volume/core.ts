@@ -33,7 +33,7 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly settings: VolumeSettings;
   /** The host that serves volumes, as administrators see it. */
   readonly host: string;
-  /** Room on the devices, for whoever looks at pools. */
+  /** Space on the devices, for whoever looks at pools. */
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
   /** Where clients of NBD connect. */
   readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };

@@ -197,7 +197,7 @@ export interface VolumeEngine {
     readonly name: string;
     readonly project: string;
     readonly sizeBytes?: number;
-    /** The key that it must be sealed with, null for none. */
+    /** The key that it must be encrypted with, null for none. */
     readonly keyId: string | null;
     readonly onProgress?: (progress: EngineProgress) => void;
     readonly signal?: AbortSignal;
@@ -257,7 +257,7 @@ export interface NewImage {
 export interface VolumeImages {
   /** Fails `missing` when the caller may not see it, `conflict` when it is not active. */
   find(imageId: string, token: string): Promise<ImageSource>;
-  /** The sealed volume that holds its bytes; undefined while it is being made. */
+  /** The read-only volume that holds its bytes; undefined while it is being made. */
   volumeOf(imageId: string): Promise<string | undefined>;
   /** Registers a queued image; its bytes come by `fill`. Returns its id. */
   create(image: NewImage, token: string): Promise<string>;

@@ -17,7 +17,7 @@ export async function ensureVolumeKey(core: VolumeCore, row: VolumeRow): Promise
   await core.keys.hold(keyId, { kind: 'volumes', id: row.id });
 }
 
-/** A volume that is restored has the key that its backup was sealed with: no new one would open it, and nobody else's may. */
+/** A volume that is restored has the key that its backup was encrypted with: no new one would open it, and nobody else's may. */
 export async function holdBackupKey(core: VolumeCore, row: VolumeRow): Promise<void> {
   const { encryption_key_id: keyId } = row;
   if (keyId === null) return;

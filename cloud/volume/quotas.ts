@@ -55,7 +55,7 @@ export function backupAmounts(gib: number): Amounts {
   return { backups: 1, backup_gigabytes: gib };
 }
 
-/** Makes what `holder` (a volume, snapshot …) counts these amounts; refused in Cinder's words when there is no room. */
+/** Makes what `holder` (a volume, snapshot …) counts these amounts; refused in Cinder's words when the quota is exceeded. */
 export async function hold(
   core: VolumeCore,
   transaction: Tx,

@@ -6,7 +6,7 @@ import type { ImageSource } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { refuseCopied } from './resources/volumes.ts';
 import { findRow } from './rows.ts';
-import { roomFailure } from './status/operation-words.ts';
+import { failureMessage } from './status/operation-failure.ts';
 import { take } from './status/operations.ts';
 import type { VolumeRow } from './tables.ts';
 
@@ -86,5 +86,7 @@ export async function reimageForServer(
   });
   const operation = await core.operations.outcome(id, signal);
   if (operation.state !== 'succeeded')
-    throw new Failure('conflict', 'not-reimaged', roomFailure(operation), { facts: { volumeId } });
+    throw new Failure('conflict', 'not-reimaged', failureMessage(operation), {
+      facts: { volumeId },
+    });
 }

@@ -92,7 +92,7 @@ export type BackupRow = Worked & {
   readonly metadata_json: string;
   /** The engine's record; null until it was made. */
   readonly record_json: string | null;
-  /** What opens its data; null when it is not sealed. */
+  /** What opens its data; null when it is not encrypted. */
   readonly encryption_key_id: string | null;
   /** What was known of the volume (`backed-up-volume.ts`). */
   readonly volume_json: string;

@@ -15,7 +15,7 @@ import { createServerWorkflow } from '../workflows/create-server.ts';
 import { deleteServerWorkflow } from '../workflows/delete-server.ts';
 import { compareServers, isServerDisk } from './compare.ts';
 import type { ServerComparison } from './compare-disks.ts';
-import { emptyHost, type LeavingServer, planEmptying } from './emptying.ts';
+import { drainHost, type LeavingServer, planDrain } from './drain.ts';
 import { HostKeeper } from './hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
 
@@ -76,8 +76,8 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     diskGrown: (volumeId, sizeGib) => diskGrown(core, volumeId, sizeGib),
     join: (host) => keeper.join(host),
     emptying: {
-      plan: (host) => planEmptying(core, host),
-      begin: (host, asker) => emptyHost(core, host, asker),
+      plan: (host) => planDrain(core, host),
+      begin: (host, asker) => drainHost(core, host, asker),
     },
     measured: () => measuredServers(core),
     reconcile: () => keeper.reconcile(),

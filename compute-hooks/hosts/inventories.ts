@@ -16,7 +16,7 @@ export const capacityIn = ({ total, reserved, allocation_ratio }: Inventory): nu
   Math.max(Math.floor((total - reserved) * allocation_ratio), 0);
 
 /** Whether so much more can be taken, in steps and sizes that the provider gives out. */
-export function hasRoom(there: Inventory | undefined, used: number, amount: number): boolean {
+export function hasCapacity(there: Inventory | undefined, used: number, amount: number): boolean {
   if (there === undefined || amount < there.min_unit || amount > there.max_unit) return false;
   return amount % there.step_size === 0 && used + amount <= capacityIn(there);
 }

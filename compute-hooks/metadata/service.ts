@@ -50,7 +50,7 @@ const ec2Versions = [
   '2009-04-04',
 ];
 const tokenSecondsMax = 21_600;
-/** Of a password that is sealed with a key. */
+/** Of a password that is encrypted with a key. */
 const passwordBytesMax = 1_020;
 
 export class MetadataService {

@@ -4,9 +4,9 @@ import { deleteRows, insertRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
-import { hasRoom } from '../hosts/inventories.ts';
+import { hasCapacity } from '../hosts/inventories.ts';
 import { done, fresh, idOf, providerIn } from './answers.ts';
-import { matches } from './candidates/wishes.ts';
+import { matches } from './candidates/request.ts';
 import { conflicting, placementFailure } from './failures.ts';
 import { groupIn, refuseUnknown } from './query.ts';
 import * as schemas from './schemas.ts';
@@ -117,7 +117,7 @@ function filtered(request: Request, world: World): Provider[] {
       matches(provider.traits, traits) &&
       matches(provider.aggregates, aggregates) &&
       Object.entries(resources).every(([name, amount]) =>
-        hasRoom(provider.inventories[name], provider.used[name] ?? 0, amount),
+        hasCapacity(provider.inventories[name], provider.used[name] ?? 0, amount),
       ),
   );
 }

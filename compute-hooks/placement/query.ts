@@ -2,7 +2,7 @@
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
-import type { Group, Marks } from './candidates/wishes.ts';
+import type { Group, Marks } from './candidates/request.ts';
 import type { World } from './world.ts';
 
 const bad = (why: string) => refused(`Invalid query string parameters: ${why}`);

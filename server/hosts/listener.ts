@@ -62,7 +62,7 @@ export class HostsListener {
     const server = createServer(
       {
         key: certificates.key,
-        // With the authority's, so that who joins can look at it before it believes it.
+        // With the CA's, so that who joins can look at it before it believes it.
         cert: `${certificates.certificate}\n${certificates.authority}`,
         ca: certificates.authority,
         minVersion: 'TLSv1.3',

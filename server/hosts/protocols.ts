@@ -5,7 +5,7 @@
  *   pileus-nbd/1    a disk of a guest that is there, to the gateway
  *   pileus-ovn/1    the host's ovn-controller, to OVN's southbound database, as its chassis and with a controller's rights
  *   http/1.1        a question of a guest that is there to its metadata address
- *   pileus-node/1   a storage node or another front, which is told of the cluster's map
+ *   pileus-node/1   a storage node or another API node, which is told of the cluster's map
  *   pileus-join/1   a machine with a one-time token, and no certificate yet
  */
 import { nodeAlpn } from '#membership/links';

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
 import { Failure, systemClock, systemNet } from '../../common/index.ts';
-import { goOnWithRoom } from '../../compute-hooks/drivers/qemu/full-disks.ts';
+import { resumeAfterNoSpace } from '../../compute-hooks/drivers/qemu/full-disks.ts';
 import { Monitor } from '../../compute-hooks/drivers/qemu/monitor.ts';
 
 const pieceBytes = 64 * 1024;
@@ -79,7 +79,7 @@ it('stands still while the cluster is full, and goes on by itself', async () => 
     const monitor = await Monitor.connect(monitorPath, { net: systemNet, clock: systemClock });
     const status = async () =>
       ((await monitor.run('query-status')) as { readonly status: string }).status;
-    goOnWithRoom(monitor, systemClock);
+    resumeAfterNoSpace(monitor, systemClock);
     while ((await status()) !== 'io-error') await sleep(100);
     expect(readFileSync(printed, 'latin1')).toBe('B');
     isFull = false;

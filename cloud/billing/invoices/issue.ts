@@ -1,5 +1,5 @@
 /**
- * Invoices: a project's month, written down as CSV that can be computed anew to the byte.
+ * Invoices: a project's month, written down as CSV that can be recomputed to the byte.
  *
  * What is kept of one is its number, its digests, the price book that was in force and its terms; the lines follow from the usage, which is kept for good.
  */
@@ -139,7 +139,7 @@ async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Prom
   return row;
 }
 
-/** Computes it anew; what differs from when it was issued, if anything does. */
+/** Recomputes it; what differs from when it was issued, if anything does. */
 export async function verify(core: BillingCore, number: number) {
   const row = await found(core.db, number);
   const { content, terms } = await written(core, row);

@@ -18,7 +18,7 @@ export interface Charge {
   readonly book: PriceBook;
   readonly line: PriceLine;
   readonly projectId: string;
-  /** The value of the label by which charges are told apart, if the thing has it. */
+  /** The value of the label by which charges are told apart, if the resource has it. */
   readonly label: string | undefined;
   readonly amount: Sum;
   /** In units times hours or months. */

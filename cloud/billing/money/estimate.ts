@@ -1,4 +1,4 @@
-/** What things would cost that nobody has yet, by the same sums as invoices. */
+/** What resources would cost that nobody has yet, by the same sums as invoices. */
 import type { UsageFacts, UsageKind } from '#cloud/usage';
 import { Bill, monthStartUs, type Period } from './charge.ts';
 import { Sum } from './exact.ts';
@@ -25,7 +25,7 @@ export function estimateOf(book: PriceBook, wanted: readonly Wanted[], nowUs: nu
     const lines = book.lines.map((line) => ({ ...line, tiers: undefined }));
     const books = [{ ...book, lines, validFromUs: period.fromUs }];
     const total = new Sum();
-    // Without tiers, equal things cost the same.
+    // Without tiers, equal resources cost the same.
     for (const { kind, facts, count } of wanted) {
       const bill = new Bill(books, period);
       bill.add({ kind, facts, resourceId: '', projectId: '', ...period });

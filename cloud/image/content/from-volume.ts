@@ -8,7 +8,7 @@ import { Failure } from '#common';
 import { type SparseBytes, withoutHoles, withProgress } from '#common/system/sparse';
 import type { ImageCore } from '../core.ts';
 import { imageMissing } from '../failures.ts';
-import { roomFor } from '../images/quotas.ts';
+import { quotaLeft } from '../images/quotas.ts';
 import { findImage } from '../images/records.ts';
 import { settleContent } from './contents.ts';
 import type { Found } from './digests.ts';
@@ -72,7 +72,7 @@ export async function fillFromVolume(
       };
     }
     const declared = { diskFormat, containerFormat: 'bare' };
-    const bytesMax = await roomFor(core, image.owner, 'size_total');
+    const bytesMax = await quotaLeft(core, image.owner, 'size_total');
     const { inspection, ...file } = await converter.wrap(
       { id, format: tool, diskBytes: size, bytes: read(disk) },
       (body) => takeIn(core, { contentId: id, body, declared, onProgress: renew, bytesMax }),

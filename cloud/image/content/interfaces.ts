@@ -37,7 +37,7 @@ export interface VolumeContent extends StoredContent {
 export interface ImageVolumes {
   /** Makes the volume, or says it is there from an earlier attempt; returns its id. */
   ensure(volume: NewImageVolume): Promise<string>;
-  /** A sealed clone of a snapshot under this id, made or found; returns its volume's id. */
+  /** A read-only clone of a snapshot under this id, made or found; returns its volume's id. */
   clone(
     id: string,
     source: { readonly volume: string; readonly snapshot: string },

@@ -150,7 +150,7 @@ async function writeFile(path: string, bytes: SparseBytes, bytesMax: number): Pr
         throw refused(
           `its file is larger than ${bytesMax} bytes. Use the raw format, or raise image.convertBytesMax`,
         );
-      // What a disk does not hold takes no room here either.
+      // What a disk does not hold takes no space here either.
       if (typeof chunk !== 'number' && !isZero(chunk)) await file.write(chunk, 0, chunk.length, at);
       at += lengthOfRun(chunk);
     }

@@ -15,7 +15,7 @@ export class Sweeper {
     this.core = core;
   }
 
-  /** This process was started anew: whoever sent it bytes before has to begin again. */
+  /** This process was restarted: whoever sent it bytes before has to begin again. */
   async open(): Promise<void> {
     await this.core.change((tx) => endTransfers(this.core, tx, { heldBefore: true }));
     this.schedule(0);

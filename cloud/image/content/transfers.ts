@@ -10,7 +10,7 @@
 import { findRow, updateRows } from '#cloud/state';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
-import { reserve, roomFor } from '../images/quotas.ts';
+import { quotaLeft, reserve } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import type { ImageRow, TransferRow } from '../tables.ts';
 import { wantVolume } from '../tasks/volume-operation.ts';
@@ -106,7 +106,7 @@ export async function receiveData(
         containerFormat: image.container_format ?? 'bare',
       },
       onProgress: renewal(core, transfer),
-      bytesMax: await roomFor(core, image.owner, 'size_total'),
+      bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     });
     await core.change(async (tx) => {
       await settleTransfer(core, tx, transfer);
@@ -127,7 +127,7 @@ export async function stageData(
       ...received,
       contentId: transfer.contentId,
       onProgress: renewal(core, transfer),
-      bytesMax: await roomFor(core, image.owner, 'stage_total'),
+      bytesMax: await quotaLeft(core, image.owner, 'stage_total'),
     });
     await core.change(async (tx) => {
       await settleTransfer(core, tx, transfer);
@@ -229,7 +229,7 @@ export async function activate(
     readonly imageId: string;
     readonly contentId: string;
     readonly taken: TakenContent;
-    readonly volume?: VolumeWish;
+    readonly volume?: VolumeTiming;
   },
 ): Promise<void> {
   const contentId = await settle(tx, given.contentId, given.taken);
@@ -237,7 +237,7 @@ export async function activate(
 }
 
 /** When a volume is made of the content: at once, so that servers start without waiting for it, or when one is asked for. */
-export type VolumeWish = 'now' | 'later';
+export type VolumeTiming = 'now' | 'later';
 
 /** Lets the image refer to a stored content. */
 export async function refer(
@@ -245,7 +245,7 @@ export async function refer(
   tx: Tx,
   imageId: string,
   contentId: string,
-  volume: VolumeWish = 'now',
+  volume: VolumeTiming = 'now',
 ): Promise<void> {
   const content = await tx
     .updateTable('image_content')
@@ -277,7 +277,7 @@ export async function refer(
     await releaseContent(tx, image.staged_id);
 }
 
-/** Ends transfers whose lease ran out, those this process held before it was started anew, and `alive` ones of an image. */
+/** Ends transfers whose lease ran out, those this process held before it was restarted, and `alive` ones of an image. */
 export async function endTransfers(
   core: ImageCore,
   tx: Tx,

@@ -1,4 +1,4 @@
-/** Hyper-V's VHDX (MS-VHDX): a region table at 192 KiB says where the metadata lie, and they say the size. */
+/** Hyper-V's VHDX (MS-VHDX): a region table at 192 KiB says where the metadata are stored, and they say the size. */
 import type { Checker } from './checker.ts';
 import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
 import { Regions } from './regions.ts';

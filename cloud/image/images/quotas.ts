@@ -50,7 +50,7 @@ export async function reserve(
 }
 
 /** How many bytes one more image may have: what the quota leaves, at most the limit of one upload. */
-export async function roomFor(
+export async function quotaLeft(
   core: ImageCore,
   owner: string | null,
   counted: 'size_total' | 'stage_total',

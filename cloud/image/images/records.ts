@@ -1,4 +1,4 @@
-/** Images as they lie in the tables, with what belongs to them, and their status as it follows from that. */
+/** Images as they are stored in the tables, with what belongs to them, and their status as it follows from that. */
 import { type RawBuilder, sql } from 'kysely';
 import type { Db, ImageCore } from '../core.ts';
 import type { ImageRow } from '../tables.ts';

@@ -1,4 +1,4 @@
-/** Resource types: what kinds of things the definitions of a namespace are about. */
+/** Resource types: what kinds of resources the definitions of a namespace are about. */
 import type { Route } from '#cloud/api';
 import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, parameter, route } from '../caller.ts';

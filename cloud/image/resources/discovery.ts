@@ -6,7 +6,7 @@ import { usageView } from '../images/quotas.ts';
 import { storeId } from '../images/view.ts';
 import { importMethods } from '../tasks/methods.ts';
 
-/** 2.14 and 2.16 are those of the image cache, which is not here: bytes lie beside the service already. */
+/** 2.14 and 2.16 are those of the image cache, which is not here: bytes are stored beside the service already. */
 const minors = [
   ...[
     '2.17',

@@ -7,7 +7,7 @@ import { checkUri } from '../content/web-download.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, imageFailure, invalid } from '../failures.ts';
 import { getImage } from '../images/access.ts';
-import { roomFor } from '../images/quotas.ts';
+import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { storeId } from '../images/view.ts';
 import { inject } from '../tasks/injection.ts';
@@ -52,7 +52,7 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
         checkState(image, asked);
         checkStores(request, asked);
         const source = await sourceOf(core, request, asked);
-        if (asked.method !== 'copy-image') await roomFor(core, image.owner, 'size_total');
+        if (asked.method !== 'copy-image') await quotaLeft(core, image.owner, 'size_total');
         await core.change(async (tx) => {
           const now = await getImage(core, request, 'get_image', tx);
           checkState(now, asked);

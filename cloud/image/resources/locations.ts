@@ -1,4 +1,4 @@
-/** Locations: an object of this cloud becomes an image's data without a copy; where the data lies is for services to know. */
+/** Locations: an object of this cloud becomes an image's data without a copy; where the data is stored is for services to know. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
@@ -6,7 +6,7 @@ import { objectAt } from '../content/user-objects.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, invalid } from '../failures.ts';
 import { getImage } from '../images/access.ts';
-import { roomFor } from '../images/quotas.ts';
+import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { hashAlgorithm, storeId } from '../images/view.ts';
 import { startTask } from '../tasks/task-rows.ts';
@@ -67,7 +67,7 @@ async function addLocation(
     throw invalid(
       `Location ${url.slice(0, 255)} is invalid: it is not an object in this cloud. Use the web-download import method for other URLs.`,
     );
-  await roomFor(core, image.owner, 'size_total');
+  await quotaLeft(core, image.owner, 'size_total');
   await core.change(async (tx) => {
     checkState(await getImage(core, request, 'get_image', tx));
     await startTask(core, tx, {

@@ -6,7 +6,7 @@ import type { SourceObject, UserObjects } from '../content/interfaces.ts';
 import { activate, beginTransfer, carry, renewal, settleTransfer } from '../content/transfers.ts';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';
-import { roomFor } from '../images/quotas.ts';
+import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { declaredBy, type ImportProgress, unpacks } from './import-progress.ts';
 
@@ -33,7 +33,7 @@ export async function fromObject(
         progress(bytes, source.sizeBytes, 'bytes');
         await renew();
       },
-      bytesMax: await roomFor(core, image.owner, 'size_total'),
+      bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     };
     // What is unpacked is other bytes than the object's.
     const unpack = unpacks(core, image) && (await startsPacked(await objects.open(source)));

@@ -1,7 +1,7 @@
 /**
  * The operation `image.import`: staged bytes, bytes from the web or those of an object become an image's data.
  *
- * Its one step may be repeated: a download that was cut off is begun anew and what it had stored is dropped; that the image
+ * Its one step may be repeated: a download that was cut off is begun again and what it had stored is dropped; that the image
  * refers to its content is one transaction, after which there is nothing more to do.
  */
 import Type, { type Static } from 'typebox';
@@ -23,7 +23,7 @@ import { type Download, download } from '../content/web-download.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';
 import type { ContentFormat } from '../formats/inspection.ts';
-import { reserve, roomFor } from '../images/quotas.ts';
+import { quotaLeft, reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
 import type { ImageTables } from '../tables.ts';
 import { fromObject } from './from-object.ts';
@@ -172,7 +172,7 @@ async function receive(
           progress(bytes, unpack ? 0 : (lengthBytes ?? 0), 'bytes');
           await renew();
         },
-        bytesMax: await roomFor(core, image.owner, 'size_total'),
+        bytesMax: await quotaLeft(core, image.owner, 'size_total'),
       });
       await core.change(async (tx) => {
         await settleTransfer(core, tx, transfer);

@@ -22,7 +22,7 @@ export interface MadeVolume {
   readonly holdsBytes: boolean;
 }
 
-/** Nothing when the content is gone or has its volume. May be repeated: a half-made volume is made anew. */
+/** Nothing when the content is gone or has its volume. May be repeated: a half-made volume is made again. */
 export async function makeVolume(
   core: ImageCore,
   converter: Converter,
@@ -83,7 +83,7 @@ interface Disk {
   readonly format: ContentFormat;
   /** What a guest sees. */
   readonly sizeBytes: number;
-  /** Where in the content the disk's file lies. */
+  /** Where in the content the disk's file is stored. */
   readonly offset: number;
   readonly bytes: number;
 }

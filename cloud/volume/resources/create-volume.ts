@@ -335,7 +335,7 @@ function rowOf(
     ...source.row,
     // What was asked for goes before what the source says.
     ...(wanted.metadata ? { metadata_json: JSON.stringify(wanted.metadata) } : {}),
-    // A backup is sealed with its own volume's key, and so is what is restored from it.
+    // A backup is encrypted with its own volume's key, and so is what is restored from it.
     encryption_key_id:
       source.input.kind === 'backup'
         ? (source.row.encryption_key_id ?? null)

@@ -5,7 +5,7 @@ import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { setWorked, type WorkedTable } from '../rows.ts';
 import { tell } from './messages.ts';
-import { type Operation, roomFailure } from './operation-words.ts';
+import { failureMessage, type Operation } from './operation-failure.ts';
 
 export interface Beginning {
   readonly table: WorkedTable;
@@ -82,7 +82,7 @@ export async function finish(
   id: string,
   operation: Operation,
 ): Promise<void> {
-  const failure = operation.state === 'succeeded' ? null : roomFailure(operation);
+  const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
   await setWorked(transaction, table, id, { operation_id: null, failure }, operation.id);
   if (failure === null || operation.projectId === undefined) return;
   const type = resourceTypes[table].toUpperCase();

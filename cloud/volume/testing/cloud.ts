@@ -27,7 +27,7 @@ export interface VolumeCloud {
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
-  /** Image → the sealed volume of its disk. */
+  /** Image → the read-only volume of its disk. */
   readonly imageVolumes: Map<string, string>;
   /** Names of keys that volumes were encrypted with. */
   readonly keys: Set<string>;

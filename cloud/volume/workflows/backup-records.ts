@@ -1,4 +1,4 @@
-/** The engine's record of a backup, and the store where its objects lie. */
+/** The engine's record of a backup, and the store where its objects are stored. */
 import { sql } from 'kysely';
 import { Failure } from '#common';
 import type { Db, Tx, VolumeCore } from '../core.ts';
@@ -43,7 +43,7 @@ export async function sharersOf(db: Db | Tx, row: BackupRow): Promise<EngineBack
   return rows.flatMap(({ record_json: text }) => (text === null ? [] : [parseRecord(text)]));
 }
 
-/** Written by this room, or checked when it was imported. */
+/** Written by this module, or checked when it was imported. */
 export function parseRecord(text: string): EngineBackupRecord {
   return JSON.parse(text) as EngineBackupRecord;
 }

@@ -4,7 +4,7 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { deleteRows, findRows, roomOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { setWorked } from '../rows.ts';
-import { roomFailure } from '../status/operation-words.ts';
+import { failureMessage } from '../status/operation-failure.ts';
 import { finish } from '../status/operations.ts';
 import { follow } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
@@ -95,7 +95,7 @@ function createGroupSnapshot(core: VolumeCore): Workflow {
     ended: async (untyped, operation, { groupSnapshotId, snapshots }) => {
       const transaction = roomOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume_group_snapshot', groupSnapshotId, operation);
-      const failure = operation.state === 'succeeded' ? null : roomFailure(operation);
+      const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
       for (const { id } of snapshots)
         await setWorked(
           transaction,

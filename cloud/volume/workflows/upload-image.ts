@@ -33,7 +33,7 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
         timeoutMs: shipTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, imageId }, operation, progress }) => {
-          // The image is sealed with the volume's key, and is not heard of again: the key stays with it.
+          // The image is encrypted with the volume's key, and is not heard of again: the key stays with it.
           const row = await findRow(core.db, 'volume', volumeId);
           await holdKey(core, row?.encryption_key_id, { kind: 'images', id: imageId });
           await core.images.fill(

@@ -23,7 +23,7 @@ export const files = {
   memory: 'memory.state',
   /** There while its file systems may stand still. */
   frozen: 'frozen',
-  /** The program's own socket: the one that its path must have room for. */
+  /** The program's own socket: the one that its path must have space for. */
   stream: 'stream',
   said: 'qemu.log',
 } as const;
@@ -58,7 +58,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-cpu', cpu],
     ...['-smp', String(spec.vcpus)],
     ...['-m', `size=${spec.memoryMib}M`],
-    // Nothing but what is named here: no default disks, cards or drives.
+    // Nothing but what is named here: no default disks, NICs or drives.
     ...['-nodefaults', '-no-user-config'],
     ...['-rtc', 'base=utc,driftfix=slew'],
     ...['-sandbox', 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny'],
@@ -159,7 +159,7 @@ function flat(value: object, before = ''): [string, string][] {
   });
 }
 
-/** As much as virtio has room for. */
+/** As much as virtio has space for. */
 export const serialOf = (disk: GuestDisk): string => disk.serial.slice(0, 20);
 
 /** Slots behind the fixed ones: disks by their letter, ports after the highest. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { systemClock } from '#common';
-import { dropLimits, lackOfLimits, limit, limitsOf } from './control-groups.ts';
+import { cgroupProblem, dropLimits, limit, limitsOf } from './control-groups.ts';
 
 const spec = {
   id: '5f0c3c56-3a0e-4d54-9a53-0d7a2b1f9e11',
@@ -35,16 +35,16 @@ test('a flavor says how much of the processors a guest gets', () => {
 });
 
 test('what a kernel does not give is said', () => {
-  expect(lackOfLimits(root)).toBe(`no cgroup file system is mounted at ${root}`);
+  expect(cgroupProblem(root)).toBe(`no cgroup file system is mounted at ${root}`);
   fs.mkdirSync(join(root, 'memory'));
-  expect(lackOfLimits(root)).toMatch(/cgroups v1/);
+  expect(cgroupProblem(root)).toMatch(/cgroups v1/);
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu hugetlb\n');
-  expect(lackOfLimits(root)).toBe('the cgroup controllers memory, pids are not available');
+  expect(cgroupProblem(root)).toBe('the cgroup controllers memory, pids are not available');
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpuset cpu io memory pids\n');
   fs.mkdirSync(join(root, 'cgroup.subtree_control'));
-  expect(lackOfLimits(root)).toBe('the cgroup hierarchy is not writable (EISDIR)');
+  expect(cgroupProblem(root)).toBe('the cgroup hierarchy is not writable (EISDIR)');
   fs.rmdirSync(join(root, 'cgroup.subtree_control'));
-  expect(lackOfLimits(root)).toBeUndefined();
+  expect(cgroupProblem(root)).toBeUndefined();
 });
 
 test('a process gets a group of its own, where there are groups', async () => {

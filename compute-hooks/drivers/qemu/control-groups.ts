@@ -23,7 +23,7 @@ const besideThreads = 128;
 const emptyMs = 5_000;
 
 /** Makes the group that guests' groups are in. Returns why there can be none; only trying tells, in a container above all. */
-export function lackOfLimits(root = groupsRoot): string | undefined {
+export function cgroupProblem(root = groupsRoot): string | undefined {
   const path = join(root, 'cgroup.controllers');
   if (!fs.existsSync(path))
     return fs.existsSync(join(root, 'memory'))
@@ -64,7 +64,7 @@ export function limitsOf(spec: GuestSpec): Readonly<Record<string, string>> {
 
 /** From now on the process has no more than that; where there are no limits, all that it likes. */
 export function limit(spec: GuestSpec, pid: number, root = groupsRoot): void {
-  if (lackOfLimits(root) !== undefined) return;
+  if (cgroupProblem(root) !== undefined) return;
   const group = join(root, parent, spec.id);
   fs.mkdirSync(group, { recursive: true });
   for (const [file, value] of Object.entries(limitsOf(spec)))

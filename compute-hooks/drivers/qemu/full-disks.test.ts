@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '#common';
-import { goOnWithRoom } from './full-disks.ts';
+import { resumeAfterNoSpace } from './full-disks.ts';
 import type { MonitorEvent } from './monitor.ts';
 
 it('lets a guest go on that its disks have stopped, and no other', async () => {
@@ -24,7 +24,7 @@ it('lets a guest go on that its disks have stopped, and no other', async () => {
     await clock.advance(ms);
     return asked;
   };
-  goOnWithRoom(monitor, clock);
+  resumeAfterNoSpace(monitor, clock);
   expect(await within(60_000)).toEqual(['query-status']);
 
   status = 'io-error';

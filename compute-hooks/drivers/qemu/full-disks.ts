@@ -1,6 +1,6 @@
 /**
- * A disk without room for what a guest writes (`ENOSPC`). QEMU stops the guest then and keeps the request; that is its default, `werror=enospc`. Told to go on it sends the
- * request again, and stops again when there is still no room. So a guest waits for a full cluster, and loses nothing.
+ * A disk without space for what a guest writes (`ENOSPC`). QEMU stops the guest then and keeps the request; that is its default, `werror=enospc`. Told to go on it sends the
+ * request again, and stops again when there is still no space. So a guest waits for a full cluster, and loses nothing.
  */
 import { type Clock, isFailure } from '#common';
 import type { Monitor } from './monitor.ts';
@@ -8,7 +8,10 @@ import type { Monitor } from './monitor.ts';
 const againMs = 10_000;
 
 /** Lets the guest try again, as often as it is stopped by its disks, until the monitor's connection ends. */
-export function goOnWithRoom(monitor: Pick<Monitor, 'run' | 'on' | 'isOver'>, clock: Clock): void {
+export function resumeAfterNoSpace(
+  monitor: Pick<Monitor, 'run' | 'on' | 'isOver'>,
+  clock: Clock,
+): void {
   let isWaiting = false;
   const tryLater = () => {
     if (isWaiting) return;

@@ -6,7 +6,7 @@ import { incompatibility, incompatibleHost, recordedCpu } from '../compatibility
 import type { GuestSpec, HostFacts } from '../driver.ts';
 import type { Accelerator } from './arguments.ts';
 import { type Probed, probeCapabilities } from './capabilities.ts';
-import { lackOfLimits } from './control-groups.ts';
+import { cgroupProblem } from './control-groups.ts';
 import { type CpuSettings, passthroughCpu, pinnedCpu } from './cpu.ts';
 import { acceleratorProbe } from './probe.ts';
 import { programVersion } from './processes.ts';
@@ -40,7 +40,7 @@ export class QemuHost {
     this.version = await programVersion(this.program);
     const accelerator = this.version === 0 ? undefined : await this.acceleratorOf();
     const model = cpus()[0]?.model ?? 'unknown';
-    const unlimited = lackOfLimits();
+    const unlimited = cgroupProblem();
     const facts = {
       type: 'QEMU',
       version: this.version,

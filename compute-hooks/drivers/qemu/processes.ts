@@ -8,7 +8,7 @@ import { dropLimits } from './control-groups.ts';
 
 const endMs = 10_000;
 
-/** The guests that have a folder in this one; other files lie beside them. */
+/** The guests that have a folder in this one; other files are stored beside them. */
 export const guestsIn = (folder: string): string[] =>
   (ifThere(() => fs.readdirSync(folder)) ?? []).filter((name) => /^[0-9a-f-]{36}$/.test(name));
 
@@ -27,7 +27,7 @@ export async function powerOffGuests(folder: string, clock: Clock): Promise<void
   for (const id of guestsIn(folder)) await dropLimits(id, clock);
 }
 
-/** Whether the process of this number is still the guest's: numbers are given out anew. */
+/** Whether the process of this number is still the guest's: numbers are reused. */
 export function isRunning(pid: number, guestId: string): boolean {
   try {
     const line = fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1');

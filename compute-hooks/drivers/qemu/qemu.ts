@@ -52,7 +52,7 @@ import {
   whileRunning,
 } from './devices.ts';
 import { diagnose } from './diagnostics.ts';
-import { goOnWithRoom } from './full-disks.ts';
+import { resumeAfterNoSpace } from './full-disks.ts';
 import { QemuHost, type QemuHostOptions } from './host.ts';
 import {
   awaitMemory,
@@ -236,7 +236,7 @@ export class Qemu implements Hypervisor {
     try {
       const monitor = await Monitor.connect(path, this.options);
       this.monitors.set(id, monitor);
-      goOnWithRoom(monitor, this.options.clock);
+      resumeAfterNoSpace(monitor, this.options.clock);
       void monitor.ended.then(() => this.lost(id, monitor));
       await this.agents.thawLate(id);
       return monitor;

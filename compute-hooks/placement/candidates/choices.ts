@@ -1,7 +1,7 @@
 /** For one group of resources: which providers could give it, tree by tree. */
-import { hasRoom } from '../../hosts/inventories.ts';
+import { hasCapacity } from '../../hosts/inventories.ts';
 import type { Provider, World } from '../world.ts';
-import { type Group, matches } from './wishes.ts';
+import { type Group, matches } from './request.ts';
 
 export interface Part {
   readonly provider: Provider;
@@ -49,7 +49,7 @@ function sharersByRoot({ providers }: World, all: readonly Provider[]) {
 }
 
 const gives = ({ inventories, used }: Provider, name: string, amount: number) =>
-  hasRoom(inventories[name], used[name] ?? 0, amount);
+  hasCapacity(inventories[name], used[name] ?? 0, amount);
 
 const fitsWhole = (provider: Provider, group: Group): boolean =>
   matches(provider.traits, group.traits) &&

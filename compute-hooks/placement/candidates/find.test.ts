@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Provider, World } from '../world.ts';
 import { findCandidates } from './find.ts';
-import { type Group, noMarks, type Wishes } from './wishes.ts';
+import { type CandidateRequest, type Group, noMarks } from './request.ts';
 
 interface Sketch {
   readonly parent?: string;
@@ -47,7 +47,11 @@ const group = (name: string, resources: Group['resources'], more: Partial<Group>
 });
 
 /** As lines of `provider class=amount`, one candidate each. */
-function found(world: World, groups: readonly Group[], more: Partial<Wishes> = {}): string[] {
+function found(
+  world: World,
+  groups: readonly Group[],
+  more: Partial<CandidateRequest> = {},
+): string[] {
   const wishes = { groups, isolate: false, rootTraits: noMarks, sameSubtrees: [], nested: true };
   return findCandidates(world, { ...wishes, limit: 1000, ...more })
     .map(({ takings }) =>

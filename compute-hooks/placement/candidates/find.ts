@@ -3,7 +3,7 @@ import type { Amounts, Takings } from '../../allocations.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
 import type { Provider, World } from '../world.ts';
 import { type Choice, choicesOf, combinations } from './choices.ts';
-import { matches, type Wishes } from './wishes.ts';
+import { type CandidateRequest, matches } from './request.ts';
 
 export interface Candidate {
   /** The tree that it is of, be what it takes its own or shared with it. */
@@ -16,7 +16,7 @@ export interface Candidate {
 /** Of so many combinations a request looks at most: trees with many equal parts have more than anybody can choose from. */
 const combinationsMax = 20_000;
 
-export function findCandidates(world: World, wishes: Wishes): Candidate[] {
+export function findCandidates(world: World, wishes: CandidateRequest): Candidate[] {
   const found = new Map<string, Candidate>();
   let left = combinationsMax;
   const choices = wishes.groups.map((group) => choicesOf(world, group));
@@ -53,7 +53,7 @@ function keyOf({ takings, mappings }: Candidate): string {
   return [...taken.sort(), ...from.sort()].join('\n');
 }
 
-function isAllowed(world: World, wishes: Wishes, chosen: readonly Choice[]): boolean {
+function isAllowed(world: World, wishes: CandidateRequest, chosen: readonly Choice[]): boolean {
   const providers = chosen.map((choice) => new Set(choice.map(({ provider }) => provider)));
   const named = providers.filter((_, at) => wishes.groups[at]?.name !== '');
   if (wishes.isolate && new Set(named.flatMap((one) => [...one])).size < named.length) return false;
@@ -79,7 +79,11 @@ function areBelowOne({ providers }: World, all: readonly Provider[]): boolean {
   return all.some(({ id }) => above.every((line) => line.has(id)));
 }
 
-function joined(rootId: string, { groups }: Wishes, chosen: readonly Choice[]): Candidate {
+function joined(
+  rootId: string,
+  { groups }: CandidateRequest,
+  chosen: readonly Choice[],
+): Candidate {
   const takings: Record<string, Record<string, number>> = {};
   const mappings: Record<string, string[]> = {};
   for (const [at, choice] of chosen.entries()) {

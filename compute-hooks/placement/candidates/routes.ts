@@ -9,7 +9,7 @@ import { placementFailure } from '../failures.ts';
 import { groupIn, traitsOf } from '../query.ts';
 import { type Provider, readWorld, type World } from '../world.ts';
 import { type Candidate, findCandidates } from './find.ts';
-import { type Group, noMarks, type Wishes } from './wishes.ts';
+import { type CandidateRequest, type Group, noMarks } from './request.ts';
 
 /** More groups than this nobody's server asks for. */
 const groupsMax = 32;
@@ -67,7 +67,7 @@ function namesIn({ query, minor }: Request): string[] {
   return [...names];
 }
 
-function wishesIn(request: Request, world: World): Wishes {
+function wishesIn(request: Request, world: World): CandidateRequest {
   const { query, minor } = request;
   const groups = namesIn(request).map((name) => groupIn(request, name, world));
   const sameSubtrees = subtreesIn(query);
@@ -188,7 +188,7 @@ function requestView({ minor }: Request, { takings, mappings }: Candidate) {
 function summariesOf(
   request: Request,
   { providers }: World,
-  { found, wishes }: { readonly found: readonly Candidate[]; readonly wishes: Wishes },
+  { found, wishes }: { readonly found: readonly Candidate[]; readonly wishes: CandidateRequest },
 ) {
   const used = new Set(found.flatMap(({ takings }) => Object.keys(takings)));
   const roots = new Set([...used].map((id) => providers.get(id)?.rootId));

@@ -33,8 +33,8 @@ import { groupNamed } from '../actions/security-groups.ts';
 import { wantedFlavor } from '../flavors.ts';
 import { findKeypair } from '../keypairs.ts';
 import { findImage } from './find-image.ts';
-import { blockDevice, type DiskWish, disksFor, isDevice } from './server-disks.ts';
-import { networksField, type PortWish, portsFor } from './server-networks.ts';
+import { blockDevice, type DiskRequest, disksFor, isDevice } from './server-disks.ts';
+import { networksField, type PortRequest, portsFor } from './server-networks.ts';
 import { linksOf } from './server-views.ts';
 import { dropVolumes, withVolumes } from './server-volumes.ts';
 
@@ -162,8 +162,8 @@ interface Plan {
   readonly userId: string;
   readonly flavor: FlavorFacts;
   readonly image: BootImage | undefined;
-  readonly disks: readonly DiskWish[];
-  readonly ports: readonly PortWish[];
+  readonly disks: readonly DiskRequest[];
+  readonly ports: readonly PortRequest[];
   readonly key: { readonly name: string; readonly data: string } | undefined;
   readonly groups: readonly string[];
   readonly zone: string | null;
@@ -269,12 +269,12 @@ async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
   return row;
 }
 
-/** As many as there is room for between the least and the most that were asked for, in one transaction. */
+/** As many as there is space for between the least and the most that were asked for, in one transaction. */
 async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise<ServerRow[]> {
   await refuseUnknownPlace(core, plan);
   const { min, max } = plan.count;
   for (let count = max; ; count = Math.max(min, Math.floor(count / 2))) {
-    const disks: DiskWish[][] = [];
+    const disks: DiskRequest[][] = [];
     try {
       // Volumes first: the servers' transaction waits for nobody.
       for (let at = 0; at < count; at++) disks.push(await withVolumes(core, request, plan.disks));

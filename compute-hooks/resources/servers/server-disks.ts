@@ -42,7 +42,7 @@ export const isDevice = ({
 }: Mapping): boolean =>
   !no_device || Boolean(source_type ?? volume_id ?? snapshot_id ?? virtual_name);
 
-export interface DiskWish {
+export interface DiskRequest {
   readonly kind: 'root' | 'ephemeral' | 'swap' | 'volume';
   readonly volumeId: string | undefined;
   readonly device: string;
@@ -78,8 +78,8 @@ export async function disksFor(
   core: ComputeCore,
   request: Request,
   plan: DiskPlan,
-): Promise<DiskWish[]> {
-  const wishes: Omit<DiskWish, 'device'>[] = [];
+): Promise<DiskRequest[]> {
+  const wishes: Omit<DiskRequest, 'device'>[] = [];
   let root = false;
   for (const mapping of plan.mapped) {
     const bootIndex = bootIndexOf(mapping);
@@ -92,7 +92,7 @@ export async function disksFor(
     }
     wishes.push({ ...(await wishOf(core, request, plan, mapping)), bootIndex });
   }
-  if (!root && plan.image !== undefined) wishes.unshift(rootWish(plan.flavor, plan.image));
+  if (!root && plan.image !== undefined) wishes.unshift(rootDiskRequest(plan.flavor, plan.image));
   else if (!root)
     throw refused(
       plan.mapped.length === 0
@@ -130,7 +130,10 @@ function bootIndexOf(mapping: Mapping): number | null {
   return older && /(^|\/)(x?vda|sda|hda)$/.test(mapping.device_name ?? '') ? 0 : null;
 }
 
-export function rootWish(flavor: FlavorFacts, image: BootImage): Omit<DiskWish, 'device'> {
+export function rootDiskRequest(
+  flavor: FlavorFacts,
+  image: BootImage,
+): Omit<DiskRequest, 'device'> {
   refuseUnfit(flavor, image);
   const least = Math.max(1, Math.ceil(image.virtualBytes / gib), image.minDiskGib);
   return {
@@ -162,9 +165,9 @@ export function refuseUnfit(flavor: FlavorFacts, image: BootImage): void {
     );
 }
 
-const isBlank = (kind: DiskWish['kind']): boolean => kind === 'ephemeral' || kind === 'swap';
+const isBlank = (kind: DiskRequest['kind']): boolean => kind === 'ephemeral' || kind === 'swap';
 
-function blank(kind: 'ephemeral' | 'swap', sizeGib: number): Omit<DiskWish, 'device'> {
+function blank(kind: 'ephemeral' | 'swap', sizeGib: number): Omit<DiskRequest, 'device'> {
   return {
     kind,
     volumeId: undefined,
@@ -180,7 +183,7 @@ async function wishOf(
   request: Request,
   plan: DiskPlan,
   mapping: Mapping,
-): Promise<Omit<DiskWish, 'device'>> {
+): Promise<Omit<DiskRequest, 'device'>> {
   const source =
     mapping.source_type ??
     (mapping.volume_id ? 'volume' : mapping.snapshot_id ? 'snapshot' : 'blank');
@@ -190,7 +193,7 @@ async function wishOf(
   const tag = mapping.tag ?? null;
   if (source === 'image' && target === 'local') {
     const image = plan.image ?? (await findImage(core, request, mapping.uuid ?? ''));
-    return { ...rootWish(plan.flavor, image), tag };
+    return { ...rootDiskRequest(plan.flavor, image), tag };
   }
   if (source === 'blank' && target === 'local') {
     const { swapMib, ephemeralGib } = plan.flavor;
@@ -225,7 +228,7 @@ async function newVolumeWish(
     readonly size: number | undefined;
     readonly tag: string | null;
   },
-): Promise<Omit<DiskWish, 'device'>> {
+): Promise<Omit<DiskRequest, 'device'>> {
   const { mapping, source, size, tag } = asked;
   if (source !== 'snapshot' && !size)
     throw refused(
@@ -252,7 +255,7 @@ async function volumeWish(
   projectId: string,
   mapping: Mapping,
   tag: string | null,
-): Promise<Omit<DiskWish, 'device'>> {
+): Promise<Omit<DiskRequest, 'device'>> {
   const id = mapping.uuid ?? mapping.volume_id ?? '';
   const volume = await findVolume(core, projectId, id);
   if (volume.status !== 'available' && !(volume.multiattach && volume.status === 'in-use'))

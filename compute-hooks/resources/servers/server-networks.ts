@@ -18,7 +18,7 @@ export const networksField = Type.Union([
   Type.Enum(['auto', 'none']),
 ]);
 
-export interface PortWish {
+export interface PortRequest {
   readonly portId: string | undefined;
   readonly networkId: string;
   readonly fixedIp: string | null;
@@ -30,7 +30,7 @@ export async function portsFor(
   request: Request,
   wanted: Static<typeof networksField> | undefined,
   plan: { readonly projectId: string; readonly many: boolean },
-): Promise<PortWish[]> {
+): Promise<PortRequest[]> {
   if (typeof wanted === 'string' && request.minor < 37)
     throw computeFailure('schema-invalid', {
       detail: `Invalid input for field/attribute networks. Value: ${wanted}. '${wanted}' is not of type 'array'`,
@@ -67,7 +67,7 @@ async function named(
   core: ComputeCore,
   one: Static<typeof network>,
   plan: { readonly projectId: string; readonly many: boolean },
-): Promise<PortWish> {
+): Promise<PortRequest> {
   if (core.ports === undefined)
     throw computeFailure('not-implemented', {
       what: 'Attaching ports without the network service',

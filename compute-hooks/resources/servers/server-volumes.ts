@@ -2,17 +2,17 @@
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { ask, attempt } from '../../service-calls.ts';
-import type { DiskWish, NewVolume } from './server-disks.ts';
+import type { DiskRequest, NewVolume } from './server-disks.ts';
 
 const version = 'volume 3.59';
 
-/** The wishes with volumes in them; what was made before one failed goes again. */
+/** The requests with volumes in them; what was made before one failed goes again. */
 export async function withVolumes(
   core: ComputeCore,
   request: Request,
-  wishes: readonly DiskWish[],
-): Promise<DiskWish[]> {
-  const made: DiskWish[] = [];
+  wishes: readonly DiskRequest[],
+): Promise<DiskRequest[]> {
+  const made: DiskRequest[] = [];
   try {
     for (const wish of wishes)
       made.push(
@@ -42,7 +42,7 @@ async function make(core: ComputeCore, request: Request, wanted: NewVolume) {
 export async function dropVolumes(
   core: ComputeCore,
   request: Request,
-  wishes: readonly DiskWish[],
+  wishes: readonly DiskRequest[],
 ): Promise<void> {
   for (const { newVolume, volumeId } of wishes) {
     if (newVolume === undefined || volumeId === undefined) continue;

@@ -23,7 +23,7 @@ export const powerChanges: Readonly<Record<string, Change>> = {
       return { row: { power: 'running' } };
     },
   },
-  /** Power off, power on: also mends a server that is in error. */
+  /** Power off, power on: also repairs a server that is in error. */
   'reboot-hard': {
     run: async (core, { server, signal }) => {
       const { hypervisor } = core.host(server.host);

@@ -88,7 +88,7 @@ async function beginRetype(
   });
 }
 
-/** What is sealed with a key, or no longer, is written anew; upstream migrates such a volume, and refuses it for the same reasons. */
+/** What is encrypted with a key, or no longer, is written again; upstream migrates such a volume, and refuses it for the same reasons. */
 async function refuseUnlessCopied(
   transaction: Tx,
   volume: VolumeRow,

@@ -349,7 +349,7 @@ async function importRecord(
 }
 
 /**
- * Where the backup lies, seen from here: under the name it was made with, or, on the system that it was shipped to as `TARGET:BUCKET`,
+ * Where the backup is stored, seen from here: under the name it was made with, or, on the system that it was shipped to as `TARGET:BUCKET`,
  * in the project's container of that name. The record names objects; the whole chain must be there before anybody relies on it.
  */
 async function placeOf(

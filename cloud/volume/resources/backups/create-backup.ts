@@ -51,7 +51,7 @@ export async function beginBackup(
     const parent = flagOf(wanted.incremental, 'incremental')
       ? await parentOf(transaction, volume.id, volume.project_id)
       : undefined;
-    // An incremental one goes where the one before it lies, and nowhere else.
+    // An incremental one goes where the one before it is stored, and nowhere else.
     const container = wanted.container || (parent?.container ?? core.settings.backupContainer);
     if (!wanted.container) checkPlace(core, volume.project_id, container);
     const now = core.clock.nowUs();

@@ -1,4 +1,4 @@
-/** What volumes and snapshots that are taken over have in common: the paths, and what is known of a thing that was made by others. */
+/** What volumes and snapshots that are taken over have in common: the paths, and what is known of a resource that was made by others. */
 import type { TSchema } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
 import { type BodyOf, type Request, scoped, type VolumeCaller } from '../../caller.ts';

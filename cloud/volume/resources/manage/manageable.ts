@@ -1,6 +1,6 @@
 /**
  * What the engine has and this service does not know: volumes that operators made on the command line, snapshots of theirs, and what was
- * given up (`os-unmanage`). Taken over, a thing keeps the id it has in the engine, as everything here.
+ * given up (`os-unmanage`). Taken over, a resource keeps the id it has in the engine, as everything here.
  */
 import Type from 'typebox';
 import { Value } from 'typebox/value';

@@ -3,6 +3,6 @@ import type { Operation } from '#cloud/operations';
 
 export type { Operation };
 
-export function roomFailure(operation: Operation): string {
+export function failureMessage(operation: Operation): string {
   return operation.error?.message ?? `The operation was ${operation.state}.`;
 }

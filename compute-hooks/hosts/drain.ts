@@ -34,8 +34,8 @@ const ways: Readonly<Record<string, 'live' | 'off'>> = {
   'soft-delete': 'off',
 };
 
-/** What `emptyHost` would do now. */
-export async function planEmptying(core: ComputeCore, host: string): Promise<LeavingServer[]> {
+/** What `drainHost` would do now. */
+export async function planDrain(core: ComputeCore, host: string): Promise<LeavingServer[]> {
   await refuseUnknown(core, host);
   const leaving = await serversAt(core, host);
   const checks = new Map<string, Promise<DestinationCheck>>();
@@ -62,7 +62,7 @@ export async function planEmptying(core: ComputeCore, host: string): Promise<Lea
 }
 
 /** Begins all of it; each server has an operation of its own. One that cannot go now stays, and says why. */
-export async function emptyHost(
+export async function drainHost(
   core: ComputeCore,
   host: string,
   asker: Asker,
@@ -127,7 +127,7 @@ async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
     });
 }
 
-/** The largest first: they are the hardest to find room for. */
+/** The largest first: they are the hardest to find space for. */
 async function serversAt(core: ComputeCore, host: string): Promise<ServerRow[]> {
   const rows = await core.db
     .selectFrom('compute_server')

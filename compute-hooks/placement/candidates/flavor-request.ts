@@ -4,7 +4,7 @@
  */
 import type { Amounts } from '../../allocations.ts';
 import { type FlavorFacts, resourcesOf } from '../../guests/flavor-facts.ts';
-import { type Group, noMarks, type Wishes } from './wishes.ts';
+import { type CandidateRequest, type Group, noMarks } from './request.ts';
 
 const pattern = /^(resources|trait)([a-zA-Z0-9_-]{0,64}):([A-Z0-9_]{1,255})$/;
 
@@ -22,11 +22,11 @@ function wishesIn(specs: Readonly<Record<string, unknown>>): Wish[] {
   });
 }
 
-/** Undefined when room for the flavor's own sizes is all that is asked for: that needs no search. */
-export function flavorWishes(
+/** Undefined when space for the flavor's own sizes is all that is asked for: that needs no search. */
+export function flavorRequest(
   flavor: FlavorFacts,
   imageProperties: Readonly<Record<string, unknown>>,
-): Wishes | undefined {
+): CandidateRequest | undefined {
   const ofImage = wishesIn(imageProperties).filter(({ kind }) => kind === 'trait');
   const all = [...wishesIn(flavor.specs), ...ofImage];
   if (all.length === 0) return undefined;

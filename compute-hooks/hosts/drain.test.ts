@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
-import type { LeavingServer } from './emptying.ts';
+import type { LeavingServer } from './drain.ts';
 
 let cloud: ComputeCloud;
 const asker = { caller: { userId: 'ada', projectId: undefined }, requestId: 'req-1' };

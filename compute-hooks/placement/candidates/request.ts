@@ -17,7 +17,7 @@ export interface Group {
   readonly inTree: string | undefined;
 }
 
-export interface Wishes {
+export interface CandidateRequest {
   readonly groups: readonly Group[];
   /** No two named groups come from one provider. */
   readonly isolate: boolean;
