@@ -167,7 +167,7 @@ describe('money', () => {
       join(import.meta.dirname, '../../docs/operator/billing.md'),
       'utf8',
     );
-    const text = /```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? '';
+    const text = /```yaml.*\n([\s\S]*?)```/.exec(page)?.[1] ?? '';
     const first = { ...parsePriceBook(text), validFromUs: 0 };
     expect(first.lines.length).toBeGreaterThan(5);
     // Stopped servers cost their disks, and not their processors.
@@ -181,7 +181,7 @@ describe('money', () => {
       fromUs: 0,
       toUs: undefined,
     });
-    expect(bill.done().map(({ line }) => line.name)).toEqual(["Servers' own disks"]);
+    expect(bill.done().map(({ line }) => line.name)).toEqual(['Server disks']);
   });
 });
 

@@ -1,0 +1,19 @@
+/** The guides to servers, compute hosts and billing. */
+import { testGuides, waitForGuestImage } from './run-guides.ts';
+
+testGuides(
+  {
+    'user/servers.md': {
+      before: waitForGuestImage,
+      after: 'openstack server list -f value -c Name -c Flavor',
+      prints: ['/compute-console', 'app-copy m1.small'],
+    },
+    'operator/compute-hosts.md': {
+      before: `${waitForGuestImage}
+      openstack --os-compute-api-version 2.37 server create --image pileus-guest --flavor m1.tiny --nic none --wait web`,
+      prints: [/completed.*live-migration/],
+    },
+    'operator/billing.md': { prints: ['"hour":"0.04800"', '"would_be"', '"matches":true'] },
+  },
+  'compute: { hosts: 2, stopGraceMs: 1000 }',
+);
