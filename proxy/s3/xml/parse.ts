@@ -27,6 +27,7 @@ const parser = new XMLParser({
   trimValues: false,
   // Done below, for the predefined ones alone.
   processEntities: false,
+  cdataPropName: '#cdata',
   ignoreDeclaration: true,
   ignorePiTags: true,
   maxNestedTags: depthMax,
@@ -67,7 +68,7 @@ function orMalformed<T>(read: () => T): T {
 }
 
 function parseRoot(text: string): XmlElement {
-  const forbidden = /<!(DOCTYPE|ENTITY|\[CDATA\[)/i.exec(text);
+  const forbidden = /<!(DOCTYPE|ENTITY)/i.exec(text);
   if (forbidden !== null) throw malformedXml(`${forbidden[0]} is not allowed`);
   const valid = XMLValidator.validate(text);
   if (valid !== true) throw malformedXml(`line ${valid.err.line}: ${valid.err.msg.slice(0, 200)}`);
@@ -87,6 +88,7 @@ function contentOf(list: unknown): Pick<XmlElement, 'text' | 'elements'> {
   for (const entry of Array.isArray(list) ? list : [])
     for (const key of Object.keys(entry)) {
       if (key === '#text') text += decodeEntities(String(entry[key]));
+      else if (key === '#cdata') text += String(entry[key][0]?.['#text'] ?? '');
       else if (key !== ':@')
         elements.push({
           name: key.slice(key.indexOf(':') + 1),

@@ -17,8 +17,14 @@ test('text, children and namespaces', () => {
     expect(root.childText(name)).toBeUndefined();
 });
 
+test('a CDATA section is literal text', () => {
+  const root = parse('<Root><K>a<![CDATA[<!--<K>&amp;]]>b</K></Root>');
+  expect(root.childText('K')).toBe('a<!--<K>&amp;b');
+});
+
 test.each([
   ['nothing', ''],
+  ['an unclosed CDATA section', '<Root><K><![CDATA[a</K></Root>'],
   ['no XML', 'hello'],
   ['an open element', '<Root>'],
   ['crossed elements', '<Root><a></Root></a>'],
