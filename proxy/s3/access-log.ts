@@ -128,7 +128,7 @@ export class AccessLog {
       if (!isFailure(error)) throw error;
       log.warn(
         { bucket, lines: lines.length, reason: messageOf(error) },
-        'access log lines are lost',
+        'dropped S3 access log records: the log object could not be written',
       );
     }
   }

@@ -256,7 +256,7 @@ test('accesses are written into the target bucket, hostile headers on one line',
     await send(own, { path: '/logged/missing' });
     await send(own, { path: '/logged/a?versionId=%0Aforged%20line' });
     await send(own, { path: '/logged?versioning' });
-    // Whoever reads the log must not be able to send this again.
+    // A caller who reads the log must not be able to send this again.
     const signed =
       signCall(own, { method: 'PUT', path: '/logged/signed', presign: true }).path ?? '';
     const renamed = signed.replace('X-Amz-Signature', 'X-Amz-%53ignature');

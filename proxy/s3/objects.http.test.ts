@@ -103,7 +103,7 @@ describe('put and get', () => {
     const name = '/bucket/letters';
     const headers = { 'x-amz-meta-place': 'voil\u00e0', 'x-amz-meta-word': '\u0420' };
     const signed = signCall(world, { method: 'PUT', path: name, headers, body: 'x' });
-    // The signature is over UTF-8; Node wants header values as one character a byte, and encodes them anew beside a body that is text.
+    // The signature is over UTF-8; Node wants header values as one character a byte, and encodes them again beside a body that is text.
     const bytes = (text: unknown) => Buffer.from(String(text), 'utf8').toString('latin1');
     const wire = Object.fromEntries(
       Object.entries(signed.headers ?? {}).map(([header, value]) => [header, bytes(value)]),

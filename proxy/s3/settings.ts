@@ -8,35 +8,38 @@ export const s3Settings = declareSettings({
     pattern: /^[a-z0-9-]{0,64}$/,
     example: 'eu-west-1',
     about:
-      'The only region that signatures may name; empty accepts every region and calls itself us-east-1.',
+      'Region that S3 signatures must use. If empty, any region is accepted and buckets report us-east-1.',
   },
   baseDomains: {
     type: 'text',
     default: '',
     pattern: /^[A-Za-z0-9.,-]*$/,
     example: 's3.example.org',
-    about: 'Domains, separated by commas, under which BUCKET.DOMAIN addresses a bucket.',
+    about: 'Comma-separated domains for virtual-hosted-style addressing (BUCKET.DOMAIN).',
   },
   clockSkewMaxS: {
     type: 'integer',
     default: 900,
     min: 1,
     max: 86_400,
-    about: "How far a request's time may lie from ours, in seconds.",
+    about:
+      'Maximum difference between the timestamp of a request and the server clock, in seconds.',
   },
   signingKeysMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'Derived signing keys that are remembered, one per access key, day and region.',
+    about:
+      'Size of the cache of derived signing keys, which has one entry per access key, day and region.',
   },
   documentBytesMax: {
     type: 'integer',
     default: 4_194_304,
     min: 65_536,
     max: 33_554_432,
-    about: 'The largest XML request body; 10,000 parts with checksums take about 3 MiB.',
+    about:
+      'Maximum size of an XML request body. Completing 10,000 parts with checksums takes about 3 MiB.',
   },
   storageClasses: {
     type: 'text',
@@ -44,29 +47,28 @@ export const s3Settings = declareSettings({
     pattern: /^[A-Z_]+(,[A-Z_]+)*$/,
     example: 'STANDARD,GLACIER_IR',
     about:
-      'Storage classes that requests may name. They are kept and shown. `proxy.classPolicies` says which storage policy each has; others have that of the container.',
+      'Storage classes that clients can request. `proxy.classPolicies` maps them to storage policies; an unmapped class uses the policy of the bucket.',
   },
   lifecycleDayS: {
     type: 'integer',
     default: 86_400,
     min: 1,
     max: 86_400,
-    about:
-      'How long a day of lifecycle rules lasts, in seconds; below 86,400 for trying rules only.',
+    about: 'Length of a day in lifecycle rules, in seconds. Lower it only to test rules.',
   },
   lifecycleRestS: {
     type: 'integer',
     default: 3_600,
     min: 1,
     max: 86_400,
-    about: 'How long the lifecycle worker rests between two rounds, in seconds.',
+    about: 'Pause between passes of the lifecycle worker, in seconds.',
   },
   websiteDomains: {
     type: 'text',
     default: '',
     pattern: /^[A-Za-z0-9.,-]*$/,
     example: 'web.example.org',
-    about: 'Domains, separated by commas, under which BUCKET.DOMAIN shows a bucket as a web site.',
+    about: 'Comma-separated domains under which BUCKET.DOMAIN serves a bucket as a static website.',
   },
   notificationTargets: {
     type: 'text',
@@ -74,28 +76,27 @@ export const s3Settings = declareSettings({
     pattern: /^[^\s]*$/,
     example: 'hook=https://example.org/hook',
     about:
-      'Targets of notifications: NAME=URL, separated by commas; http(s)://… for a webhook, redis://HOST:PORT/STREAM for a stream.',
+      'Comma-separated NAME=URL targets of bucket notifications: http(s)://… for a webhook, redis://HOST:PORT/STREAM for a Redis stream.',
   },
   notificationsMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'Notifications that wait to be sent; further ones are counted and dropped.',
+    about: 'Maximum number of queued bucket notifications. Further ones are dropped and counted.',
   },
   defaultChecksum: {
     type: 'choice',
     default: 'crc64nvme',
     choices: ['crc64nvme', 'none'],
-    about:
-      'The checksum that objects get whose clients send none: S3 makes a CRC64NVME, at a quarter of what its MD5 costs.',
+    about: 'Checksum computed for uploads that carry none. Amazon S3 uses CRC64NVME.',
   },
   deletesInFlightMax: {
     type: 'integer',
     default: 32,
     min: 1,
     max: 1_000,
-    about: 'Objects that one DeleteObjects request deletes at once.',
+    about: 'Number of objects that one DeleteObjects request deletes concurrently.',
   },
 });
 

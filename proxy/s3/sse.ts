@@ -75,7 +75,7 @@ export async function writeKeyOf(
   return wish === undefined ? undefined : await services.objects.encryption.forWrite(wish);
 }
 
-/** Who reads says only a key of its own; to ask for another kind of encryption there is a mistake worth telling. */
+/** A read may carry only SSE-C headers. */
 export function refuseWishOfReader({ headers }: RequestHead): void {
   const kind = headers.get(sse);
   if (kind === undefined) return;

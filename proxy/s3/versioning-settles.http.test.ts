@@ -1,4 +1,4 @@
-/** A request that sets versioning is answered only when other fronts know of it, also when it changes nothing: it may repeat one whose answer was lost. */
+/** A request that sets versioning is answered only when other API nodes know of it, also when it changes nothing: it may repeat one whose answer was lost. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type S3World, startS3World } from './testing/s3-world.ts';
 import { send } from './testing/signed-client.ts';

@@ -151,7 +151,7 @@ function createServe(services: SwiftServices): Handler {
   return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);
 }
 
-/** Whose token it is. One that is not good makes the caller anonymous: public things stay public. */
+/** Identifies the caller. An invalid token counts as anonymous, so public containers stay readable. */
 async function identify(
   exchange: Exchange,
   query: Query,

@@ -30,7 +30,9 @@ export async function replyOrBlanks(
 ): Promise<Reply> {
   if (await isOver(clock, work)) return await work;
   // Its client may have left by then, and nobody else would hear of it.
-  work.catch((err) => log.warn({ err }, 'long work failed behind the beginning of its answer'));
+  work.catch((err) =>
+    log.warn({ err }, 'a Swift request failed after its heartbeat response had started'),
+  );
   const text = async () => {
     const { body } = await work;
     return typeof body === 'string' ? body : '';

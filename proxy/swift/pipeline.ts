@@ -56,7 +56,7 @@ export function stageNames({ pipeline }: Pick<SwiftSettings, 'pipeline'>): reado
   throw new Failure(
     'invalid',
     'bad-settings',
-    `swift.pipeline: there is no stage ${unknown.join(', ')}; there are: ${known}`,
+    `swift.pipeline has an unknown stage: ${unknown.join(', ')}. Choose from: ${known}`,
   );
 }
 

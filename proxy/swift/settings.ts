@@ -12,68 +12,69 @@ export const swiftSettings = declareSettings({
     type: 'text',
     default: defaultPipeline,
     about:
-      'What a request goes through, in order; a stage that is not named here costs nothing and is not offered.',
+      'Middleware stages of a Swift request, in order. A stage that is not listed is disabled.',
   },
   resellerPrefixes: {
     type: 'text',
     default: 'AUTH',
     pattern: names,
-    about: 'Prefixes of account names, the first one for storage URLs: `AUTH SERVICE`.',
+    about: 'Prefixes of account names, such as `AUTH SERVICE`. Storage URLs use the first.',
   },
   serviceRoles: {
     type: 'text',
     default: 'SERVICE=service',
     pattern: /^\s*(?:[A-Za-z0-9-]+=[A-Za-z0-9_.-]+(?:[\s,]+|$))*$/,
     about:
-      'Roles that an X-Service-Token must bring for accounts of a prefix, as `PREFIX=role` pairs.',
+      'Roles that X-Service-Token must have for the accounts of a prefix, as `PREFIX=role` pairs.',
   },
   operatorRoles: {
     type: 'text',
     default: 'admin manager member _member_ swiftoperator',
     pattern: names,
-    about: 'Roles that own the accounts of their project.',
+    about: 'Roles with full access to the accounts of their project.',
   },
   readerRoles: {
     type: 'text',
     default: 'reader',
     pattern: names,
-    about: 'Roles that may read everything in the accounts of their project.',
+    about: 'Roles with read-only access to the accounts of their project.',
   },
   systemReaderRoles: {
     type: 'text',
     default: '',
     pattern: names,
-    about: 'Roles that may read everything in every account, and change nothing by that.',
+    about: 'Roles with read-only access to all accounts.',
   },
   resellerRoles: {
     type: 'text',
     default: 'ResellerAdmin',
     pattern: names,
-    about: 'Roles that may act on any account.',
+    about: 'Roles with full access to all accounts.',
   },
   namesInAcls: {
     type: 'switch',
     default: true,
-    about: 'Whether ACLs may name projects and users of the default domain, besides their ids.',
+    about:
+      'Whether ACLs can refer to projects and users of the default domain by name as well as by ID.',
   },
   projectsInAcls: {
     type: 'switch',
     default: true,
     about:
-      'Whether an ACL entry that is a project’s name (of the default domain, and no role’s) lets all its users in.',
+      'Whether an ACL entry that is the name of a project in the default domain, and not of a role, grants access to all users of that project.',
   },
   accountManagement: {
     type: 'switch',
     default: false,
     about:
-      'Whether resellers may create (PUT) and delete (DELETE) accounts; a deleted one is emptied in the background.',
+      'Whether reseller administrators can create (PUT) and delete (DELETE) accounts. Deleted accounts are purged in the background.',
   },
   reapIntervalMs: {
     type: 'integer',
     default: 60_000,
     min: 10,
     max: 86_400_000,
-    about: 'How often deleted accounts are looked for, to be emptied.',
+    about: 'Interval between passes of the account reaper, which purges deleted accounts.',
   },
   expireIntervalMs: {
     type: 'integer',
@@ -81,106 +82,106 @@ export const swiftSettings = declareSettings({
     min: 10,
     max: 86_400_000,
     about:
-      'How often objects whose time has come (X-Delete-At) are deleted; they are not served since that second.',
+      'Interval between passes of the object expirer. An object returns 404 from its X-Delete-At time, even before it is deleted.',
   },
   containersPerAccountMax: {
     type: 'integer',
     default: 0,
     min: 0,
     max: 10_000_000,
-    about: 'Containers of one account; 0 for no limit.',
+    about: 'Maximum number of containers in an account; 0 for no limit.',
   },
   policies: {
     type: 'text',
     default: 'default',
     pattern: /^\s*(?:[A-Za-z0-9_-]+(?:=[A-Za-z0-9_-]+)*(?:[\s,]+|$))+$/,
     about:
-      'Storage policies, the default one first: `gold silver old=deprecated`; more names of one follow as `gold=yellow`.',
+      'Storage policy names, with the default first: `gold silver old=deprecated`. Write an alias as `gold=yellow`.',
   },
   encryption: {
     type: 'switch',
     default: false,
     about:
-      'Whether the bytes and the user metadata of every object that is written are encrypted, under keys that the cluster keeps and can renew.',
+      'Whether the data and user metadata of new Swift objects are encrypted with keys that the cluster manages.',
   },
   etagsQuoted: {
     type: 'switch',
     default: false,
     about:
-      'Whether ETags of objects are sent in quotes where neither container nor account says it (X-Container-Rfc-Compliant-Etags).',
+      'Whether object ETags are quoted by default. An account or a container (X-Container-Rfc-Compliant-Etags) can override it.',
   },
   nameForbiddenChars: {
     type: 'text',
     default: '\'"`<>',
-    about: 'Characters that paths must not hold, where name-check is in the pipeline.',
+    about: 'Characters that the name-check stage rejects in paths.',
   },
   nameBytesMax: {
     type: 'integer',
     default: 255,
     min: 1,
     max: 8_192,
-    about: 'How long a path may be, decoded, where name-check is in the pipeline.',
+    about: 'Maximum length of a decoded path that the name-check stage accepts.',
   },
   nameForbiddenPattern: {
     type: 'text',
     default: '/\\./|/\\.\\./|/\\.$|/\\.\\.$',
     about:
-      'What paths must not look like, where name-check is in the pipeline; empty for anything.',
+      'Regular expression for paths that the name-check stage rejects; empty disables the check.',
   },
   corsAllowOrigin: {
     type: 'text',
     default: '',
-    about: 'Origins that are let in everywhere, besides those that a container names.',
+    about: 'CORS origins allowed for all containers, in addition to those in container metadata.',
   },
   corsExposeHeaders: {
     type: 'text',
     default: '',
-    about: 'Headers that pages of other origins may read, besides the usual ones.',
+    about: 'Additional response headers that are exposed to CORS requests.',
   },
   corsStrict: {
     type: 'switch',
     default: true,
-    about: 'Whether origins that are not allowed get no CORS headers at all.',
+    about: 'Whether responses to disallowed origins omit all CORS headers.',
   },
   tempUrlMethods: {
     type: 'text',
     default: 'GET HEAD PUT POST DELETE',
     pattern: /^[A-Z ]*$/,
-    about: 'Methods that temporary URLs may be for.',
+    about: 'HTTP methods allowed for temporary URLs.',
   },
   digests: {
     type: 'text',
     default: 'sha1 sha256 sha512',
     pattern: /^(?:\s*(?:sha1|sha256|sha512))+\s*$/,
-    about: 'Hash functions that signatures of temporary URLs and forms may use.',
+    about:
+      'HMAC digests allowed for temporary URLs and form uploads. openstacksdk and the Docker registry require sha1.',
   },
   tempUrlIncomingRemove: {
     type: 'text',
     default: 'x-timestamp',
-    about:
-      'Request headers that are ignored with a temporary URL; `*` at the end for all of a kind.',
+    about: 'Headers removed from requests to temporary URLs. A trailing `*` matches a prefix.',
   },
   tempUrlIncomingAllow: {
     type: 'text',
     default: '',
-    about: 'Exceptions from those.',
+    about: 'Request headers that are exempt from `tempUrlIncomingRemove`.',
   },
   tempUrlOutgoingRemove: {
     type: 'text',
     default: 'x-object-meta-*',
-    about: 'Headers that an answer to a temporary URL does not carry.',
+    about: 'Headers removed from responses to temporary URLs.',
   },
   tempUrlOutgoingAllow: {
     type: 'text',
     default: 'x-object-meta-public-*',
-    about: 'Exceptions from those.',
+    about: 'Response headers that are exempt from `tempUrlOutgoingRemove`.',
   },
   symlinkHopsMax: {
     type: 'integer',
     default: 2,
     min: 1,
     max: 10,
-    about: 'How many symlinks are followed one after another.',
+    about: 'Maximum length of a chain of symlinks.',
   },
   extractFilesMax: {
     type: 'integer',
@@ -195,21 +196,21 @@ export const swiftSettings = declareSettings({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'Containers that one archive may make.',
+    about: 'Maximum number of containers that one archive extraction can create.',
   },
   extractFailuresMax: {
     type: 'integer',
     default: 1_000,
     min: 1,
     max: 100_000,
-    about: 'Files of an archive that may fail before it is given up.',
+    about: 'Number of failed files after which an archive extraction stops.',
   },
   accountRateMax: {
     type: 'number',
     default: 0,
     min: 0,
     max: 1_000_000,
-    about: 'Containers made or deleted per second in one account; 0 for no limit.',
+    about: 'Maximum container creations and deletions per second in an account; 0 for no limit.',
   },
   containerRates: {
     type: 'text',
@@ -217,33 +218,33 @@ export const swiftSettings = declareSettings({
     pattern: /^\s*(?:\d+=\d+(?:\.\d+)?(?:[\s,]+|$))*$/,
     example: '0=100 1000=50',
     about:
-      'Objects written or deleted per second in one container, by how many it holds: `0=100 1000=50`; in between, a line.',
+      'Maximum object writes and deletions per second in a container, as `OBJECT_COUNT=RATE` pairs. Rates between two counts are interpolated linearly.',
   },
   listingRates: {
     type: 'text',
     default: '',
     pattern: /^\s*(?:\d+=\d+(?:\.\d+)?(?:[\s,]+|$))*$/,
     example: '0=100 1000=50',
-    about: 'Listings per second of one container, in the same form.',
+    about: 'Maximum listings per second of a container, in the format of `containerRates`.',
   },
   rateSleepMaxMs: {
     type: 'integer',
     default: 60_000,
     min: 0,
     max: 600_000,
-    about: 'How long a request over a rate is held back before it is refused with 498.',
+    about: 'Longest delay of a rate-limited request. A request that would wait longer gets 498.',
   },
   rateBufferSeconds: {
     type: 'number',
     default: 5,
     min: 0,
     max: 3_600,
-    about: 'How much unused rate may be caught up with.',
+    about: 'Seconds of unused rate limit that a client can spend in a burst.',
   },
   rateExempt: {
     type: 'text',
     default: '',
-    about: 'Accounts that no rate holds for.',
+    about: 'Accounts that are exempt from rate limits.',
   },
   rateBlocked: {
     type: 'text',
@@ -253,12 +254,12 @@ export const swiftSettings = declareSettings({
   readOnly: {
     type: 'switch',
     default: false,
-    about: 'Refuses everything that would change something, in every account that is not exempt.',
+    about: 'Whether Swift rejects writes in all accounts that are not exempt.',
   },
   readOnlyDeletes: {
     type: 'switch',
     default: false,
-    about: 'Whether deletes go through all the same.',
+    about: 'Whether deletions are allowed in read-only mode.',
   },
   storageDomains: {
     type: 'text',
@@ -266,40 +267,41 @@ export const swiftSettings = declareSettings({
     pattern: names,
     example: 'storage.example.org',
     about:
-      'Domains below which host names mean accounts and containers: `container.account.DOMAIN`; none for off.',
+      'Domains for host names of the form `container.account.DOMAIN`; empty disables domain remapping.',
   },
   remapPathRoot: {
     type: 'text',
     default: 'v1',
     pattern: /^[A-Za-z0-9.]+$/,
-    about: 'The first part of the path that a host name stands for.',
+    about: 'First path segment that domain remapping adds to a request.',
   },
   cnameLookups: {
     type: 'switch',
     default: false,
-    about: 'Whether unknown host names are looked up in the DNS for an alias of a storage domain.',
+    about: 'Whether unknown host names are resolved in DNS to find a CNAME in a storage domain.',
   },
   cnameDepthMax: {
     type: 'integer',
     default: 1,
     min: 1,
     max: 10,
-    about: 'How many aliases are followed.',
+    about: 'Maximum length of a chain of CNAME records.',
   },
   crossDomainPolicy: {
     type: 'text',
     default: '<allow-access-from domain="*" secure="false" />',
-    about: 'What /crossdomain.xml holds; empty for no such page.',
+    about: 'Content of /crossdomain.xml; empty disables the page.',
   },
   staticWebUrlBase: {
     type: 'text',
     default: '',
-    about: 'Scheme and host of redirects of static sites, when clients reach us by another name.',
+    about:
+      'Scheme and host for redirects of static websites, if they differ from those of the request.',
   },
   infoAdminKey: {
     type: 'text',
     default: '',
-    about: 'Signs requests for the part of /info that is for administrators; empty for none.',
+    about: 'Key that signs requests for the admin section of /info; empty disables the section.',
   },
   syncRealms: {
     type: 'text',
@@ -307,21 +309,21 @@ export const swiftSettings = declareSettings({
     pattern: /^(?:\s*[A-Za-z0-9_-]+(?:\/[A-Za-z0-9_-]+)?=\S+)*\s*$/,
     example: 'realm=KEY realm/here=https://swift.example.org/v1/',
     about:
-      'Realms that containers may be synced in, as `REALM=KEY` for the key and `REALM/CLUSTER=URL` for each cluster of it.',
+      'Container sync realms: `REALM=KEY` for each realm, and `REALM/CLUSTER=URL` for each of its clusters.',
   },
   syncCluster: {
     type: 'text',
     default: '',
     pattern: /^(?:[A-Za-z0-9_-]+\/[A-Za-z0-9_-]+)?$/,
     example: 'realm/here',
-    about: 'Which `REALM/CLUSTER` of those this is.',
+    about: 'The `REALM/CLUSTER` entry of `syncRealms` that identifies this cluster.',
   },
   syncIntervalMs: {
     type: 'integer',
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    about: 'How often containers are looked through for what is to be synced.',
+    about: 'Interval between container sync passes.',
   },
 });
 

@@ -86,9 +86,13 @@ class GivenBody implements ExchangeBody {
     for await (const chunk of this) {
       bytes += chunk.length;
       if (bytes > maxBytes)
-        throw objectFailure('body-too-large', 'The body is larger than this request may bring', {
-          facts: { max: maxBytes },
-        });
+        throw objectFailure(
+          'body-too-large',
+          'The request body exceeds the size limit of this operation. Send less data',
+          {
+            facts: { max: maxBytes },
+          },
+        );
       chunks.push(chunk);
     }
     return Buffer.concat(chunks, bytes);

@@ -55,7 +55,7 @@ describe('versions', () => {
       'Delete all versions before deleting container.',
     );
     await client.ask('DELETE', `${path}/o?version-id=${marker}`);
-    // What lies under it does not come back by itself, and does when asked for.
+    // What is under it does not come back by itself, and does when asked for.
     expect((await client.ask('GET', `${path}/o`)).status).toBe(404);
     await client.ask('PUT', `${path}/o?version-id=${kept}`);
     expect((await client.ask('GET', `${path}/o`)).text).toBe('kept');

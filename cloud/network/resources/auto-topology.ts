@@ -83,7 +83,11 @@ async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise
     change,
     {},
   );
-  if (made === undefined) throw fail('auto-allocation-failure', 'No network could be made.');
+  if (made === undefined)
+    throw fail(
+      'auto-allocation-failure',
+      'Deployment error: the automatic network could not be created. Create a network and a router manually.',
+    );
   await claim(tx, scope, project, made.id);
   const pools = await core.list(tx, 'subnetpool');
   const pool = pools.find((one) => one.is_default && one.ip_version === 4);
@@ -121,7 +125,10 @@ async function freeRange(core: NetworkCore, tx: Tx, project: string): Promise<st
   );
   for (let third = 0; third < 256; third++)
     if (!used.has(`10.0.${third}.0/24`)) return `10.0.${third}.0/24`;
-  throw fail('auto-allocation-failure', 'No range is left.');
+  throw fail(
+    'auto-allocation-failure',
+    'Deployment error: no free CIDR is left for the automatic subnet. Delete an unused subnet, or create the network manually.',
+  );
 }
 
 async function removeTopology(core: NetworkCore, request: Request): Promise<ApiReply> {
@@ -134,7 +141,10 @@ async function removeTopology(core: NetworkCore, request: Request): Promise<ApiR
     const id = await claimant(tx, scope, project);
     const network = id === undefined ? undefined : await core.find(tx, 'network', id);
     if (network === undefined)
-      throw fail('auto-allocation-not-found', `No auto-allocated topology of project ${project}.`);
+      throw fail(
+        'auto-allocation-not-found',
+        `Project ${project} has no auto-allocated topology to delete.`,
+      );
     await removeRouters(core, tx, network);
     const resource = networks(core);
     await resource.remove?.(tx, network, { asker: programFor(project), explicit: new Set() });

@@ -3,7 +3,7 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { FloatingIp } from '../model/documents.ts';
 
-/** The router that has a leg in the subnet and its gateway in the floating network; the one at the subnet's gateway first. */
+/** The router with an interface in the subnet and its gateway in the floating network. Prefers the one that holds the subnet's gateway IP. */
 export async function routerFor(
   core: NetworkCore,
   tx: Tx,

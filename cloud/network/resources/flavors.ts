@@ -125,7 +125,9 @@ async function refuseBound(core: NetworkCore, tx: Tx, profile: ServiceProfile): 
 export async function checkFlavor(core: NetworkCore, tx: Tx, flavorId: string): Promise<void> {
   const flavor = await core.get(tx, 'flavor', flavorId);
   if (flavor.service_type !== routerService)
-    throw badRequest(`Flavor ${flavor.id} is of ${flavor.service_type}, not of ${routerService}.`);
+    throw badRequest(
+      `Flavor ${flavor.id} is for the service ${flavor.service_type}. Choose a flavor of type ${routerService}.`,
+    );
   if (!flavor.enabled) throw fail('flavor-disabled', 'Flavor is not enabled.');
   const profiles = await core.list(tx, 'service_profile', { ids: flavor.service_profiles });
   if (!profiles.some((profile) => profile.enabled))

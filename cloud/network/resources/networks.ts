@@ -162,7 +162,10 @@ function checkedMtu(mtu: number | undefined, mtuMax: number): number {
 
 async function checkOnlyDefault(core: NetworkCore, tx: Tx, network: Network): Promise<void> {
   if (!network['router:external'])
-    throw fail('http-bad-request', 'Only external networks can be default networks.');
+    throw fail(
+      'http-bad-request',
+      'Only external networks can be default networks. Set router:external, or omit is_default.',
+    );
   const others = await core.list(tx, 'network');
   const other = others.find((one) => one.is_default && one.id !== network.id);
   if (other !== undefined)

@@ -158,10 +158,12 @@ async function settle(
     internal.first !== internal.last
   )
     throw badRequest(
-      'Invalid input for port_forwarding: the internal and external port ranges differ in size.',
+      'Invalid input for port_forwarding: the internal and external port ranges differ in size. Use ranges of equal size.',
     );
   if (external.last - external.first > 100)
-    throw badRequest('A range of port forwardings has at most 100 ports.');
+    throw badRequest(
+      'The port range has more than 100 ports. Split it into several port forwardings.',
+    );
   const port = await core.find(
     tx,
     'port',
@@ -195,7 +197,7 @@ async function settle(
   const routerId = await routerFor(core, tx, floating, fixed.subnet_id, port.id);
   if (floating.router_id !== null && floating.router_id !== routerId)
     throw badRequest(
-      `Bad port_forwarding request: Floating IP ${floating.id} leads through router ${floating.router_id} already.`,
+      `Bad port_forwarding request: Floating IP ${floating.id} is already in use on router ${floating.router_id}. Choose a port behind that router, or another floating IP.`,
     );
   if (floating.router_id === null)
     await core.update(tx, 'floatingip', floating, { router_id: routerId });
@@ -257,7 +259,7 @@ function rangeOf(
   const single = values[`${side}_port`] ?? undefined;
   const many = values[`${side}_port_range`] ?? undefined;
   if (single !== undefined && many !== undefined)
-    throw badRequest(`Only one of ${side}_port and ${side}_port_range may be given.`);
+    throw badRequest(`Specify either ${side}_port or ${side}_port_range, not both.`);
   const text = many !== undefined ? String(many) : single !== undefined ? String(single) : before;
   if (text === undefined)
     throw badRequest(`Failed to parse request. Required attribute '${side}_port' not specified`);

@@ -19,7 +19,7 @@ export async function checkQos(
   if (!visible) throw fail('qos-policy-not-found', `QoS policy ${id} could not be found.`);
 }
 
-/** Another policy than before, or none: whoever may not see the old one was given it by somebody who wanted so. */
+/** Changes or removes the policy. A caller who cannot see the current policy cannot remove it: an administrator imposed it. */
 export async function checkQosChange(
   core: NetworkCore,
   tx: Tx,

@@ -210,7 +210,10 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
           path: `/v2.0/qos/policies/:policy_id/${type}_rules`,
           policy: 'any-token',
           handle: () => {
-            throw fail('not-implemented', `QoS rules of type ${type} are not implemented.`);
+            throw fail(
+              'not-implemented',
+              `QoS rules of type ${type} are not implemented. GET /v2.0/qos/rule-types lists the supported types.`,
+            );
           },
         }),
       ),

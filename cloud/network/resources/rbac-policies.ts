@@ -107,7 +107,7 @@ async function removePolicy(core: NetworkCore, tx: Tx, policy: RbacPolicy): Prom
     if (network.is_default && policy.target_tenant === '*')
       throw fail(
         'rbac-policy-in-use',
-        `RBAC policy on object ${policy.object_id} cannot be removed because it is the default external network.`,
+        `RBAC policy on object ${policy.object_id} cannot be removed because it is the default external network. Unset is_default on the network first.`,
       );
     const rest = await core.list(tx, 'rbac_policy', { by: { object_id: network.id } });
     if (!rest.some((one) => one.action === 'access_as_external' && one.id !== policy.id))

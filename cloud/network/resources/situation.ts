@@ -1,4 +1,4 @@
-/** How things are: agents (the chassis of OVN), zones, addresses that are left, providers of services. */
+/** Read-only resources: agents (OVN chassis), availability zones, IP availability and service providers. */
 import type { Caller, Route } from '#cloud/api';
 import { scopeOf } from '../addresses/allocation.ts';
 import { parseIp } from '../addresses/ip.ts';
@@ -55,7 +55,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         policy: method === 'PUT' ? 'update_agent' : 'delete_agent',
         handle: () => {
           throw badRequest(
-            'Bad agent request: OVN agents are what their hosts say and cannot be changed here.',
+            'Bad agent request: OVN agents are read-only, because they reflect the state of their hosts. Change the host instead.',
           );
         },
       }),

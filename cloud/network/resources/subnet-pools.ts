@@ -117,7 +117,7 @@ async function createPool(
   return made;
 }
 
-/** Without those that lie in others. */
+/** Drops prefixes that other prefixes contain. */
 export const compact = (prefixes: readonly string[]): string[] => {
   const cidrs = prefixes.map(cidrOf);
   return prefixes.filter((_, at) => {

@@ -80,7 +80,7 @@ export function subnets(core: NetworkCore): Resource<'subnet'> {
     indexed: { network_id: 'network_id', name: 'name', subnetpool_id: 'subnetpool_id' },
     views: (db, documents, asker) => subnetViews(core, db, documents, asker),
     targets: async (db, documents, asker) => {
-      // Whoever may not see the network is not told that somebody else may number it.
+      // A caller who cannot see the network must not learn that it exists.
       for (const { id, network_id } of documents)
         if (id === undefined) await visibleNetwork(core, db, String(network_id), asker);
       return await networkTargets(core, db, documents, asker);

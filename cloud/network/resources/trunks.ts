@@ -118,7 +118,9 @@ function refuseDisabled(trunk: Trunk): void {
 function refuseTwins(given: readonly SubPort[]): void {
   for (const value of ['port_id', 'segmentation_id'] as const)
     if (new Set(given.map((one) => one[value])).size < given.length)
-      throw badRequest(`Invalid input for sub_ports. Reason: a ${value} is there twice.`);
+      throw badRequest(
+        `Invalid input for sub_ports. Reason: duplicate ${value}. Each subport needs its own.`,
+      );
 }
 
 async function checkSubPorts(
@@ -139,7 +141,10 @@ async function checkSubPorts(
   const most = await mtuOf(await core.get(tx, 'port', parentId));
   for (const { port_id: id } of given) {
     if (id === parentId)
-      throw fail('parent-port-in-use', `Port ${id} is the parent of this trunk.`);
+      throw fail(
+        'parent-port-in-use',
+        `Port ${id} is the parent of this trunk and cannot also be a subport. Use another port.`,
+      );
     await usablePort(core, tx, id, asker);
     const port = await core.get(tx, 'port', id);
     const mtu = await mtuOf(port);
@@ -149,7 +154,10 @@ async function checkSubPorts(
         `MTU ${mtu} of subport ${id} cannot be greater than MTU ${most} of trunk ${parentId}.`,
       );
     if (port.device_id !== '')
-      throw fail('port-in-use', `Port ${id} is in use by ${port.device_id}.`);
+      throw fail(
+        'port-in-use',
+        `Port ${id} is in use by ${port.device_id}. Detach it before you add it to a trunk.`,
+      );
   }
 }
 

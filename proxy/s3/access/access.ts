@@ -39,7 +39,7 @@ export async function openBucket(
   return container;
 }
 
-/** The bucket, whoever asks; what may be done with it is to be checked with `mayDo`. */
+/** Finds the bucket without authorization; check access with `mayDo`. */
 export async function findBucket(
   bucket: string,
   request: S3Request,

@@ -74,10 +74,11 @@ async function grantHeaders(request: S3Request, services: S3Services): Promise<r
 
 async function granteeOf(kind: string, who: string, services: S3Services): Promise<Grantee> {
   if (kind === 'uri') return { group: groupOf(who) };
-  // As upstream answers it: it told whoever asked which project an address belongs to.
+  // Refused as at Amazon: such a grant would reveal which project an address belongs to.
   if (kind !== 'id')
     throw new S3Failure('MethodNotAllowed', {
-      message: 'Grants by email address are not supported: name the canonical user id',
+      message:
+        'Grants by email address are not supported. Specify the canonical user ID, which is the project ID.',
     });
   const owner = await services.findOwner({ id: who });
   if (owner !== undefined) return { id: owner.id };
@@ -118,7 +119,7 @@ async function parseAcl(root: XmlNode, services: S3Services, owners: AclOwners):
   const owner = root.child('Owner')?.childText('ID');
   if (owner !== undefined && owner !== owners.owner) throw new S3Failure('AccessDenied');
   const nodes = root.child('AccessControlList')?.children('Grant') ?? [];
-  if (nodes.length > grantsMax) throw malformedAcl(`an ACL has at most ${grantsMax} grants`);
+  if (nodes.length > grantsMax) throw malformedAcl(`an ACL can have at most ${grantsMax} grants`);
   const grants: Grant[] = [];
   for (const node of nodes) grants.push(await parseGrant(node, services));
   return { owner: owners.owner, grants };
@@ -131,12 +132,12 @@ async function parseGrant(node: XmlNode, services: S3Services): Promise<Grant> {
   const [id, uri, email] = ['ID', 'URI', 'EmailAddress'].map((name) =>
     node.child('Grantee')?.childText(name)?.trim(),
   );
-  if (id && uri) throw malformedAcl('a Grantee has either ID or URI, not both');
+  if (id && uri) throw malformedAcl('a Grantee must have either ID or URI, not both');
   if (id !== undefined) return { grantee: await granteeOf('id', id, services), permission };
   if (uri !== undefined) return { grantee: await granteeOf('uri', uri, services), permission };
   if (email !== undefined)
     return { grantee: await granteeOf('email', email, services), permission };
-  throw malformedAcl('a Grantee needs ID or URI');
+  throw malformedAcl('a Grantee must have an ID or a URI');
 }
 
 const malformedAcl = (cause: string) => malformedXml(cause, 'MalformedACLError');

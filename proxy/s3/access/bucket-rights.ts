@@ -6,7 +6,7 @@ import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';
 
 export const policyField = 's3-policy';
-/** There when whoever put the policy said that it may shut them out. */
+/** Set if the owner confirmed that the policy may lock them out. */
 export const policyConfirmedField = 's3-policy-confirmed';
 export const publicAccessField = 's3-public-access-block';
 export const ownershipField = 's3-ownership';

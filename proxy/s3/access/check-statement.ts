@@ -71,6 +71,6 @@ function checkKey(key: string): void {
     throw malformedPolicy(`Policy has an invalid condition key: ${quoted(key)}`);
   if (standing === 'not-implemented')
     throw new S3Failure('NotImplemented', {
-      message: `The condition key ${quoted(key)} is not implemented.`,
+      message: `The condition key ${quoted(key)} is not implemented. Remove the condition, or use another key.`,
     });
 }

@@ -41,7 +41,7 @@ export function effortOf(request: object): Effort {
   return effort;
 }
 
-/** Text to be found as it is, whoever chose it: not as a pattern. */
+/** Escapes text so that it matches literally. */
 export function literally(text: string): string {
   return text.replace(/[*?]/g, (wildcard) => literal[wildcard] ?? wildcard);
 }

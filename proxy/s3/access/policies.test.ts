@@ -203,7 +203,10 @@ test.each([
   [{ Action: 's3:ListBucket' }, 'Action does not apply to any resource(s) in statement'],
   [{ Resource: 'arn:aws:s3:::b' }, 'Action does not apply to any resource(s) in statement'],
   [{ Principal: ['*'] }, 'Invalid principal in policy'],
-  [{ Principal: undefined, NotPrincipal: { AWS: 'p' } }, 'Allow with NotPrincipal is not allowed'],
+  [
+    { Principal: undefined, NotPrincipal: { AWS: 'p' } },
+    'Allow with NotPrincipal is not allowed. List the allowed principals in Principal.',
+  ],
   [{ Principal: { AWS: [] } }, 'Invalid principal in policy'],
   [{ Principal: { AWS: 'not an arn' } }, 'Invalid principal in policy'],
   [{ Condition: { StringIs: { a: 'b' } } }, 'Invalid Condition type : StringIs'],

@@ -52,7 +52,7 @@ function isObject(value: unknown): value is Json {
 export function parsePolicy(text: string, bounds: PolicyBounds): readonly Statement[] {
   if (Buffer.byteLength(text) > policyBytesMax)
     throw new S3Failure('PolicyTooLarge', {
-      message: `Policies are at most ${policyBytesMax} bytes long.`,
+      message: `The policy exceeds ${policyBytesMax} bytes. Shorten it, for example with wildcards.`,
     });
   let document: unknown;
   try {
@@ -75,7 +75,10 @@ export function parsePolicy(text: string, bounds: PolicyBounds): readonly Statem
   const given = document.Statement;
   const statements = Array.isArray(given) ? given : given === undefined ? [] : [given];
   if (statements.length === 0) throw malformedPolicy('Missing required field Statement');
-  if (statements.length > statementsMax) throw malformedPolicy('Too many statements');
+  if (statements.length > statementsMax)
+    throw malformedPolicy(
+      `The policy has more than ${statementsMax} statements. Merge some of them.`,
+    );
   const parsed = statements.map((statement) => parseStatement(statement, bounds));
   if (bounds.isNew !== true) return parsed;
   const repeated = repeatedKey(text);
@@ -101,7 +104,7 @@ const statementFields = new Set([
 ]);
 
 function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
-  if (!isObject(value)) throw malformedPolicy('A statement must be an object');
+  if (!isObject(value)) throw malformedPolicy('Each Statement of a policy must be a JSON object');
   for (const name of Object.keys(value))
     if (!statementFields.has(name)) throw malformedPolicy(`Unknown field ${name}`);
   if (value.Effect !== 'Allow' && value.Effect !== 'Deny')
@@ -119,7 +122,9 @@ function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
   const principals = parsePrincipals(value, bounds);
   // It would open the bucket to everybody but the named, people without a key among them.
   if (bounds.isNew === true && value.Effect === 'Allow' && principals?.inverted === true)
-    throw malformedPolicy('Allow with NotPrincipal is not allowed');
+    throw malformedPolicy(
+      'Allow with NotPrincipal is not allowed. List the allowed principals in Principal.',
+    );
   return {
     allows: value.Effect === 'Allow',
     ...(principals === undefined ? {} : { principals }),
@@ -135,7 +140,9 @@ function parseStatement(value: unknown, bounds: PolicyBounds): Statement {
 function checkNoneDropped(statement: Json, { trust }: PolicyBounds): void {
   const { Principal, NotPrincipal, Resource, NotResource } = statement;
   if (Principal !== undefined && NotPrincipal !== undefined)
-    throw malformedPolicy('A statement has either Principal or NotPrincipal, not both');
+    throw malformedPolicy(
+      'A policy statement must have either Principal or NotPrincipal, not both',
+    );
   if (trust === true && (NotResource !== undefined || String(Resource ?? '*') !== '*'))
     throw malformedPolicy('Has prohibited field Resource');
   const principals = Principal ?? NotPrincipal;
@@ -146,7 +153,7 @@ function checkNoneDropped(statement: Json, { trust }: PolicyBounds): void {
 
 function either(value: Json, name: string, inverse: string): readonly [readonly string[], boolean] {
   if (value[name] !== undefined && value[inverse] !== undefined)
-    throw malformedPolicy(`A statement has either ${name} or ${inverse}, not both`);
+    throw malformedPolicy(`A policy statement must have either ${name} or ${inverse}, not both`);
   if (value[name] === undefined && value[inverse] === undefined)
     throw malformedPolicy(`Missing required field ${name}`);
   const inverted = value[name] === undefined;

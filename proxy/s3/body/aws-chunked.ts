@@ -58,7 +58,10 @@ export class AwsChunkedDecoder {
     const out: Buffer[] = [];
     let at = 0;
     while (at < input.length) {
-      if (this.state === 'done') throw malformed('Bytes follow the end of the chunked body.');
+      if (this.state === 'done')
+        throw malformed(
+          'The aws-chunked body has data after its final chunk. Check Content-Length.',
+        );
       at = this.state === 'data' ? this.takeData(input, at, out) : this.takeLine(input, at);
     }
     return out;
@@ -88,7 +91,9 @@ export class AwsChunkedDecoder {
     const end = input.indexOf(newline, at);
     const stop = end < 0 ? input.length : end;
     if (this.line.length + stop - at > lineBytesMax)
-      throw malformed('A line of the chunked body is too long.');
+      throw malformed(
+        'A chunk header or trailer of the aws-chunked body is too long. The limit is 4 KiB.',
+      );
     this.line += input.toString('latin1', at, stop);
     if (end < 0) return stop;
     const line = this.withoutReturn(this.line);
@@ -100,7 +105,7 @@ export class AwsChunkedDecoder {
   private withoutReturn(line: string): string {
     if (line.charCodeAt(line.length - 1) === carriageReturn) return line.slice(0, -1);
     if (line === '' || this.state !== 'trailer' || !this.options.hasTrailers)
-      throw malformed('A line of the chunked body does not end with CR LF.');
+      throw malformed('Each chunk header and trailer of an aws-chunked body must end with CRLF.');
     this.owesGap = true;
     return line;
   }
@@ -111,7 +116,10 @@ export class AwsChunkedDecoder {
         this.acceptSize(line);
         return;
       case 'data-end':
-        if (line !== '') throw malformed('A chunk is longer than its size says.');
+        if (line !== '')
+          throw malformed(
+            'A chunk of the aws-chunked body is longer than its declared size. Correct the size in its header.',
+          );
         this.state = 'size';
         return;
       case 'trailer':
@@ -119,19 +127,23 @@ export class AwsChunkedDecoder {
         else this.acceptTrailer(line);
         return;
       case 'after-trailer':
-        if (line !== '') throw malformed('Bytes follow the end of the chunked body.');
+        if (line !== '')
+          throw malformed(
+            'The aws-chunked body has data after its final chunk. Check Content-Length.',
+          );
         this.state = 'done';
         return;
       case 'data':
       case 'done':
-        throw malformed('The chunked body is out of step.');
+        throw malformed('The aws-chunked body has invalid framing. Check the chunk sizes.');
     }
   }
 
   private acceptSize(line: string): void {
     const semicolon = line.indexOf(';');
     const digits = semicolon < 0 ? line : line.slice(0, semicolon);
-    if (!/^[0-9a-fA-F]{1,12}$/.test(digits)) throw malformed('A chunk size is not a hex number.');
+    if (!/^[0-9a-fA-F]{1,12}$/.test(digits))
+      throw malformed('Each chunk size of an aws-chunked body must be a hexadecimal number.');
     const size = Number.parseInt(digits, 16);
     this.decoded += size;
     if (this.decoded > this.options.decodedLength) throw new S3Failure('IncompleteBody');
@@ -149,7 +161,8 @@ export class AwsChunkedDecoder {
     if (this.options.verifier === undefined) return '';
     const match =
       semicolon < 0 ? null : /^;chunk-signature=([0-9a-f]{64})$/.exec(line.slice(semicolon));
-    if (match?.[1] === undefined) throw malformed('A chunk carries no chunk-signature.');
+    if (match?.[1] === undefined)
+      throw malformed('Each chunk of a signed aws-chunked body must have a chunk-signature.');
     return match[1];
   }
 
@@ -157,10 +170,16 @@ export class AwsChunkedDecoder {
     const colon = line.indexOf(':');
     if (this.options.hasTrailers && colon < 1) throw new S3Failure('MalformedTrailerError');
     if (colon < 1 || !this.options.hasTrailers)
-      throw malformed('The chunked body ends with an unexpected line.');
-    if (this.trailers.size >= trailersMax) throw malformed('Too many trailers.');
+      throw malformed(
+        'The aws-chunked body ends with an unexpected line. Only trailers of the form name:value may follow the final chunk.',
+      );
+    if (this.trailers.size >= trailersMax)
+      throw malformed(
+        'The aws-chunked body has too many trailers. Send only those listed in x-amz-trailer.',
+      );
     const name = trimBlanks(line.slice(0, colon)).toLowerCase();
-    if (this.trailers.has(name)) throw malformed('A trailer appears twice.');
+    if (this.trailers.has(name))
+      throw malformed('The aws-chunked body has a duplicate trailer. Send each trailer once.');
     this.trailers.set(name, trimBlanks(line.slice(colon + 1)));
   }
 

@@ -186,7 +186,7 @@ function contentLength(request: S3Request): number | undefined {
 function wholeNumber(name: string, text: string): number {
   if (!/^\d{1,15}$/.test(text))
     throw new S3Failure('InvalidArgument', {
-      message: `${name} must be a whole number.`,
+      message: `The header ${name} must be a non-negative integer.`,
       details: { ArgumentName: name, ArgumentValue: text },
     });
   return Number(text);

@@ -27,7 +27,8 @@ export function planPayload(contentSha256: string, signing: ChunkSigning | undef
   if (mode === undefined) {
     if (contentSha256.startsWith('STREAMING-AWS4-ECDSA'))
       throw new S3Failure('NotImplemented', {
-        message: 'Signature version 4A is not implemented.',
+        message:
+          'Signature version 4A is not implemented. Configure the client to use Signature Version 4.',
       });
     throw invalidArgument(
       'x-amz-content-sha256',
@@ -37,6 +38,9 @@ export function planPayload(contentSha256: string, signing: ChunkSigning | undef
   }
   if (!mode.signed) return { kind: 'chunked', trailers: mode.trailers };
   if (signing === undefined)
-    throw new S3Failure('AccessDenied', { message: 'Signed chunks need a signed request.' });
+    throw new S3Failure('AccessDenied', {
+      message:
+        'The request has signed chunks but no Signature Version 4 of its own. Sign it, or use UNSIGNED-PAYLOAD.',
+    });
   return { kind: 'chunked', trailers: mode.trailers, signing };
 }

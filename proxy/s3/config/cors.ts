@@ -28,7 +28,7 @@ export const corsDocument: BucketDocument<readonly CorsRule[]> = {
   parse: (root) => {
     const rules = root.children('CORSRule').map(parseRule);
     if (rules.length > rulesMax)
-      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
+      throw malformedXml(`the configuration can have at most ${rulesMax} rules`);
     return rules;
   },
   render: (rules) => rules.map(renderRule).join(''),

@@ -42,7 +42,7 @@ export function parseInventory(root: XmlNode): Inventory {
   const format = requiredText(destination, 'Format');
   if (format !== 'CSV')
     throw new S3Failure('NotImplemented', {
-      message: `Inventories are written as CSV, not as ${format}.`,
+      message: `The inventory format ${format} is not implemented. Use CSV.`,
     });
   const arn = /^arn:aws[a-z-]*:s3:::([^/]+)$/.exec(requiredText(destination, 'Bucket'))?.[1];
   if (arn === undefined) throw malformedXml('Bucket must be an ARN such as arn:aws:s3:::NAME');

@@ -77,7 +77,7 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   parse: (root) => {
     const rules = root.children('Rule').map(parseRule);
     if (rules.length > rulesMax)
-      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
+      throw malformedXml(`the configuration can have at most ${rulesMax} rules`);
     if (new Set(rules.map(({ id }) => id)).size !== rules.length)
       throw new S3Failure('InvalidArgument', {
         message: 'Rule ID must be unique. Found same ID for more than one rule',
@@ -143,7 +143,7 @@ function parseRule(node: XmlNode): LifecycleRule {
   const filterNode = node.child('Filter');
   const prefixNode = node.child('Prefix');
   if (filterNode !== undefined && prefixNode !== undefined)
-    throw malformedXml('a Rule has either Filter or Prefix, not both');
+    throw malformedXml('a Rule must have either Filter or Prefix, not both');
   const filter =
     filterNode === undefined ? prefixOnly(prefixNode?.text ?? '') : parseFilter(filterNode);
   const expiration = node.child('Expiration');

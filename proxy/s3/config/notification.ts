@@ -50,7 +50,7 @@ export const notificationDocument: BucketDocument<readonly NotificationRule[]> =
       isKind(kind) ? root.children(kind).map((node) => parseRule(kind, node)) : [],
     );
     if (rules.length > rulesMax)
-      throw malformedXml(`a configuration has at most ${rulesMax} rules`);
+      throw malformedXml(`the configuration can have at most ${rulesMax} rules`);
     if (new Set(rules.map(({ id }) => id)).size !== rules.length)
       throw new S3Failure('InvalidArgument', {
         message: 'Same ID used for multiple configurations.',

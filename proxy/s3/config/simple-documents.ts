@@ -30,7 +30,9 @@ export const requestPaymentDocument: BucketDocument<Payer> = {
   check: (payer) => {
     // Nobody is billed here, so nobody else can be.
     if (payer === 'Requester')
-      throw new S3Failure('NotImplemented', { message: 'Requester pays is not implemented.' });
+      throw new S3Failure('NotImplemented', {
+        message: 'Requester pays is not implemented. Set Payer to BucketOwner.',
+      });
   },
 };
 
@@ -43,7 +45,9 @@ export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
   render: (status) => element('Status', status),
   check: (status) => {
     if (status === 'Enabled')
-      throw new S3Failure('NotImplemented', { message: 'There are no edge locations here.' });
+      throw new S3Failure('NotImplemented', {
+        message: 'Transfer Acceleration is not implemented. Set Status to Suspended.',
+      });
   },
 };
 

@@ -1,4 +1,4 @@
-/** IAM: what a project has as a whole, and kinds of things of which it never has any. */
+/** IAM: account-level actions, and empty listings of unsupported resource types. */
 import { ownerId } from '../access/owner-id.ts';
 import { element, wrap } from '../xml/write.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -67,7 +67,10 @@ export const accountActions: Readonly<Record<string, Action>> = guarded({
   GetAccessKeyLastUsed: async ({ accounts, caller, get }) => {
     const key = await accounts.store.findKey(get('AccessKeyId'));
     if (key === undefined || ownerId(key.account) !== ownerId(caller.account))
-      throw new IamFailure('AccessDenied', 'The access key is not one of this account.');
+      throw new IamFailure(
+        'AccessDenied',
+        'The access key does not exist in this account. Check AccessKeyId.',
+      );
     return (
       element('UserName', key.user) +
       wrap('AccessKeyLastUsed', element('Region', 'N/A') + element('ServiceName', 'N/A'))

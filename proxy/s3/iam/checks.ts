@@ -33,7 +33,7 @@ function verdictsOf({ caller, context }: Query, action: string, resource: string
   };
 }
 
-/** Users and roles are managed by whoever owns the project's account, or whose policies allow it. */
+/** Users and roles are managed by the caller who owns the project's account, or whose policies allow it. */
 export async function checkMayManage(query: Query, action: string): Promise<void> {
   const { caller } = query;
   if (may(query, `iam:${action}`, await resourceOf(query, action))) return;
@@ -84,13 +84,19 @@ export function checkPolicy(text: string, bounds: { readonly trust?: boolean } =
 
 export function checkName(name: string): string {
   if (/^[\w+=,.@-]{1,128}$/.test(name)) return name;
-  throw new IamFailure('ValidationError', 'Names are 1 to 128 letters, digits or +=,.@-_.');
+  throw new IamFailure(
+    'ValidationError',
+    'The IAM name is invalid. Use 1 to 128 letters, digits or characters from +=,.@-_.',
+  );
 }
 
 export function pathOf(query: Query, parameter = 'Path'): string {
   const path = query.find(parameter) ?? '/';
   if (/^\/([\w+=,.@/-]{0,500}\/)?$/.test(path)) return path;
-  throw new IamFailure('ValidationError', 'A path begins and ends with a slash.');
+  throw new IamFailure(
+    'ValidationError',
+    'The IAM path is invalid. It must begin and end with a slash.',
+  );
 }
 
 export function timeText(ms: number): string {

@@ -143,7 +143,10 @@ const own: Readonly<Record<string, Action>> = {
   RemoveUserFromGroup: (query) =>
     changeMembership(query, (groups, group) => {
       if (!groups.includes(group))
-        throw new IamFailure('NoSuchEntity', `The user is not in the group ${group}.`);
+        throw new IamFailure(
+          'NoSuchEntity',
+          `The user is not a member of the group ${group}. ListGroupsForUser shows its groups.`,
+        );
       return groups.filter((each) => each !== group);
     }),
   ListGroupsForUser: async (query) => {

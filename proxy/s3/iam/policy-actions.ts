@@ -28,7 +28,11 @@ export function policyActions<T extends HasPolicies>(
   const found = async (query: Query): Promise<string> => {
     const { policies } = await holder.get(query, nameOf(query));
     const text = policies[query.get('PolicyName')];
-    if (text === undefined) throw new IamFailure('NoSuchEntity', 'The policy cannot be found.');
+    if (text === undefined)
+      throw new IamFailure(
+        'NoSuchEntity',
+        `The ${word.toLowerCase()} policy with name ${query.get('PolicyName')} cannot be found.`,
+      );
     return text;
   };
   const attach = async (
@@ -49,7 +53,10 @@ export function policyActions<T extends HasPolicies>(
       await holder.change(query, nameOf(query), (present) => {
         const policies = { ...present.policies, [policy]: text };
         if (Object.keys(policies).length > policiesMax)
-          throw new IamFailure('LimitExceeded', `At most ${policiesMax} inline policies.`);
+          throw new IamFailure(
+            'LimitExceeded',
+            `An IAM user, group or role can have at most ${policiesMax} inline policies. Delete or merge some.`,
+          );
         return { ...present, policies };
       });
       return '';
@@ -85,7 +92,10 @@ export function policyActions<T extends HasPolicies>(
       return attach(query, (arns, arn) => {
         const next = [...arns.filter((each) => each !== arn), arn];
         if (next.length > attachedMax)
-          throw new IamFailure('LimitExceeded', `At most ${attachedMax} attached policies.`);
+          throw new IamFailure(
+            'LimitExceeded',
+            `An IAM user, group or role can have at most ${attachedMax} attached policies. Detach one first.`,
+          );
         return next;
       });
     },

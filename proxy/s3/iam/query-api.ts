@@ -51,7 +51,7 @@ export const queryApi: Operation = async (request, { accounts }) => {
   let namespace: string = families[0].namespace;
   try {
     const document = await readDocument(request, formBytesMax);
-    // Not even a form: whoever meant a bucket has forgotten its name.
+    // A POST without a form was probably meant for a bucket.
     if (document.length === 0) throw methodNotAllowed('POST', 'service', 'GET');
     const form = readForm(document);
     const action = form.get('Action') ?? '';
@@ -61,7 +61,7 @@ export const queryApi: Operation = async (request, { accounts }) => {
     ({ namespace } = family);
     const query = queryOf(request, accounts, form);
     refuseRestrictions(form);
-    // Whoever is shown an ARN may want to use it.
+    // Clients send back the ARNs that they were shown.
     await accounts.noteNumber(query.caller.account);
     const inner = await run(family.actions, action, query);
     const meta = wrap('ResponseMetadata', element('RequestId', request.requestId));
@@ -86,7 +86,10 @@ function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams):
   const { caller, nowMs } = request;
   // A token of identity ends with its login. What is made here outlives that, so it wants a key.
   if (caller === undefined || caller.accessKey === '')
-    throw new IamFailure('AccessDenied', 'The request must be signed.');
+    throw new IamFailure(
+      'AccessDenied',
+      'IAM and STS requests must be signed. Use an access key and Signature Version 4.',
+    );
   const find = (name: string): string | undefined => {
     const value = form.get(name) || undefined;
     return value !== undefined && name === 'PolicyArn'
@@ -96,7 +99,10 @@ function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams):
   const get = (name: string): string => {
     const value = find(name);
     if (value === undefined)
-      throw new IamFailure('MissingParameter', `The parameter ${name} is missing.`);
+      throw new IamFailure(
+        'MissingParameter',
+        `The required parameter ${name} is missing. Add it to the request.`,
+      );
     return value;
   };
   const ofRequest = contextOf(request, caller, undefined);

@@ -8,7 +8,10 @@ export function readForm(document: Buffer): URLSearchParams {
   const text = textOf(document, 'The request', 'InvalidRequest');
   for (const [escaped] of text.matchAll(/(?:%[0-9a-f]{2})+/gi))
     if (!isUtf8(Buffer.from(escaped.replaceAll('%', ''), 'hex')))
-      throw new IamFailure('ValidationError', 'A parameter is not percent-encoded UTF-8.');
+      throw new IamFailure(
+        'ValidationError',
+        'The parameters of IAM and STS requests must be percent-encoded UTF-8.',
+      );
   return new URLSearchParams(text);
 }
 
@@ -19,6 +22,9 @@ export function refuseRestrictions(form: URLSearchParams): void {
   for (const [name, value] of form) {
     const parameter = restrictions.exec(name)?.[1];
     if (parameter !== undefined && value !== '')
-      throw new IamFailure('NotImplemented', `The parameter ${parameter} is not implemented.`);
+      throw new IamFailure(
+        'NotImplemented',
+        `The parameter ${parameter} is not implemented. Omit it, and restrict access with an inline policy.`,
+      );
   }
 }

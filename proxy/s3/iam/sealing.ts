@@ -1,4 +1,4 @@
-/** Secrets that leave this process or lie in rows: AES-256-GCM under keys made of the cluster's secret, one for each purpose. */
+/** Encrypts session tokens and stored secret keys with AES-256-GCM. Each purpose has its own key, derived from the cluster secret. */
 import { hkdfSync } from 'node:crypto';
 import { decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 
@@ -16,7 +16,7 @@ export class Sealer {
     return encryptGcm(this.key, text, { nonce }).toString('base64');
   }
 
-  /** Undefined for what this sealer did not seal. */
+  /** Undefined if the text was not encrypted with this key. */
   open(sealed: string): string | undefined {
     return decryptGcm(this.key, Buffer.from(sealed, 'base64'))?.toString();
   }

@@ -53,7 +53,7 @@ async function assumeRole(query: Query): Promise<string> {
   if (!/^[\w+=,.@-]{2,64}$/.test(session))
     throw new IamFailure(
       'ValidationError',
-      'RoleSessionName is 2 to 64 letters, digits or +=,.@-_.',
+      'RoleSessionName must have 2 to 64 letters, digits or characters from +=,.@-_.',
     );
   const policy = query.find('Policy');
   if (policy !== undefined) checkPolicy(policy);

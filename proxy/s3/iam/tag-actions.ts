@@ -23,7 +23,10 @@ export function tagsOfForm(query: Query): Record<string, string> {
     if (key === undefined) break;
     const value = query.find(`Tags.member.${n}.Value`) ?? '';
     if (key.length > 128 || value.length > 256 || key.startsWith('aws:'))
-      throw new IamFailure('InvalidInput', 'A tag has up to 128 letters of key and 256 of value.');
+      throw new IamFailure(
+        'InvalidInput',
+        'An IAM tag must have a key of 1 to 128 characters and a value of at most 256.',
+      );
     tags[key] = value;
   }
   return checkCount(tags);
@@ -31,7 +34,10 @@ export function tagsOfForm(query: Query): Record<string, string> {
 
 function checkCount(tags: Record<string, string>): Record<string, string> {
   if (Object.keys(tags).length > tagsMax)
-    throw new IamFailure('LimitExceeded', `At most ${tagsMax} tags.`);
+    throw new IamFailure(
+      'LimitExceeded',
+      `An IAM resource can have at most ${tagsMax} tags. Remove some first.`,
+    );
   return tags;
 }
 

@@ -161,7 +161,10 @@ const own: Readonly<Record<string, Action>> = {
   UpdateAccessKey: async (query) => {
     const [name, id, status] = [nameOf(query), query.get('AccessKeyId'), query.get('Status')];
     if (status !== 'Active' && status !== 'Inactive')
-      throw new IamFailure('ValidationError', 'Status is Active or Inactive.');
+      throw new IamFailure(
+        'ValidationError',
+        'The Status of an access key must be Active or Inactive.',
+      );
     await changeUser(query, name, (present) => {
       if (!present.keys.some((key) => key.id === id)) throw noSuchKey(id);
       const keys = present.keys.map((key) =>

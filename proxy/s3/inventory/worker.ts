@@ -29,7 +29,10 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
       try {
         await visit(context, place);
       } catch (error) {
-        context.log.warn({ err: error, bucket: place.name }, 'an inventory was not written');
+        context.log.warn(
+          { err: error, bucket: place.name },
+          'failed to write an S3 inventory report',
+        );
         failedInRound = new Error(`bucket ${place.name}: ${messageOf(error)}`);
       }
       return 'busy';

@@ -124,7 +124,7 @@ async function findContainer(
   }
 }
 
-/** Notes are our own; one that cannot be read only begins the round anew. */
+/** An unreadable checkpoint only restarts the pass. */
 function parsePosition(text: string | undefined): Position | undefined {
   if (text === undefined || text === '') return undefined;
   const parsed: unknown = JSON.parse(text);

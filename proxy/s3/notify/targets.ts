@@ -22,7 +22,7 @@ export function parseTargets(setting: string): ReadonlyMap<string, Target> {
       throw new Failure(
         'invalid',
         'setting-invalid',
-        'A notification target is NAME=http(s)://… or NAME=redis://HOST:PORT/STREAM',
+        's3.notificationTargets has an invalid entry. Use NAME=http(s)://… or NAME=redis://HOST:PORT/STREAM',
         {
           facts: { target: name },
         },

@@ -74,7 +74,7 @@ export async function readForm(request: S3Request): Promise<UploadForm> {
       // A form that ends inside the file is said by an event alone: without a listener it would end the process, and a
       // reader that came later would take what there is for the whole file.
       file.on('error', (error) => file.destroy(error));
-      // What goes wrong on the wire later is met by whoever reads the file.
+      // What goes wrong on the wire later is met by the caller who reads the file.
       source.on('error', (error) => file.destroy(error));
       resolve({ fields, filename: filename ?? '', contentType: mimetype, file: whole(file) });
     });

@@ -18,11 +18,6 @@ export const errorTable = {
   AccessControlListNotSupported: entry(400, 'invalid', 'The bucket does not allow ACLs'),
   AccessForbidden: entry(403, 'denied', 'CORSResponse: This CORS request is not allowed.'),
   ExpiredToken: entry(400, 'denied', 'The provided token has expired.'),
-  IncorrectNumberOfFilesInPostRequest: entry(
-    400,
-    'invalid',
-    'POST requires exactly one file upload per request.',
-  ),
   IllegalVersioningConfigurationException: entry(
     400,
     'invalid',
@@ -36,12 +31,12 @@ export const errorTable = {
   InvalidConfigurationId: entry(
     400,
     'invalid',
-    'The id of the configuration is missing, not valid, or not the one in the document.',
+    'The configuration ID is missing or invalid. The id parameter must match the Id in the document.',
   ),
   InvalidS3DestinationBucket: entry(
     400,
     'invalid',
-    'The destination bucket does not exist or is not yours.',
+    'The destination bucket does not exist or belongs to another project. Choose one of your own buckets.',
   ),
   InvalidBucketState: entry(
     409,
@@ -63,7 +58,11 @@ export const errorTable = {
     'invalid',
     'The content of the form does not meet the conditions specified in the policy document.',
   ),
-  InvalidRetentionPeriod: entry(400, 'invalid', 'The retention period is not valid.'),
+  InvalidRetentionPeriod: entry(
+    400,
+    'invalid',
+    'The default retention period is invalid. Specify a positive number of days or years.',
+  ),
   InvalidTag: entry(400, 'invalid', 'The tag provided was not a valid tag.'),
   InvalidTargetBucketForLogging: entry(
     400,
@@ -71,7 +70,7 @@ export const errorTable = {
     'The target bucket for logging does not exist or is not owned by you.',
   ),
   InvalidToken: entry(400, 'denied', 'The provided token is malformed or otherwise not valid.'),
-  'KMS.NotFoundException': entry(400, 'missing', 'The key does not exist.'),
+  'KMS.NotFoundException': entry(400, 'missing', 'The KMS key does not exist. Check the key ID.'),
   MalformedACLError: entry(
     400,
     'invalid',
@@ -123,40 +122,28 @@ export const errorTable = {
     'missing',
     'The bucket ownership controls were not found',
   ),
-  PermanentRedirect: entry(
-    301,
-    'invalid',
-    'The bucket you are attempting to access must be addressed using the specified endpoint.',
-  ),
-  PolicyTooLarge: entry(400, 'invalid', 'The policy is too large.'),
+  PolicyTooLarge: entry(400, 'invalid', 'The policy exceeds the maximum size. Shorten it.'),
   QuotaExceeded: entry(
     403,
     'denied',
-    'The quota of the bucket or of the project would be exceeded.',
+    'The upload would exceed the quota of the bucket or the project. Delete objects, or ask for a higher quota.',
   ),
   ReplicationConfigurationNotFoundError: entry(
     404,
     'missing',
     'The replication configuration was not found',
   ),
-  RequestNotValidYet: entry(403, 'denied', 'Request is not valid yet'),
   ServerSideEncryptionConfigurationNotFoundError: entry(
     404,
     'missing',
     'The server side encryption configuration was not found',
   ),
-  TooManyBuckets: entry(400, 'invalid', 'You have attempted to create more buckets than allowed'),
   TooManyConfigurations: entry(
     400,
     'invalid',
     'You are attempting to create a new configuration but have already reached the limit.',
   ),
   UnexpectedContent: entry(400, 'invalid', 'This request does not support content'),
-  UnresolvableGrantByEmailAddress: entry(
-    400,
-    'invalid',
-    'The e-mail address you provided does not match any account on record',
-  ),
   UserKeyMustBeSpecified: entry(
     400,
     'invalid',
@@ -215,7 +202,11 @@ export const errorTable = {
   ),
   InvalidArgument: entry(400, 'invalid', 'Invalid Argument'),
   InvalidBucketName: entry(400, 'invalid', 'The specified bucket is not valid.'),
-  InvalidChunkSizeError: entry(403, 'invalid', 'A chunk of the body is framed wrongly.'),
+  InvalidChunkSizeError: entry(
+    403,
+    'invalid',
+    'The aws-chunked body has an invalid chunk. Check the chunk sizes.',
+  ),
   InvalidDigest: entry(400, 'invalid', 'The Content-MD5 you specified was invalid.'),
   InvalidPart: entry(
     400,
@@ -269,7 +260,6 @@ export const errorTable = {
     'invalid',
     'A header you provided implies functionality that is not implemented',
   ),
-  NotModified: entry(304, 'conflict', 'Not Modified'),
   OperationAborted: entry(
     409,
     'conflict',
@@ -298,7 +288,7 @@ export const errorTable = {
   ServiceUnavailable: entry(
     503,
     'unreachable',
-    'Too few replicas answer to serve the request. Try again.',
+    'Too few replicas are available to serve the request. Try again later.',
   ),
   SignatureDoesNotMatch: entry(
     403,
@@ -306,11 +296,6 @@ export const errorTable = {
     'The request signature we calculated does not match the signature you provided. Check your key and signing method.',
   ),
   SlowDown: entry(503, 'busy', 'Please reduce your request rate.'),
-  XAmzContentChecksumMismatch: entry(
-    400,
-    'invalid',
-    "The provided 'x-amz-checksum' value does not match what was computed.",
-  ),
   XAmzContentSHA256Mismatch: entry(
     400,
     'invalid',

@@ -12,7 +12,7 @@ async function innerOf(id: string, { findOwner }: S3Services): Promise<string> {
 
 export type OwnerOf = (entry: { readonly owner?: string }) => string;
 
-/** What stands in an entry's `Owner`: mostly the bucket's owner, else whoever put the object there. */
+/** The `Owner` of a listing entry: the bucket's owner, unless another project uploaded the object. */
 export async function ownersOf(
   entries: readonly { readonly owner?: string }[],
   account: string,

@@ -50,6 +50,8 @@ export function checkedKey(key: string): string {
       details: { Size: String(bytes), MaxSizeAllowed: String(keyBytesMax) },
     });
   if (key.includes('\0'))
-    throw new S3Failure('InvalidURI', { message: 'A key must not contain the NUL character.' });
+    throw new S3Failure('InvalidURI', {
+      message: 'An object key must not contain the NUL character.',
+    });
   return key;
 }

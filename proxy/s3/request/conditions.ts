@@ -41,7 +41,7 @@ export function judge(
 }
 
 /**
- * Whether `If-Range` leaves the range in force (RFC 9110 §13.1.5): who goes on with a download that has changed since gets all of it anew.
+ * Whether `If-Range` leaves the range in force (RFC 9110 §13.1.5): who goes on with a download that has changed since gets all of it again.
  * A date has to be the very one that was told, and a weak ETag vouches for no bytes.
  */
 export function rangeApplies(
@@ -115,9 +115,17 @@ export function deleteConditions(head: RequestHead): WriteConditions | undefined
   const ifModifiedAtS = parseSeconds(modified);
   if (ifMatch === undefined && size === undefined && modified === undefined) return undefined;
   if (size !== undefined && !/^\d{1,15}$/.test(size))
-    throw invalidArgument('x-amz-if-match-size', size, 'A whole number is expected.');
+    throw invalidArgument(
+      'x-amz-if-match-size',
+      size,
+      `The header ${name} must be a non-negative integer.`,
+    );
   if (modified !== undefined && ifModifiedAtS === undefined)
-    throw invalidArgument('x-amz-if-match-last-modified-time', modified, 'A time is expected.');
+    throw invalidArgument(
+      'x-amz-if-match-last-modified-time',
+      modified,
+      'The conditional header must contain a date, such as Tue, 01 Jan 2030 00:00:00 GMT.',
+    );
   return {
     ...(ifMatch === undefined ? {} : { ifMatch }),
     ...(size === undefined ? {} : { ifSize: Number(size) }),

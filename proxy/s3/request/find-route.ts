@@ -92,6 +92,6 @@ export function refuseMisspelt(query: ReadonlyMap<string, string>): void {
   for (const [name, value] of query) {
     const meant = spellings.get(lettersOf(name));
     if (meant !== undefined && !query.has(meant) && (value === '' || meant.endsWith('Id')))
-      throw invalidArgument(name, value, `Unknown parameter ${name}; its name is ${meant}.`);
+      throw invalidArgument(name, value, `Unknown parameter ${name}. Did you mean ${meant}?`);
   }
 }

@@ -15,7 +15,9 @@ export function parseQuery(raw: string): ReadonlyMap<string, string> {
     const value = equals < 0 ? '' : decodeWord(piece.slice(equals + 1));
     if (!query.has(name)) query.set(name, value);
     if (query.size > parametersMax)
-      throw new S3Failure('InvalidURI', { message: 'Too many query parameters.' });
+      throw new S3Failure('InvalidURI', {
+        message: `A request can have at most ${parametersMax} query parameters.`,
+      });
   }
   return query;
 }

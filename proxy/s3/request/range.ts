@@ -8,7 +8,7 @@ export interface ByteRange {
 
 const form = /^\s*bytes\s*=\s*(\d*)\s*-\s*(\d*)\s*$/i;
 
-/** Undefined for the whole object; throws when the range lies beyond its end. */
+/** Undefined for the whole object; throws when the range is beyond its end. */
 export function parseRange(header: string | undefined, size: number): ByteRange | undefined {
   const match = header === undefined ? null : form.exec(header);
   if (match === null) return undefined;

@@ -1,4 +1,4 @@
-/** An address without what proves who signed it: a presigned one is good for days, for whoever reads it in a log. */
+/** Removes signatures from a URL. Otherwise anyone who reads the log could replay a presigned URL. */
 
 import { S3Failure } from '../reply/s3-failure.ts';
 import { decodePercent } from './query.ts';

@@ -50,7 +50,9 @@ async function proveV4(
   const credential = parseCredential(value('x-amz-credential'), refuse);
   const atMs = parseAmzDate(value('x-amz-date'));
   if (atMs === undefined)
-    throw new S3Failure('AccessDenied', { message: 'X-Amz-Date is not a time.' });
+    throw new S3Failure('AccessDenied', {
+      message: 'X-Amz-Date must be a timestamp such as 20300101T000000Z.',
+    });
   const known = await findKey(credential.accessKey, fields.get('x-amz-security-token'), options);
   const key = options.keys.get(credential, known.secret);
   if (!equalSignatures(key.sign(policy), value('x-amz-signature')))

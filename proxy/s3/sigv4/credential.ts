@@ -41,7 +41,8 @@ export function parseAuthorization(header: string): SignatureClaim {
     checkIsKnownKind(header);
     if (/^AWS4-ECDSA/.test(header))
       throw new S3Failure('NotImplemented', {
-        message: 'Signature version 4A is not implemented.',
+        message:
+          'Signature version 4A is not implemented. Configure the client to use Signature Version 4.',
       });
     throw new S3Failure('InvalidRequest', {
       message: `The authorization mechanism you have provided is not supported. Please use ${algorithm}.`,

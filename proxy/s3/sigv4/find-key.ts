@@ -66,6 +66,9 @@ function unknownKey(accessKey: string): S3Failure {
 
 function callerOf(accessKey: string, identity: Caller['identity']): Caller {
   if (identity.projectId === undefined)
-    throw new S3Failure('AccessDenied', { message: 'The access key belongs to no project.' });
+    throw new S3Failure('AccessDenied', {
+      message:
+        'The access key is not scoped to a project. Create one with `openstack ec2 credentials create`.',
+    });
   return { accessKey, identity, account: accountOf(identity.projectId) };
 }

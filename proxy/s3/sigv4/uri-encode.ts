@@ -11,7 +11,7 @@ const encodedByte: readonly string[] = Array.from({ length: 256 }, (_, byte) => 
 const canonicalPath = /^[A-Za-z0-9\-._~/]*$/;
 const canonicalWord = /^[A-Za-z0-9\-._~]*$/;
 
-/** Decodes what the client encoded and encodes it anew, so that `%7e`, `~` and `%7E` agree. A `/` stays, and so does `%2F` become one. */
+/** Decodes what the client encoded and encodes it again, so that `%7e`, `~` and `%7E` agree. A `/` stays, and so does `%2F` become one. */
 export function canonicalizePath(rawPath: string): string {
   return canonicalPath.test(rawPath) ? rawPath : recode(rawPath, { slash: '/', plus: '%2B' });
 }

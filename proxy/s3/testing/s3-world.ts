@@ -72,11 +72,11 @@ export const testAuthenticator: Authenticator = {
 export interface S3World {
   readonly port: number;
   readonly endpoint: string;
-  /** Of the Swift door to the same objects: `…/v1/AUTH_PROJECT`. */
+  /** Of the Swift listener to the same objects: `…/v1/AUTH_PROJECT`. */
   readonly swift: string;
   readonly objects: ObjectService;
   readonly cluster: MemoryCluster;
-  /** What both doors count. */
+  /** What both listeners count. */
   readonly traffic: TrafficCounts;
   /** Writes gathered access log lines at once. */
   flushLogs(): Promise<void>;
@@ -90,7 +90,7 @@ export interface WorldOptions {
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
   readonly log?: Logger;
-  /** How long a change of versioning waits for other fronts; not at all unless given. */
+  /** How long a change of versioning waits for other API nodes; not at all unless given. */
   readonly changeSettleMs?: number;
   /** What identity answers otherwise than in every test. */
   readonly authenticator?: Partial<Authenticator>;

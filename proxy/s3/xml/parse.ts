@@ -77,7 +77,7 @@ function parseRoot(text: string): XmlElement {
   // The parser drops text at the very end.
   const hasText = outside.text.trim() !== '' || !text.trimEnd().endsWith('>');
   if (root === undefined || second !== undefined || hasText)
-    throw malformedXml('the document must be one root element, with nothing beside it');
+    throw malformedXml('the document must have exactly one root element and no text outside it');
   return root;
 }
 

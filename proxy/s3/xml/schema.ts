@@ -66,10 +66,12 @@ function problemOf(element: XmlElement, shape: Shape, path: string): string | un
   if (attribute !== undefined) return `unknown attribute ${shortened(attribute)} of ${path}`;
   if (offValues !== undefined) {
     if (element.elements.length === 0 && offValues.includes(value.toLowerCase())) return undefined;
-    throw new S3Failure('NotImplemented', { message: `${path} is not implemented.` });
+    throw new S3Failure('NotImplemented', {
+      message: `${path} is not implemented. Remove the element.`,
+    });
   }
   if (children !== undefined && value !== '')
-    return `${path} holds elements only, not the text "${shortened(value)}"`;
+    return `${path} must contain only elements, not the text "${shortened(value)}"`;
   if (words !== undefined && !words.includes(value.toLowerCase()))
     return `${path} must be ${words[0]} or ${words[1]}, not "${shortened(value)}"`;
   if (children === undefined && element.elements.length === 0) return undefined;

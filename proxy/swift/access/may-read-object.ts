@@ -1,4 +1,4 @@
-/** Whether somebody may read objects, asked by other doors than this dialect's own. */
+/** Applies Swift's read permissions for other services. */
 
 import type { Container, ObjectService } from '#objects';
 import { accessRules, type Caller } from '../../access/caller.ts';

@@ -60,7 +60,10 @@ class Reaper implements BackgroundWork {
         await finishNote(objects, deletedSet, note);
       } catch (error) {
         if (signal.aborted) break;
-        log.warn({ account: note.key, reason: messageOf(error) }, 'account not emptied yet');
+        log.warn(
+          { account: note.key, reason: messageOf(error) },
+          'failed to purge a deleted Swift account; will retry',
+        );
         this.lastError = new Error(`account ${note.key}: ${messageOf(error)}`);
       }
     }

@@ -1,4 +1,4 @@
-/** When each of many things may happen next: a virtual clock per key that runs ahead of time by what was taken. */
+/** A rate limiter: each key has a virtual clock that advances with every request. */
 import type { Clock } from '#common';
 import type { SwiftSettings } from '../settings.ts';
 

@@ -65,13 +65,19 @@ export function applyFields(exchange: Exchange, present: Fields, services: Swift
     const value = headerOf(exchange, header);
     if (value === undefined) continue;
     if (value !== '' && stage !== undefined && !services.offers.has(stage))
-      throw refusal('precondition-failed', `${header} is not offered`);
+      throw refusal(
+        'precondition-failed',
+        `${header} is disabled on this cluster. Omit the header, or ask the operator to enable the feature.`,
+      );
     const text = fromHeader(value);
     if (text === undefined) throw refusal('bad-request', 'Metadata must be valid UTF-8');
     const kept = clean(text, services);
     const isPublic = field === readAclField && kept.split(',').some(isPublicEntry);
     if (isPublic && publicAccessOf(present).blockPublicAcls)
-      throw refusal('forbidden', 'Public access to the container is blocked.');
+      throw refusal(
+        'forbidden',
+        'Public access to the container is blocked. Remove the public entries from the ACL, or turn off BlockPublicAcls with the S3 API.',
+      );
     if (kept === '') next.delete(field);
     else next.set(field, kept);
   }

@@ -161,7 +161,7 @@ function fieldsFor({ exchange, path, caller }: ContainerRequest, services: Swift
   return (present: Container['system']) => applyFields(exchange, present, services);
 }
 
-/** Even where nothing is said anew: its `Last-Modified` tells when it was last put or posted. */
+/** Also without a change: `Last-Modified` is the time of the last PUT or POST. */
 async function changeContainer(
   request: ContainerRequest,
   services: SwiftServices,

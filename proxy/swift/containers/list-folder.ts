@@ -1,4 +1,4 @@
-/** Listings by `path=`: what lies directly in a folder. Folders in it are there only as objects of their own, whose names end with a slash. */
+/** Listings by `path=`: what is directly in a folder. Folders in it are there only as objects of their own, whose names end with a slash. */
 import type { Container, ObjectListEntry, ObjectService } from '#objects';
 import type { ListingRange } from './listing.ts';
 

@@ -138,7 +138,11 @@ async function readReversed(
   })) {
     all.push(entry);
     if (all.length > reversedMax)
-      throw refusal('bad-request', 'Too many versions to list in reverse order', html);
+      throw refusal(
+        'bad-request',
+        'Too many versions to list in reverse order. Narrow the listing with a prefix, or omit reverse.',
+        html,
+      );
   }
   all.reverse();
   const nameOf = (entry: VersionListEntry) => entry.name ?? entry.prefix;

@@ -75,7 +75,7 @@ class ContainerSync implements BackgroundWork {
   private readonly services: SwiftServices;
   readonly dependsOnProject = true;
   readonly remedy =
-    "correct the container's X-Container-Sync-To and X-Container-Sync-Key, or bring back the target";
+    "correct the container's X-Container-Sync-To and X-Container-Sync-Key, or make the target cluster reachable";
   lastError: unknown;
   private readonly random: Random;
   /** Made at the first request, since undici is large. */
@@ -103,7 +103,10 @@ class ContainerSync implements BackgroundWork {
         try {
           await this.syncOne(key, Number(value), signal);
         } catch (error) {
-          log.warn({ container: key, reason: messageOf(error) }, 'container not synced');
+          log.warn(
+            { container: key, reason: messageOf(error) },
+            'container sync failed; will retry',
+          );
           this.lastError = new Error(`container ${key}: ${messageOf(error)}`);
         }
       }

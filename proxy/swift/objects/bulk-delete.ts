@@ -52,7 +52,7 @@ async function readNames({ exchange }: SwiftRequest): Promise<readonly Target[]>
     if (encoded.includes('\r'))
       throw refusal(
         'bad-request',
-        'A line has a carriage return inside: end lines with LF or CRLF',
+        'The list of names has a carriage return inside a line: end lines with LF or CRLF',
       );
     names.push(encoded);
     if (names.length > deletesMax)

@@ -116,7 +116,7 @@ class Extraction {
     if (header.type !== 'file' && header.type !== 'contiguous-file') return;
     const path = this.pathOf(header.name);
     const cut = path.indexOf('/');
-    // Beside the archive's folders there is nothing that a file could lie in.
+    // A top-level file has no container to go into.
     if (cut <= 0 || cut === path.length - 1) return;
     const { extractFilesMax } = this.services.swift;
     if (extractFilesMax > 0 && this.created >= extractFilesMax)

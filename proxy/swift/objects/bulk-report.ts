@@ -1,4 +1,4 @@
-/** The report of a request that did many things: text, JSON or XML, as the client accepts. */
+/** The report of a bulk request: text, JSON or XML, according to `Accept`. */
 import type { Exchange } from '../../exchange.ts';
 import { bestOf, xmlText } from '../containers/listing.ts';
 

@@ -113,7 +113,10 @@ class Expirer implements BackgroundWork {
       await this.deleteIfDue({ account, container, object: rest.join('/') });
     } catch (error) {
       if (!isFailure(error, 'missing')) {
-        log.info({ object: note.key, reason: messageOf(error) }, 'not expired yet');
+        log.info(
+          { object: note.key, reason: messageOf(error) },
+          'failed to delete an expired object; will retry',
+        );
         this.lastError = error;
         return 'failed';
       }

@@ -40,7 +40,10 @@ export function parseManifest(body: Buffer, own: string): readonly WantedSegment
   if (!Array.isArray(parsed)) throw refusal('bad-request', 'Manifest must be a list.\n', html);
   const repeated = repeatedKey(text);
   if (repeated !== undefined)
-    throw refusal('bad-request', `A segment has the key ${JSON.stringify(repeated)} twice.\n`);
+    throw refusal(
+      'bad-request',
+      `A segment of the manifest has the key ${JSON.stringify(repeated)} twice. Remove one.\n`,
+    );
   const problems: string[] = [];
   const segments: WantedSegment[] = [];
   for (const [index, entry] of parsed.entries()) {

@@ -40,7 +40,7 @@ async function checkQuotas(request: ObjectRequest, services: SwiftServices): Pro
   const usage = await accounts.usage(path.account);
   const object = { bytes: exchange.body.length ?? 0, policy: container.policy };
   if (quotas.every((quota) => fits(quota, usage, object))) return;
-  // Whoever may not write at all is told that, not that there is a quota.
+  // A caller without write access gets that error, and learns nothing about the quota.
   authorize(caller, path.account, container, 'write', path);
   throw refusal('too-large', 'Upload exceeds quota.', { 'Content-Type': htmlType });
 }

@@ -1,4 +1,4 @@
-/** Many things in one request: an archive put as its files, or a list of names to delete. */
+/** Bulk operations: archive extraction and bulk delete. */
 import type { Reply } from '../../exchange.ts';
 import { replyOrBlanks } from '../heartbeat.ts';
 import { bulkDelete } from '../objects/bulk-delete.ts';

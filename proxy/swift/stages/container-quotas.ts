@@ -55,7 +55,7 @@ async function checkQuota(request: ObjectRequest, services: SwiftServices): Prom
       refuse(caller, path, container);
 }
 
-/** Whoever may not write at all is told that, not that there is a quota. */
+/** A caller without write access gets that error, and learns nothing about the quota. */
 function refuse(
   caller: SwiftRequest['caller'],
   path: ObjectRequest['path'],

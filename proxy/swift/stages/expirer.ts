@@ -16,7 +16,7 @@ export function createExpirer(services: SwiftServices): SwiftStage {
     const { path, caller, exchange } = request;
     const deleteAtS = readDeleteAt(exchange, services.clock.nowUs());
     if (deleteAtS === undefined) return await next(request);
-    // Whoever may not write leaves no note either.
+    // An unauthorized request must not create a queue entry.
     const container = await openContainer(request, services, path.account, path.container);
     authorize(caller, path.account, container, 'write', path);
     await noteExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });

@@ -36,7 +36,7 @@ function parsePattern(text: string): RegExp {
   try {
     return new RegExp(text, 'u');
   } catch (cause) {
-    const message = `swift.nameForbiddenPattern is no regular expression pattern=${text}`;
+    const message = `swift.nameForbiddenPattern must be a valid regular expression pattern=${text}`;
     throw new Failure('invalid', 'bad-settings', message, { cause });
   }
 }

@@ -105,7 +105,7 @@ function readExpiry(text: string): number | undefined {
   return Number.isNaN(ms) ? undefined : ms / 1000;
 }
 
-/** Whether the client's address lies in the range that the URL is for. */
+/** Whether the client's address is in the range that the URL is for. */
 function isFrom(address: string | undefined, range: string | undefined): boolean {
   if (range === undefined) return true;
   const [network = '', bits] = range.split('/');

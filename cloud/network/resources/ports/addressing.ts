@@ -159,7 +159,7 @@ export async function changeAddresses(
   held: readonly FixedIp[],
   asked: readonly Asked[],
 ): Promise<FixedIp[]> {
-  // Each that is asked for keeps one: whoever names a subnet again wants another address of it.
+  // Each entry keeps one address; a repeated subnet asks for a further address.
   const gone = [...held];
   const fresh: Asked[] = [];
   for (const one of asked.toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))) {

@@ -47,7 +47,9 @@ const dhcpOption: Reader = (value) => {
   if (option === '') throw new Wrong("'' Blank strings are not permitted");
   // A null value removes the option.
   if (wanted != null && isMalformedOption(version, option, wanted))
-    throw new Wrong(`'${wanted.slice(0, 64)}' is not a valid value of the DHCP option ${option}`);
+    throw new Wrong(
+      `'${wanted.slice(0, 64)}' is not a valid value of the DHCP option ${option}. Correct it, or set it to null to remove the option`,
+    );
   return read;
 };
 

@@ -193,7 +193,7 @@ function joinOptions(held: readonly DhcpOption[], given: readonly DhcpOption[]):
   return [...joined.values()];
 }
 
-/** Whose port names a router as its device, and is of a router's kind, is a leg of that router. */
+/** A `network:` port whose device is a router becomes an interface of it, so the router must be the caller's. */
 async function checkDevice(
   core: NetworkCore,
   tx: Tx,
@@ -218,7 +218,7 @@ function checkDeviceChange(before: Port, given: Partial<Port>): void {
   if (owned && changed && before.device_id !== '')
     throw fail(
       'router-port-in-use',
-      `Port ${before.id} belongs to a router and its device may not be changed.`,
+      `The device of port ${before.id} cannot be changed, because the port belongs to a router. Remove it from the router instead.`,
     );
 }
 
@@ -274,7 +274,7 @@ export async function deletePort(core: NetworkCore, tx: Tx, port: Port): Promise
   if (owner === 'network:distributed')
     throw fail(
       'service-port-in-use',
-      `Port ${id} cannot be deleted directly via the port API: it serves metadata to its network.`,
+      `Port ${id} cannot be deleted directly via the port API: it serves metadata to its network. It is deleted with the network.`,
     );
   const trunks = await core.list(tx, 'trunk', { by: { port_id: id } });
   if (trunks[0] !== undefined)

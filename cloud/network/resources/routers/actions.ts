@@ -1,4 +1,4 @@
-/** What is done to routers beyond the five verbs: legs and extra routes. */
+/** Router actions: interfaces and extra routes. */
 import type { Caller, Route } from '#cloud/api';
 import { askerOf, type Request, route } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';

@@ -1,4 +1,4 @@
-/** A router's legs in subnets: added and removed by subnet (then it holds the gateway's address) or by port. */
+/** Router interfaces, added and removed by subnet (which takes the gateway IP) or by port. */
 import { cidrOf, contains, overlaps, parseIp } from '../../addresses/ip.ts';
 import type { Asker } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
@@ -90,7 +90,7 @@ async function addByPort(
   return { port: taken, subnetIds: subnets.map(({ id }) => id) };
 }
 
-/** No two legs of a router may mean the same addresses. */
+/** The subnets of a router's interfaces must not overlap. */
 export async function checkOverlap(
   core: NetworkCore,
   tx: Tx,
@@ -147,7 +147,7 @@ export async function removeInterface(
   return { port: leg, subnetIds: leg.fixed_ips.map((fixed) => fixed.subnet_id) };
 }
 
-/** Floating addresses of guests behind this leg, and routes through it, need it. */
+/** An interface cannot be removed while floating IPs or routes depend on it. */
 async function checkUnused(core: NetworkCore, tx: Tx, router: Router, leg: Port): Promise<void> {
   const subnets = await core.list(tx, 'subnet', {
     ids: leg.fixed_ips.map((fixed) => fixed.subnet_id),

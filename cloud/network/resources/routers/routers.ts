@@ -87,7 +87,7 @@ async function createRouter(
   if ((given.routes ?? []).length > 0)
     throw fail(
       'bad-request',
-      'Bad router request: extra routes need an interface that reaches their next hops.',
+      'Bad router request: a new router has no interface that reaches the next hops of its routes. Add the interfaces first, then the routes.',
     );
   refuseUnsupported(given);
   if (given.flavor_id != null) await checkFlavor(core, tx, given.flavor_id);
@@ -108,15 +108,15 @@ function refuseUnsupported(given: Partial<Router>): void {
   if (given.ha === true)
     throw fail(
       'not-implemented',
-      'Routers are highly available by OVN itself; ha=True is not implemented.',
+      'ha=True is not implemented. Omit it: OVN provides router failover.',
     );
   if (given.distributed === true)
     throw fail(
       'not-implemented',
-      'distributed=True is not implemented: OVN routes east-west on every host anyway.',
+      'distributed=True is not implemented. Omit it: OVN already routes east-west traffic on every host.',
     );
   if (given.enable_ndp_proxy === true)
-    throw fail('not-implemented', 'NDP proxies are not implemented.');
+    throw fail('not-implemented', 'NDP proxies are not implemented. Omit enable_ndp_proxy.');
 }
 
 async function updateRouter(

@@ -48,7 +48,7 @@ export const createBucket: Operation = async (request, services) => {
 };
 
 /**
- * In its oldest region S3 lets an owner create a bucket again: nothing changes but its access list, which is what the request says now. Whoever
+ * In its oldest region S3 lets an owner create a bucket again: nothing changes but its access list, which is what the request says now. A caller who
  * asks for settings that the bucket has not, or may not change its list, is told that it is there.
  */
 async function isMadeAgain(
@@ -144,7 +144,11 @@ async function configurationOf(
   const tags = tagsOfConfiguration(configuration);
   if (policy === undefined) return { tags };
   if (!objects.codingPolicies.some(({ name }) => name === policy))
-    throw invalidArgument('LocationConstraint', policy, 'There is no such storage policy');
+    throw invalidArgument(
+      'LocationConstraint',
+      policy,
+      'The storage policy in LocationConstraint does not exist. Use one from proxy.erasurePolicies, or omit it.',
+    );
   return { tags, policy };
 }
 

@@ -35,7 +35,7 @@ export const deleteObjects: Operation = async (request, services) => {
   const root = parseXml(document, xmlSchemas.deleteObjects);
   const quiet = isTrue(root.childText('Quiet'));
   const nodes = root.children('Object');
-  if (nodes.length > keysMax) throw malformedXml(`a request deletes at most ${keysMax} objects`);
+  if (nodes.length > keysMax) throw malformedXml(`a request can delete at most ${keysMax} objects`);
   const victims = nodes.map(parseVictim);
   const allowed = new Set<Victim>();
   const pacer = new Pacer(services.proving.clock);

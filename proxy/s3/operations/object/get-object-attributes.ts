@@ -86,6 +86,7 @@ function pageOf(request: S3Request) {
 function headerNumber(request: S3Request, name: string, otherwise: number): number {
   const text = request.head.headers.get(name);
   if (text === undefined) return otherwise;
-  if (!/^\d{1,9}$/.test(text)) throw invalidArgument(name, text, 'A whole number is expected.');
+  if (!/^\d{1,9}$/.test(text))
+    throw invalidArgument(name, text, `The header ${name} must be a non-negative integer.`);
   return Number(text);
 }

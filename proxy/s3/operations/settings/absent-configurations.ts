@@ -1,4 +1,4 @@
-/** Kinds of a bucket's configurations that cannot be put here: whoever looks for them is told, truly, that there are none. */
+/** Bucket configurations that cannot be set. Reading them correctly reports that none exists. */
 
 import { openBucket } from '../../access/access.ts';
 import type { Action } from '../../access/actions.ts';

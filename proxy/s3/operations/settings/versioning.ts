@@ -25,7 +25,9 @@ export const putBucketVersioning: Operation = async (request, services) => {
   const document = await readDocument(request, services.settings.documentBytesMax);
   const root = parseXml(document, xmlSchemas.versioning);
   if (request.head.headers.has('x-amz-mfa'))
-    throw new S3Failure('NotImplemented', { message: 'MFA delete is not implemented.' });
+    throw new S3Failure('NotImplemented', {
+      message: 'MFA delete is not implemented. Send the request without MFA.',
+    });
   if (!root.childText('Status')?.trim())
     throw new S3Failure('IllegalVersioningConfigurationException');
   const status = wordOf(root, 'Status', ['Enabled', 'Suspended']);

@@ -98,7 +98,7 @@ function parseParts(document: Buffer): readonly CompletedPart[] {
   const root = parseXml(document, xmlSchemas.completion);
   const parts = root.children('Part').map(parsePart);
   if (parts.length > partNumberMax)
-    throw malformedXml(`an upload has at most ${partNumberMax} parts`);
+    throw malformedXml(`a multipart upload can have at most ${partNumberMax} parts`);
   return parts;
 }
 
