@@ -19,7 +19,7 @@ export interface S3Services {
   readonly quotas: Quotas;
   /** Users and sessions; undefined where there are none. */
   readonly accounts: Accounts | undefined;
-  /** The project of a canonical id, or of a user with that address. */
+  /** The project of a canonical id. */
   readonly findOwner: (query: OwnerQuery) => Promise<Owner | undefined>;
 }
 

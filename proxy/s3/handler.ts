@@ -7,7 +7,6 @@
  * 4. Whatever was thrown on the way becomes an error document.
  */
 import { hash } from 'node:crypto';
-import { LRUCache } from 'lru-cache';
 import {
   type Clock,
   type Count,
@@ -18,7 +17,7 @@ import {
   randomHex,
 } from '#common';
 import type { BodySource, ObjectService } from '#objects';
-import type { Authenticator, Owner } from '../authenticator.ts';
+import type { Authenticator } from '../authenticator.ts';
 import type { Exchange, Handler } from '../exchange.ts';
 import { Quotas } from './access/quota.ts';
 import type { AccessLog } from './access-log.ts';
@@ -96,7 +95,11 @@ export function createS3Handler(options: S3Options): Handler {
     notifier: options.notifier ?? silentNotifier,
     quotas: new Quotas(objects),
     accounts: options.accounts,
-    findOwner: ownerFinder(authenticator),
+    // Without a directory of projects, every ID counts as one.
+    findOwner: async (query) =>
+      authenticator.findOwner === undefined
+        ? { id: query.id, displayName: '' }
+        : await authenticator.findOwner(query),
   };
   const count = countOperations(options);
   const health = createHealthProbe(objects, clock);
@@ -144,23 +147,6 @@ export function createS3Handler(options: S3Options): Handler {
     };
     const { status, body } = reply;
     return body === undefined ? { status, headers } : { status, headers, body };
-  };
-}
-
-const ownersMax = 10_000;
-const ownerLifeMs = 10_000;
-
-/** Remembered for a moment, since every listing names owners. Without somebody who knows, every id is taken for a project. */
-function ownerFinder(authenticator: S3Options['authenticator']): S3Services['findOwner'] {
-  const known = new LRUCache<string, Owner>({ max: ownersMax, ttl: ownerLifeMs });
-  return async (query) => {
-    if (authenticator.findOwner === undefined)
-      return 'id' in query ? { id: query.id, displayName: '' } : undefined;
-    const before = 'id' in query ? known.get(query.id) : undefined;
-    if (before !== undefined) return before;
-    const owner = await authenticator.findOwner(query);
-    if (owner !== undefined) known.set(owner.id, owner);
-    return owner;
   };
 }
 

@@ -64,7 +64,7 @@ export async function writeKeyOf(
   container: Container,
   services: S3Services,
 ): Promise<WriteKey | undefined> {
-  const wish = wishOf(request.head) ?? defaultOf(container);
+  const wish = requestedEncryption(request.head) ?? defaultOf(container);
   if (
     wish?.kind === 'SSE-C' &&
     documentOf(encryptionDocument, container)?.blocked.includes('SSE-C')
@@ -76,13 +76,13 @@ export async function writeKeyOf(
 }
 
 /** A read may carry only SSE-C headers. */
-export function refuseWishOfReader({ headers }: RequestHead): void {
+export function refuseEncryptionOnRead({ headers }: RequestHead): void {
   const kind = headers.get(sse);
   if (kind === undefined) return;
   throw invalidArgument(sse, kind, `${sse} header is not supported for this operation.`);
 }
 
-function wishOf(head: RequestHead): EncryptionWish | undefined {
+function requestedEncryption(head: RequestHead): EncryptionWish | undefined {
   const customerKey = customerKeyOf(head);
   const kind = head.headers.get(sse);
   const keyId = head.headers.get(kmsKey);

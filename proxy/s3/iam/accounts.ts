@@ -9,7 +9,7 @@ import { ownerId } from '../access/owner-id.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { AccountKeys } from '../sigv4/find-key.ts';
 import { findPolicyText } from './policy-arns.ts';
-import { Sealer } from './sealing.ts';
+import { SecretCipher } from './secret-cipher.ts';
 import { type Group, IamStore, type Role, type User } from './store.ts';
 
 const SessionDocument = Type.Object({
@@ -25,7 +25,7 @@ const SessionDocument = Type.Object({
 });
 type Session = Static<typeof SessionDocument>;
 
-export interface SessionWish {
+export interface SessionRequest {
   readonly base: string;
   readonly lifeS: number;
   readonly role?: { readonly account: string; readonly name: string; readonly session: string };
@@ -54,8 +54,8 @@ const cacheMax = 10_000;
 export class Accounts implements AccountKeys {
   readonly store: IamStore;
   private readonly options: AccountsOptions;
-  private readonly tokens: Sealer;
-  private readonly secrets: Sealer;
+  private readonly tokens: SecretCipher;
+  private readonly secrets: SecretCipher;
   private readonly known = new Map<
     string,
     { readonly key: AccessKey | undefined; readonly untilMs: number }
@@ -70,8 +70,8 @@ export class Accounts implements AccountKeys {
   constructor(options: AccountsOptions) {
     this.options = options;
     this.store = new IamStore(options.records);
-    this.tokens = new Sealer(options.secret, 'session tokens', options.random);
-    this.secrets = new Sealer(options.secret, 'access keys', options.random);
+    this.tokens = new SecretCipher(options.secret, 'session tokens', options.random);
+    this.secrets = new SecretCipher(options.secret, 'access keys', options.random);
     this.close = options.authenticator.onRevoked(() => this.forget());
   }
 
@@ -87,7 +87,7 @@ export class Accounts implements AccountKeys {
   ): Promise<{ readonly id: string; readonly secret: string }> {
     const id = this.newId('AKIA');
     const secret = this.options.random.bytes(30).toString('base64');
-    await this.store.putKey(id, { account, user, sealed: this.secrets.seal(secret) });
+    await this.store.putKey(id, { account, user, sealed: this.secrets.encrypt(secret) });
     return { id, secret };
   }
 
@@ -112,7 +112,7 @@ export class Accounts implements AccountKeys {
 
   private async loadUserKey(accessKey: string): Promise<AccessKey | undefined> {
     const stored = await this.store.findKey(accessKey);
-    const secret = stored && this.secrets.open(stored.sealed);
+    const secret = stored && this.secrets.decrypt(stored.sealed);
     if (stored === undefined || secret === undefined) return undefined;
     if (!(await this.isOpen(stored.account))) return undefined;
     const user = await this.store.users.find(stored.account, stored.user);
@@ -145,7 +145,7 @@ export class Accounts implements AccountKeys {
   }
 
   /** Keys that are good for a while, with a token that carries all there is to know of them. */
-  startSession({ base, lifeS, role, policy }: SessionWish): SessionKeys {
+  startSession({ base, lifeS, role, policy }: SessionRequest): SessionKeys {
     const untilMs = this.options.clock.nowUs() / 1000 + lifeS * 1000;
     const session: Session = {
       key: this.newId('ASIA'),
@@ -155,12 +155,12 @@ export class Accounts implements AccountKeys {
       ...(role === undefined ? {} : { role }),
       ...(policy === undefined ? {} : { policy }),
     };
-    const token = this.tokens.seal(JSON.stringify(session));
+    const token = this.tokens.encrypt(JSON.stringify(session));
     return { accessKey: session.key, secret: session.secret, token, untilMs };
   }
 
   async openSession(accessKey: string, token: string): Promise<AccessKey> {
-    const text = token.length > 16_384 ? undefined : this.tokens.open(token);
+    const text = token.length > 16_384 ? undefined : this.tokens.decrypt(token);
     if (text === undefined) throw new S3Failure('InvalidToken');
     const session = Value.Parse(SessionDocument, JSON.parse(text));
     if (session.key !== accessKey) throw new S3Failure('InvalidToken');

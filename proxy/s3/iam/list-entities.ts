@@ -1,8 +1,8 @@
 /** `ListUsers`, `ListRoles` and their like: a page of at most `MaxItems`, and the `Marker` that the next one begins after. */
 import { element, optionalElement, wrap } from '../xml/write.ts';
+import type { EntityPage, PageOptions } from './entity-store.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
-import type { PageOptions, ShelfPage } from './shelf.ts';
 
 const itemsMax = 1_000;
 const itemsDefault = 100;
@@ -26,7 +26,7 @@ export async function listEntities<E extends Entity>(
   query: Query,
   what: {
     readonly name: 'Users' | 'Groups' | 'Roles';
-    readonly list: (page: PageOptions) => Promise<ShelfPage<E>>;
+    readonly list: (page: PageOptions) => Promise<EntityPage<E>>;
     readonly render: (entity: E) => string;
   },
 ): Promise<string> {

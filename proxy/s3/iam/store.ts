@@ -2,7 +2,7 @@
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Records } from '#objects';
-import { Shelf } from './shelf.ts';
+import { EntityStore } from './entity-store.ts';
 
 const Texts = Type.Record(Type.String(), Type.String());
 
@@ -66,18 +66,23 @@ const KeyDocument = Type.Object({
 export type StoredKey = Static<typeof KeyDocument>;
 
 export class IamStore {
-  readonly users: Shelf<typeof UserDocument>;
-  readonly groups: Shelf<typeof GroupDocument>;
-  readonly roles: Shelf<typeof RoleDocument>;
-  readonly policies: Shelf<typeof PolicyDocument>;
+  readonly users: EntityStore<typeof UserDocument>;
+  readonly groups: EntityStore<typeof GroupDocument>;
+  readonly roles: EntityStore<typeof RoleDocument>;
+  readonly policies: EntityStore<typeof PolicyDocument>;
   private readonly records: Records;
 
   constructor(records: Records) {
     this.records = records;
-    this.users = new Shelf({ records, kind: 'iam-user', word: 'User', schema: UserDocument });
-    this.groups = new Shelf({ records, kind: 'iam-group', word: 'Group', schema: GroupDocument });
-    this.roles = new Shelf({ records, kind: 'iam-role', word: 'Role', schema: RoleDocument });
-    this.policies = new Shelf({
+    this.users = new EntityStore({ records, kind: 'iam-user', word: 'User', schema: UserDocument });
+    this.groups = new EntityStore({
+      records,
+      kind: 'iam-group',
+      word: 'Group',
+      schema: GroupDocument,
+    });
+    this.roles = new EntityStore({ records, kind: 'iam-role', word: 'Role', schema: RoleDocument });
+    this.policies = new EntityStore({
       records,
       kind: 'iam-policy',
       word: 'Policy',

@@ -2,10 +2,10 @@
 import type { Operation } from '../../context.ts';
 import { openObject, readWanted } from '../../find-object.ts';
 import { planServing } from '../../reply/serve-object.ts';
-import { refuseWishOfReader } from '../../sse.ts';
+import { refuseEncryptionOnRead } from '../../sse.ts';
 
 export const getObject: Operation = async (request, services) => {
-  refuseWishOfReader(request.head);
+  refuseEncryptionOnRead(request.head);
   const wanted = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
   const { container, object } = await openObject(wanted, request, services);
   const { status, headers, range } = planServing(request, container, object.info);

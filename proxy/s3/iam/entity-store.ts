@@ -12,7 +12,7 @@ export interface PageOptions {
   readonly limit: number;
 }
 
-export interface ShelfOptions<S extends TSchema> {
+export interface EntityStoreOptions<S extends TSchema> {
   readonly records: Records;
   /** What its records are kept under. */
   readonly kind: string;
@@ -22,14 +22,14 @@ export interface ShelfOptions<S extends TSchema> {
 }
 
 /** `next`: after what the page behind it begins. */
-export interface ShelfPage<E> extends Page<E> {
+export interface EntityPage<E> extends Page<E> {
   readonly next?: string;
 }
 
-export class Shelf<S extends TSchema> {
-  private readonly options: ShelfOptions<S>;
+export class EntityStore<S extends TSchema> {
+  private readonly options: EntityStoreOptions<S>;
 
-  constructor(options: ShelfOptions<S>) {
+  constructor(options: EntityStoreOptions<S>) {
     this.options = options;
   }
 
@@ -41,7 +41,7 @@ export class Shelf<S extends TSchema> {
     return (await this.find(account, name)) ?? this.missing(name);
   }
 
-  async list(owner: string, options: PageOptions): Promise<ShelfPage<Static<S>>> {
+  async list(owner: string, options: PageOptions): Promise<EntityPage<Static<S>>> {
     const page = await this.options.records.list({ kind: this.options.kind, owner }, options);
     const next = page.more ? page.entries.at(-1)?.name : undefined;
     const entries = page.entries.flatMap(({ text }) => this.parse(text) ?? []);

@@ -2,7 +2,7 @@
 import { hkdfSync } from 'node:crypto';
 import { decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 
-export class Sealer {
+export class SecretCipher {
   private readonly key: Buffer;
   private readonly random: Random;
 
@@ -11,13 +11,13 @@ export class Sealer {
     this.random = random;
   }
 
-  seal(text: string): string {
+  encrypt(text: string): string {
     const nonce = this.random.bytes(gcmNonceBytes);
     return encryptGcm(this.key, text, { nonce }).toString('base64');
   }
 
   /** Undefined if the text was not encrypted with this key. */
-  open(sealed: string): string | undefined {
-    return decryptGcm(this.key, Buffer.from(sealed, 'base64'))?.toString();
+  decrypt(encrypted: string): string | undefined {
+    return decryptGcm(this.key, Buffer.from(encrypted, 'base64'))?.toString();
   }
 }
