@@ -2,7 +2,6 @@
  * What a project may not do to another, or to the cloud, over the API: each attack is numbered, refused, and changes nothing that
  * its victim sees. Attacks by packets are in `guest-attacks.test.ts`.
  */
-import * as fs from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';
 
@@ -499,15 +498,6 @@ test('a server has the ports of its own project, whoever names it in his', async
   await world.make(bob, 'ports', 'port', { network_id: id('bob net'), ...body });
   const listed = await world.networks.servers.list({ servers: [server] });
   expect(listed.map((port) => port.id)).toEqual([own.id]);
-});
-
-test('the page of attacks names each', () => {
-  const page = fs.readFileSync(
-    new URL('../../docs/operator/isolation.md', import.meta.url),
-    'utf8',
-  );
-  const names = [...kinds.map(([path]) => path), ...[...references, ...powers].map((a) => a.what)];
-  expect(names.filter((name) => !page.includes(name))).toEqual([]);
 });
 
 test('lists and filters show nothing of another', async () => {

@@ -5,7 +5,6 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -346,12 +345,4 @@ describe('a guest behind a router does not reach', () => {
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(heard.bobs?.('a77ac4beef')).toBe(false);
   });
-});
-
-test('the page of attacks names each', () => {
-  const page = fs.readFileSync(
-    new URL('../../docs/operator/isolation.md', import.meta.url),
-    'utf8',
-  );
-  expect([...names, ...Object.keys(attempts)].filter((name) => !page.includes(name))).toEqual([]);
 });

@@ -55,7 +55,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         policy: method === 'PUT' ? 'update_agent' : 'delete_agent',
         handle: () => {
           throw badRequest(
-            'Bad agent request: OVN agents are read-only, because they reflect the state of their hosts. Change the host instead.',
+            'Bad agent request: OVN agents cannot be changed here, because they reflect the state of their hosts. Change the host instead.',
           );
         },
       }),

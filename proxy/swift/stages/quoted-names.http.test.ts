@@ -64,7 +64,7 @@ describe('names', () => {
     expect(await refused('a%20b')).toMatch(/^201/);
   });
 
-  test('what is no regular expression is refused at the start', async () => {
+  test('what must be a valid regular expression is refused at the start', async () => {
     const pipeline = 'name-check';
     await expect(SwiftClient.open({ pipeline, nameForbiddenPattern: '(' })).rejects.toMatchObject({
       code: 'bad-settings',
