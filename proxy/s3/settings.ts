@@ -83,7 +83,8 @@ export const s3Settings = declareSettings({
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'Maximum number of queued bucket notifications. Further ones are dropped and counted.',
+    about:
+      'Maximum number of queued bucket notifications for each target. Further ones are dropped and counted.',
   },
   defaultChecksum: {
     type: 'choice',

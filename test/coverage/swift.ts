@@ -88,7 +88,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   partly(
     'GET /recon/…',
     'version, time, load, mem, uptime',
-    'facts of disks, rings and replication are under `/metrics` and `pileus status`',
+    'device, ring and replication statistics are in `/metrics` and `pileus status`',
   ),
   missing(
     'GET /endpoints/…',
@@ -98,11 +98,11 @@ export const swiftEntries: readonly SwiftEntry[] = [
   missing(
     'X-Open-Expired',
     'GET, HEAD, POST of objects whose time has come',
-    'off by default upstream as well; they are gone within minutes',
+    'off by default upstream as well; expired objects are deleted within minutes',
   ),
   works(
     'Static large objects',
-    'ranges, nested, inline data, raw and JSON manifests, heartbeat, part numbers, deletion with segments (also later)',
+    'ranges, nested, inline data, raw and JSON manifests, heartbeat, part numbers, deletion with segments (also asynchronous)',
   ),
   works('Dynamic large objects', 'one range at a time, as upstream'),
   works(
@@ -112,17 +112,17 @@ export const swiftEntries: readonly SwiftEntry[] = [
   partly(
     'formpost',
     'redirect, max_file_size, max_file_count, expires, signature, x_delete_at, x_delete_after, content-type, content-encoding',
-    'Content-Encoding of a single part is not looked at',
+    'Content-Encoding of a single part is ignored',
   ),
   works(
     'staticweb',
     'index, error, listings, listings-css, listings-label, directory-type, X-Web-Mode',
   ),
-  works('cors', 'allow-origin, expose-headers, max-age; strict mode; origins for all'),
+  works('cors', 'allow-origin, expose-headers, max-age; strict mode; cluster-wide origins'),
   works(
     'bulk',
-    'tar, tar.gz, tar.bz2 with extended attributes; lists of names, with blanks while they take long',
-    'the report of an archive comes at the end: no blanks before it',
+    'tar, tar.gz, tar.bz2 with extended attributes; bulk delete with heartbeats',
+    'archive extraction sends no heartbeats',
   ),
   works('versioned_writes', 'stack and history'),
   works(

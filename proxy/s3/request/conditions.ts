@@ -118,7 +118,7 @@ export function deleteConditions(head: RequestHead): WriteConditions | undefined
     throw invalidArgument(
       'x-amz-if-match-size',
       size,
-      `The header ${name} must be a non-negative integer.`,
+      'The header x-amz-if-match-size must be a non-negative integer.',
     );
   if (modified !== undefined && ifModifiedAtS === undefined)
     throw invalidArgument(
