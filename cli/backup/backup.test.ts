@@ -7,6 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from '#membership/data-folder';
 import { packFolder, unpackInto } from './contents.ts';
+import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceWith } from './replace.ts';
 import { seal, unseal } from './sealed-stream.ts';
 
@@ -117,4 +118,17 @@ test('another cloud, and a folder of something else, are left alone', () => {
   fs.writeFileSync(foreign.path('thesis.odt'), '');
   expect(() => replaceWith(foreign, backup)).toThrow('thesis.odt');
   expect(fs.readdirSync(foreign.root)).toEqual(['thesis.odt']);
+});
+
+test.each(['127.0.0.1', '0.0.0.0'])('refuses the own endpoint of a cloud on %s', async (host) => {
+  const folder = madeFolder('own', 'cluster-1');
+  fs.writeFileSync(folder.path('openrc'), "export AWS_ENDPOINT_URL='https://cloud.test/s3'\n");
+  const check = (url: string) => refuseOwnEndpoint(url, folder, { host, portBase: 8080 });
+  for (const url of [
+    'https://CLOUD.test:443',
+    'http://localhost:8081/',
+    'http://127.0.0.1:8082/s3',
+  ])
+    await expect(check(url), url).rejects.toThrow('own S3 endpoint');
+  for (const url of ['http://127.0.0.1:9081', 'https://other.test']) await check(url);
 });

@@ -11,6 +11,7 @@ import {
   root,
   runOk,
   scratchFolder,
+  TestCloud,
 } from '../support/cloud.ts';
 
 const scratch = scratchFolder('procedures');
@@ -32,8 +33,12 @@ function printed(page: string, words: string): string {
 }
 
 /** Types it in the program's folder, as somebody else's machine would have it, in a shell that has read `openrc`. */
-async function type(page: string, words: string, input = ''): Promise<string> {
-  const rc = join(srv, 'pileus', 'openrc');
+async function type(
+  page: string,
+  words: string,
+  input = '',
+  rc = join(srv, 'pileus', 'openrc'),
+): Promise<string> {
   const here = printed(page, words)
     .replaceAll('/srv', srv)
     .replaceAll('/data/', `${data}/`)
@@ -116,10 +121,14 @@ test('a backup, and the control plane on a new machine with the old disks', asyn
   await expectData(folder);
 });
 
-test('a backup each night, to a bucket', async () => {
-  const folder = join(srv, 'pileus');
+test('a backup each night, to a bucket of another cloud', async ({ onTestFinished }) => {
+  const offsite = await TestCloud.start('offsite', settings, ['--only', 'storage']);
+  onTestFinished(() => offsite.remove());
+  const folder = offsite.data;
   fs.writeFileSync(at('passphrase'), 'pass phrase\n');
-  for (const _ of ['this week', 'the next']) await type('backup.md', 's3://backups');
+  await expect(type('backup.md', 's3://backups')).rejects.toThrow('own S3 endpoint');
+  for (const _ of ['this week', 'the next'])
+    await type('backup.md', 's3://backups', '', join(folder, 'openrc'));
   const listed = await request(folder, 'GET', '/backups');
   expect(await listed.text()).toMatch(/^pileus-\w{3}\.\d+\n$/);
 });

@@ -19,16 +19,26 @@ export function backupCommand(): Command {
     .addOption(dataOption())
     .action(async (address: string, options: DataOptions) => {
       const folder = folderOf(options);
-      const [{ systemRandom }, { findCluster }, { packFolder }, { backupPlace }, { seal }] =
-        await Promise.all([
-          import('#common'),
-          import('#server/cluster-file'),
-          import('../../backup/contents.ts'),
-          import('../../backup/places.ts'),
-          import('../../backup/sealed-stream.ts'),
-        ]);
-      if (findCluster(folder) === undefined) throw noCloud(folder);
+      const [
+        { systemRandom },
+        { findCluster },
+        { packFolder },
+        { backupPlace, endpointFrom },
+        { seal },
+      ] = await Promise.all([
+        import('#common'),
+        import('#server/cluster-file'),
+        import('../../backup/contents.ts'),
+        import('../../backup/places.ts'),
+        import('../../backup/sealed-stream.ts'),
+      ]);
+      const cluster = findCluster(folder);
+      if (cluster === undefined) throw noCloud(folder);
       const to = backupPlace(address);
+      if (address.startsWith('s3://')) {
+        const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
+        await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
+      }
       const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
       await withScratch(folder, (scratch) =>
         to.write(seal(packFolder(folder, scratch), { passphrase, random: systemRandom })),
