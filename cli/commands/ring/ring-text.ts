@@ -53,7 +53,7 @@ export function renderRingProgress(now: RingProgress): string {
       : `, ${now.settled} of ${now.partitions} partitions of this one settled`;
   const waits = now.waits_for.length === 0 ? '' : `; waits for ${now.waits_for.join(', ')}`;
   const failed = now.last_error === null ? '' : `; ${now.last_error}`;
-  if (now.state === 'none') return `ring    epoch ${now.epoch}, never changed`;
+  if (now.state === 'none') return `ring    epoch ${now.epoch}, no change in progress`;
   return `ring    epoch ${now.epoch}, change ${now.state}: ${now.wave} of ${now.waves} waves${wave}, ${moved}${waits}${failed}`;
 }
 
