@@ -1,6 +1,13 @@
-/** Snappy's block format: LevelDB packs the blocks that tell where a table's others are, and Prometheus what it writes and is written. */
+/** Snappy's block format, used by LevelDB's index blocks and by Prometheus remote write. */
+import { createRequire } from 'node:module';
 
-/** The unpacked bytes, or undefined when these are none. */
+export const packSnappy = (bytes: Buffer): Buffer =>
+  createRequire(import.meta.url)('snappyjs').compress(bytes);
+
+/**
+ * Returns undefined for invalid or oversized input. The decoder of snappyjs 0.7 cannot take untrusted input: it pads a truncated block with zeros, and loops
+ * forever on a literal whose length overflows.
+ */
 export function unpackSnappy(packed: Buffer, bytesMax: number): Buffer | undefined {
   const { value: length, end } = varintAt(packed, 0);
   if (length > bytesMax) return undefined;
@@ -66,61 +73,4 @@ export function varintAt(bytes: Buffer, at: number): { value: number; end: numbe
     if (byte < 0x80) return { value, end: end + 1 };
   }
   return { value: Infinity, end };
-}
-
-/** Copies reach no further back. */
-const blockBytes = 65_536;
-const placeBits = 14;
-const copiedMax = 64;
-
-/** What has been seen before is copied from where it was seen last. */
-export function packSnappy(bytes: Buffer): Buffer {
-  const parts: Buffer[] = [varintOf(bytes.length)];
-  for (let at = 0; at < bytes.length; at += blockBytes)
-    packBlock(bytes.subarray(at, at + blockBytes), parts);
-  return Buffer.concat(parts);
-}
-
-function packBlock(block: Buffer, parts: Buffer[]): void {
-  const places = new Uint16Array(1 << placeBits);
-  let done = 0;
-  for (let at = 1; at + 4 <= block.length; ) {
-    const word = block.readInt32LE(at);
-    const place = Math.imul(word, 0x1e35a7bd) >>> (32 - placeBits);
-    const before = places[place] ?? 0;
-    places[place] = at;
-    if (block.readInt32LE(before) !== word) {
-      at++;
-      continue;
-    }
-    let length = 4;
-    while (
-      length < copiedMax &&
-      at + length < block.length &&
-      block[before + length] === block[at + length]
-    )
-      length++;
-    pushLiteral(block.subarray(done, at), parts);
-    const distance = at - before;
-    parts.push(Buffer.from([((length - 1) << 2) | 2, distance & 255, distance >> 8]));
-    at += length;
-    done = at;
-  }
-  pushLiteral(block.subarray(done), parts);
-}
-
-function pushLiteral(bytes: Buffer, parts: Buffer[]): void {
-  const last = bytes.length - 1;
-  if (last < 0) return;
-  const tag =
-    last < 60 ? [last << 2] : last < 256 ? [60 << 2, last] : [61 << 2, last & 255, last >> 8];
-  parts.push(Buffer.from(tag), bytes);
-}
-
-/** Seven bits a byte, the lowest first. */
-export function varintOf(value: number): Buffer {
-  const bytes: number[] = [];
-  let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
-  return Buffer.from([...bytes, rest]);
 }

@@ -209,3 +209,10 @@ it('packs as Prometheus wants it', () => {
     if (size > 1_000) expect(packed.length).toBeLessThan(size * 0.7);
   }
 });
+
+it.each(['050041', '01fcfaffffff', '010041fe0100'])(
+  'refuses the invalid Snappy block %s',
+  (hex) => {
+    expect(unpackSnappy(Buffer.from(hex, 'hex'), 100)).toBeUndefined();
+  },
+);

@@ -1,6 +1,8 @@
-/** What Prometheus' remote write sends: series with labels and samples, in protobuf packed by snappy. */
+/** The body of a Prometheus remote write. It is read field by field, not by a generated decoder, so that the budget is charged before each allocation. */
 import { isUtf8 } from 'node:buffer';
-import { type Budget, packSnappy, unpackSnappy, varintAt, varintOf } from '#common';
+import { createRequire } from 'node:module';
+import type * as Protobuf from 'protobufjs';
+import { type Budget, packSnappy, unpackSnappy, varintAt } from '#common';
 import { invalid } from '../failures.ts';
 import type { Labels } from '../promql/series.ts';
 import { readValue, type Value, writeValue } from '../store/varints.ts';
@@ -13,6 +15,10 @@ export interface WrittenSeries {
   readonly labelProblem?: string | undefined;
   readonly hasHistograms?: boolean;
 }
+
+let library: Pick<typeof Protobuf, 'Reader' | 'Writer'> | undefined;
+const protobuf = (): NonNullable<typeof library> =>
+  (library ??= createRequire(import.meta.url)('protobufjs/minimal.js'));
 
 const unpackedMax = 32 * 2 ** 20;
 const fieldCost = 6;
@@ -77,7 +83,7 @@ interface Field {
   readonly number: number;
   /** Protobuf's wire type. */
   readonly kind: number;
-  /** Infinity for a negative number, and from 2^56 on. */
+  /** Unsigned, so a negative number is 2^63 or more. */
   readonly value: number;
   readonly bytes: Buffer;
 }
@@ -94,49 +100,59 @@ function only(fields: readonly Field[], number: number, kind: number): readonly 
 }
 
 const none = Buffer.alloc(0);
-const fixed: Readonly<Record<number, number>> = { 1: 8, 5: 4 };
+const fixedBytes: Readonly<Record<number, number>> = { 1: 8, 5: 4 };
 
 function fieldsIn(bytes: Buffer, budget: Budget): readonly Field[] {
   const fields: Field[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (const reader = protobuf().Reader.create(bytes); reader.pos < reader.len; ) {
     budget.charge(fieldCost, fieldBytes);
-    const key = varintAt(bytes, at);
-    const [number, kind] = [Math.floor(key.value / 8), key.value % 8];
-    if (kind === varint) {
-      for (at = key.end; (bytes[at] ?? 0) >= 0x80; ) at++;
-      if (++at > bytes.length) throw malformed();
-      fields.push({ number, kind, value: varintAt(bytes, key.end).value, bytes: none });
-      continue;
-    }
-    const size =
-      kind === delimited ? varintAt(bytes, key.end) : { value: fixed[kind], end: key.end };
-    const end = size.end + (size.value ?? Number.NaN);
-    if (!(end <= bytes.length)) throw malformed();
-    fields.push({ number, kind, value: 0, bytes: bytes.subarray(size.end, end) });
-    at = end;
+    fields.push(readField(reader, bytes));
   }
   return fields;
 }
 
+function readField(reader: Protobuf.Reader, source: Buffer): Field {
+  try {
+    const key = reader.tag();
+    const [number, kind] = [key >>> 3, key & 7];
+    if (kind === varint) {
+      const { low, high } = reader.uint64();
+      return { number, kind, value: (high >>> 0) * 2 ** 32 + (low >>> 0), bytes: none };
+    }
+    const length = kind === delimited ? reader.uint32() : fixedBytes[kind];
+    if (length !== undefined)
+      return {
+        number,
+        kind,
+        value: 0,
+        bytes: source.subarray(reader.pos, reader.skip(length).pos),
+      };
+  } catch {
+    // The reader throws only for truncated or invalid input, which is reported below.
+  }
+  throw malformed();
+}
+
+const tag = (number: number, kind = delimited): number => number * 8 + kind;
+
 export function writeRequest(all: readonly WrittenSeries[]): Buffer {
-  return packSnappy(Buffer.concat(all.map((one) => field(1, seriesOf(one)))));
+  const writer = protobuf().Writer.create();
+  const bits = Buffer.alloc(8);
+  for (const { labels, samples } of all) {
+    writer.uint32(tag(1)).fork();
+    // Receivers require sorted labels.
+    for (const name of Object.keys(labels).sort()) {
+      const value = Buffer.from(labels[name] ?? '');
+      writer.uint32(tag(1)).fork().uint32(tag(1)).string(name).uint32(tag(2)).bytes(value).ldelim();
+    }
+    for (const { timeMs, value } of samples) {
+      // As raw bits: a stale marker is one particular NaN.
+      writeValue(bits, value, 0);
+      writer.uint32(tag(2)).fork().uint32(tag(1, fixed64));
+      writer.fixed32(bits.readUInt32LE(0)).fixed32(bits.readUInt32LE(4));
+      writer.uint32(tag(2, varint)).int64(timeMs).ldelim();
+    }
+    writer.ldelim();
+  }
+  return packSnappy(Buffer.from(writer.finish()));
 }
-
-function seriesOf({ labels, samples }: WrittenSeries): Buffer {
-  // Receivers want them in order.
-  const names = Object.keys(labels).sort();
-  const text = (number: number, value = '') => field(number, Buffer.from(value));
-  return Buffer.concat([
-    ...names.map((name) => field(1, Buffer.concat([text(1, name), text(2, labels[name])]))),
-    ...samples.map(({ timeMs, value }) => {
-      const bytes = Buffer.alloc(10);
-      bytes.writeUInt8(0x09, 0);
-      writeValue(bytes, value, 1);
-      bytes.writeUInt8(0x10, 9);
-      return field(2, Buffer.concat([bytes, varintOf(timeMs)]));
-    }),
-  ]);
-}
-
-const field = (number: number, bytes: Buffer): Buffer =>
-  Buffer.concat([varintOf(number * 8 + 2), varintOf(bytes.length), bytes]);

@@ -1,5 +1,6 @@
 /** Small requests that ask for a great deal of work. Each must be answered, or refused by a limit, within 2 s and without holding up others. */
-import { packSnappy, varintOf } from '#common';
+import protobuf from 'protobufjs/minimal.js';
+import { packSnappy } from '#common';
 import { type WrittenSeries, writeRequest } from '../prometheus/write-request.ts';
 
 export interface MeteringRequest {
@@ -189,7 +190,7 @@ const promql: Readonly<Record<string, OversizedMeasures>> = {
 const repeated = (field: readonly number[], count: number) =>
   Buffer.alloc(field.length * count, Buffer.from(field));
 const oneSeries = (fields: Buffer) =>
-  packSnappy(Buffer.concat([Buffer.from([0x0a]), varintOf(fields.length), fields]));
+  packSnappy(Buffer.from(protobuf.Writer.create().uint32(0x0a).bytes(fields).finish()));
 
 const writes: Readonly<Record<string, OversizedMeasures>> = {
   'remote-write': {
