@@ -59,8 +59,8 @@ const testPackages = [
 /** What else tests of the packages need: tools that make roots and containers, and the shells that are offered completion. */
 const installTestPackages = ['mmdebstrap', 'runc', 'umoci', 'zsh', 'fish', 'groff'];
 
-/** The servers that test/external runs, besides those above. */
-const externalTestPackages = ['pgbouncer', 'prometheus'];
+/** The servers that release tests run, besides those above. */
+const externalTestPackages = ['pgbouncer', 'prometheus', 'nginx', 'haproxy'];
 
 /** Kinds of test in the order in which they run: what each folder or name holds. */
 const usualKinds = ['tidy', 'unit', 'formats', 'sim', 'cluster', 'conformance'] as const;
