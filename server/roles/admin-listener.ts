@@ -4,9 +4,9 @@ import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import {
   type Address,
   clientOf,
+  createHttpServer,
   listenFailure,
   type Metrics,
-  prepareConnections,
   type TrustedProxies,
 } from '#common';
 import type { CloudStatus } from '../cloud-types.ts';
@@ -45,8 +45,12 @@ export function adminRoutes({
   metricsToken,
   proxies,
 }: AdminParts): FastifyInstance {
-  const app = fastify({ logger: false, bodyLimit: 1024, forceCloseConnections: true });
-  prepareConnections(app.server);
+  const app = fastify({
+    serverFactory: (route) => createHttpServer({ keepAliveTimeout: 72_000 }, route),
+    logger: false,
+    bodyLimit: 1024,
+    forceCloseConnections: true,
+  });
   const isTrusted = ({ headers, socket, raw }: FastifyRequest) =>
     isHere({
       localAddress: socket.localAddress,
