@@ -6,11 +6,12 @@ import type { Authenticator, Issued } from './authenticate/authenticator.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
 import { identityFailure, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
-import { insertUser, users } from './resources/actors/users.ts';
+import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
 import { defaultDomainId } from './resources/projects/domain-rows.ts';
 import { insertProject } from './resources/projects/project-rows.ts';
 import { removeActor } from './resources/removal.ts';
+import { users } from './resources/rows.ts';
 import type { KeyPair } from './rules/s3-keys.ts';
 
 export interface NewAccount {

@@ -6,7 +6,7 @@
  * A change returns only when it is in force in this node's data plane as well.
  */
 
-import type { Kysely, Transaction } from 'kysely';
+import type { Transaction } from 'kysely';
 import type { State } from '#cloud/state';
 import {
   type Clock,
@@ -23,11 +23,11 @@ import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
 import { Passwords } from './passwords.ts';
 import { Sealer } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
-import type { IdentityTables } from './tables.ts';
+import type { Db, IdentityTables } from './tables.ts';
 import { Keyring } from './tokens/keyring.ts';
 import { type Revocation, Revocations } from './tokens/revocations.ts';
 
-export type Db = Kysely<IdentityTables>;
+export type { Db };
 export type Tx = Transaction<IdentityTables>;
 
 /** What became of a resource, for whoever follows what changes in the cloud. */

@@ -1,8 +1,8 @@
 /** The part of identity that runs in the data plane. It loads no database, HTTP or schema library. */
 export {
   IdentityFollower,
-  type IdentitySource,
   type ObjectIdentity,
 } from './copy/identity-follower.ts';
+export type { IdentitySource } from './identity.ts';
 export { mayRequest } from './rules/access-rules.ts';
 export type { Context } from './rules/context.ts';

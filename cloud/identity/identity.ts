@@ -15,7 +15,6 @@ import {
   publishCatalog,
 } from './bootstrap.ts';
 import { Contexts } from './contexts.ts';
-import type { IdentitySource } from './copy/identity-follower.ts';
 import { type CoreOptions, IdentityCore } from './core.ts';
 import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
@@ -39,6 +38,16 @@ import { Tokens } from './tokens/tokens.ts';
 export interface IdentityOptions extends CoreOptions {
   /** Policy rules that replace the defaults. */
   readonly policy?: PolicyRules;
+}
+
+/** What the follower asks of the control plane. Arguments and results are plain data. */
+export interface IdentitySource {
+  /** Brings the copy's file up to date; `repair` if it is missing or damaged. */
+  publishIdentity(how: 'update' | 'repair'): Promise<void>;
+  /** Swift's log-in by `project:user`. */
+  logIn(projectUser: string, password: string): Promise<Issued | undefined>;
+  /** A token that the control plane has lent to one of its services, and that ends with its process. */
+  validateLentToken(token: string): Promise<TokenInfo | undefined>;
 }
 
 export interface Identity {

@@ -1,5 +1,9 @@
 /** Identity's tables as rows. Times are microseconds since 1970, flags 0 or 1, `extra` and other documents JSON text. */
 
+import type { Kysely } from 'kysely';
+
+export type Db = Kysely<IdentityTables>;
+
 export type ActorType = 'user' | 'group';
 export type TargetType = 'project' | 'domain' | 'system';
 
@@ -328,3 +332,9 @@ export type IdentityTables = {
   identity_federated_user: FederatedUserRow;
   identity_expiring_membership: ExpiringMembershipRow;
 };
+
+export interface FullLimit extends LimitRow {
+  readonly service_id: string;
+  readonly region_id: string;
+  readonly resource_name: string;
+}

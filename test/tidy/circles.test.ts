@@ -1,6 +1,6 @@
 /** Files that need each other to load are one file in two places: imports at run time lead in one direction. */
 import { expect, test } from 'vitest';
-import { fileOf, type Source, sources } from './sources.ts';
+import { fileOf, importsOf, type Source, sources } from './sources.ts';
 
 /** What is imported for more than its types. */
 function neededBy(source: Source): string[] {
@@ -42,6 +42,15 @@ function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
 test('no file needs itself by way of others', () => {
   const product = sources().filter((source) => !source.isTest);
   expect(circlesIn(new Map(product.map((source) => [source.path, neededBy(source)])))).toEqual([]);
+});
+
+test('identity has no import cycle, even through types', () => {
+  const identity = sources().filter(
+    ({ path, isTest }) => !isTest && path.startsWith('cloud/identity/'),
+  );
+  const imported = (source: Source) =>
+    importsOf(source).flatMap((name) => fileOf(source, name) ?? []);
+  expect(circlesIn(new Map(identity.map((source) => [source.path, imported(source)])))).toEqual([]);
 });
 
 test('a circle is found', () => {

@@ -1,11 +1,10 @@
 /** Identity in the data plane: answers from the copy, and asks the control plane only for what cannot be copied. */
 import { Failure, isFailure, type Logger, reportFailure, reportSuccess } from '#common';
-import type { Issued } from '../authenticate/authenticator.ts';
-import type { Identity } from '../identity.ts';
+import type { Identity, IdentitySource } from '../identity.ts';
 import { findProject } from '../project-owners.ts';
 import { mayRequest, type ServiceRequest } from '../rules/access-rules.ts';
 import { isProjectOpen } from '../rules/context.ts';
-import { lentPrefix, type TokenInfo } from '../tokens/signed-tokens.ts';
+import { lentPrefix } from '../tokens/signed-tokens.ts';
 import type { CopiedIdentity } from './copied-identity.ts';
 import { CopyReader, type CopyReaderOptions } from './copy-reader.ts';
 import { endsWithin } from './ends-within.ts';
@@ -20,16 +19,6 @@ export type ObjectIdentity = Pick<
   | 'isProjectOpen'
   | 'onRevoked'
 >;
-
-/** What the follower asks of the control plane. Arguments and results are plain data. */
-export interface IdentitySource {
-  /** Brings the copy's file up to date; `repair` if it is missing or damaged. */
-  publishIdentity(how: 'update' | 'repair'): Promise<void>;
-  /** Swift's log-in by `project:user`. */
-  logIn(projectUser: string, password: string): Promise<Issued | undefined>;
-  /** A token that the control plane has lent to one of its services, and that ends with its process. */
-  validateLentToken(token: string): Promise<TokenInfo | undefined>;
-}
 
 export interface FollowerOptions extends CopyReaderOptions {
   /** It may throw, and its calls may fail or never end. */

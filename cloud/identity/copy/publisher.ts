@@ -20,10 +20,9 @@ import {
   type Random,
   replaceWhole,
 } from '#common';
-import type { Db } from '../core.ts';
 import type { FactEntry } from '../facts/facts.ts';
 import { allFacts, epochsLogged, factsChangedSince, storedEpoch } from '../facts/stored-facts.ts';
-import type { IdentityTables } from '../tables.ts';
+import type { Db, IdentityTables } from '../tables.ts';
 import {
   type CopyHeader,
   contentOf,

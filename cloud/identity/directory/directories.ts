@@ -7,11 +7,12 @@ import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Reference } from '../authenticate/references.ts';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
-import { users } from '../resources/actors/users.ts';
 import { configOf } from '../resources/projects/domain-config.ts';
 import { configDefaults } from '../resources/projects/domain-config-options.ts';
+import { users } from '../resources/rows.ts';
 import type { UserRow } from '../tables.ts';
-import { Directory, type DirectoryGroup, type DirectoryUser } from './directory.ts';
+import { Directory, type DirectoryGroup } from './directory.ts';
+import type { DirectoryUser } from './entries.ts';
 
 // Listings ask a directory so often and no oftener.
 const freshMs = 5_000;

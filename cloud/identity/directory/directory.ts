@@ -3,18 +3,8 @@ import type { Client, SearchOptions } from 'ldapts';
 import type { Config } from '../resources/projects/domain-config-options.ts';
 import { Connection } from './connection.ts';
 import { EnabledGroup } from './enabled-group.ts';
-import { type Entry, escaped, valuesOf } from './entries.ts';
+import { type DirectoryUser, type Entry, escaped, valuesOf } from './entries.ts';
 import { Options } from './options.ts';
-
-export interface DirectoryUser {
-  readonly dn: string;
-  /** What the directory knows the user by, for good. */
-  readonly externalId: string;
-  readonly name: string;
-  readonly email: string | undefined;
-  readonly description: string | undefined;
-  readonly enabled: boolean;
-}
 
 export interface DirectoryGroup {
   readonly externalId: string;

@@ -1,7 +1,6 @@
 /** Keystone's `user_enabled_emulation`: enabled is who is a member of a group, whatever an attribute says. */
 import type { Client } from 'ldapts';
-import type { DirectoryUser } from './directory.ts';
-import { escaped, valuesOf } from './entries.ts';
+import { type DirectoryUser, escaped, valuesOf } from './entries.ts';
 import type { Options } from './options.ts';
 
 export class EnabledGroup {

@@ -4,6 +4,16 @@ export interface Entry {
   readonly [attribute: string]: unknown;
 }
 
+export interface DirectoryUser {
+  readonly dn: string;
+  /** What the directory knows the user by, for good. */
+  readonly externalId: string;
+  readonly name: string;
+  readonly email: string | undefined;
+  readonly description: string | undefined;
+  readonly enabled: boolean;
+}
+
 /** What an entry has of an attribute, whose name may be written in any letters. */
 export function valuesOf(entry: Entry, attribute: string): string[] {
   const wanted = attribute.toLowerCase();

@@ -1,6 +1,6 @@
 /** Facts in the database: looked up, read whole, or read as far as they changed since an epoch. */
 import type { Kysely } from 'kysely';
-import type { Db } from '../core.ts';
+import type { Db } from '../tables.ts';
 import {
   type Fact,
   type FactEntry,

@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import { findRow, insertRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
-import { insertUser, users } from '../resources/actors/users.ts';
+import { insertUser } from '../resources/actors/users.ts';
 import { insertProject } from '../resources/projects/project-rows.ts';
+import { users } from '../resources/rows.ts';
 import type { ProviderRow, UserRow } from '../tables.ts';
 import type { Mapped } from './mapping.ts';
 

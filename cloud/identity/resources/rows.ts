@@ -66,3 +66,6 @@ export const rowsOf = <T extends TableWithId>(
   table: T,
   what: string,
 ): Rows<IdentityTables[T] & Identified> => new Rows(table, what);
+
+/** Authentication and LDAP read users too, without the users' routes. */
+export const users = rowsOf('identity_user', 'user');

@@ -1,8 +1,14 @@
 /** Whether the access rules of an application credential allow a request. */
 
 import { type Fact, type Facts, idsIn } from '../facts/facts.ts';
-import type { AccessRule, Context } from './context.ts';
 import { matchesPath } from './path-pattern.ts';
+
+export interface AccessRule {
+  readonly id: string;
+  readonly service: string;
+  readonly method: string;
+  readonly path: string;
+}
 
 /** A request as rules speak of it: the type of the service, and the path without its prefix. */
 export interface ServiceRequest {
@@ -27,7 +33,11 @@ export async function rulesOf(
 
 /** Whether a token may be used for a request: always, unless its application credential has rules. */
 export function mayRequest(
-  context: Pick<Context, 'applicationCredential'>,
+  context: {
+    readonly applicationCredential?:
+      | { readonly accessRules: readonly AccessRule[] | undefined }
+      | undefined;
+  },
   request: ServiceRequest | undefined,
 ): boolean {
   const rules = context.applicationCredential?.accessRules;

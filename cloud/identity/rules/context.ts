@@ -3,7 +3,7 @@
 import { isoMicros } from '#common';
 import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
-import { rulesOf } from './access-rules.ts';
+import { type AccessRule, rulesOf } from './access-rules.ts';
 import { effectiveRoles, lineageIn, type RoleRef } from './roles.ts';
 import { findUsableTrust, trustRoles } from './trusts.ts';
 
@@ -56,13 +56,6 @@ export interface TrustRef {
   readonly trusteeUserId: string;
   readonly impersonation: boolean;
   readonly redelegationCount: number;
-}
-
-export interface AccessRule {
-  readonly id: string;
-  readonly service: string;
-  readonly method: string;
-  readonly path: string;
 }
 
 export interface ContextQuestion {

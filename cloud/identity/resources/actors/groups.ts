@@ -13,9 +13,9 @@ import { namedDomain } from '../projects/domain-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
 import { groupTarget } from '../roles/above-managers.ts';
-import { rowsOf } from '../rows.ts';
+import { rowsOf, users } from '../rows.ts';
 import { found, listReply, type View } from '../views.ts';
-import { showUsers, users } from './users.ts';
+import { showUsers } from './users.ts';
 
 export const groups = rowsOf('identity_group', 'group');
 

@@ -26,13 +26,11 @@ import { projectView } from '../projects/project-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
 import { userTarget } from '../roles/above-managers.ts';
-import { rowsOf } from '../rows.ts';
+import { users } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { federatedOf, linkFederated } from './federated-users.ts';
 import { isInactive, userOptions } from './user-options.ts';
 import { refuseOwnChange, refuseWeak, setPassword } from './user-passwords.ts';
-
-export const users = rowsOf('identity_user', 'user');
 
 export const findUser = (db: Db, id: string) => users.find(db, id);
 

@@ -8,8 +8,7 @@ import { callerOf, type IdentityCaller, parameter, type Request, route } from '.
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
-import { rulesOf } from '../../rules/access-rules.ts';
-import type { AccessRule } from '../../rules/context.ts';
+import { type AccessRule, rulesOf } from '../../rules/access-rules.ts';
 import type { RoleRef } from '../../rules/roles.ts';
 import type { ApplicationCredentialRow } from '../../tables.ts';
 import { findUser } from '../actors/users.ts';

@@ -3,7 +3,7 @@
 import { findRow } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
-import type { FullLimit } from './limits.ts';
+import type { FullLimit } from '../../tables.ts';
 
 /** Refuses limits that do not fit those above and below them, those of the same request included. */
 export async function refuseUnfit(

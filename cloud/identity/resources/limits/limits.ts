@@ -5,7 +5,7 @@ import { findRow, findRows, insertRows } from '#cloud/state';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
-import type { LimitRow } from '../../tables.ts';
+import type { FullLimit } from '../../tables.ts';
 import { refuseOtherId } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { findProject } from '../projects/project-rows.ts';
@@ -15,12 +15,6 @@ import { linked, listReply, type View } from '../views.ts';
 import { refuseUnfit } from './limit-model.ts';
 
 export const limits = rowsOf('identity_limit', 'limit');
-
-export interface FullLimit extends LimitRow {
-  readonly service_id: string;
-  readonly region_id: string;
-  readonly resource_name: string;
-}
 
 const fullLimits = (db: Db) =>
   db
