@@ -5,13 +5,7 @@ import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '
 import { type Resolver, resolveContext } from '../rules/context.ts';
 import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
 import type { Sealer } from '../sealing.ts';
-import {
-  isGenuine,
-  publicKeyOf,
-  readClaims,
-  type TokenClaims,
-  takeApart,
-} from '../tokens/claims.ts';
+import { keyIdOf, publicKeyOf, verifyToken } from '../tokens/claims.ts';
 import { Revocations } from '../tokens/revocations.ts';
 import { SignedTokens } from '../tokens/signed-tokens.ts';
 
@@ -21,7 +15,7 @@ export interface CopiedIdentityParts {
   readonly verifiedMax: number;
 }
 
-/** Nothing here waits for input or output, so no `apply` comes between the lookups of one question. */
+/** Only a signature check waits, and it comes first, so no `apply` comes between the lookups of one question. */
 export class CopiedIdentity implements Facts {
   readonly tokens: SignedTokens;
   private readonly sealer: Sealer;
@@ -38,7 +32,7 @@ export class CopiedIdentity implements Facts {
       verifiedMax,
       contexts: this.contexts,
       revocations: this.revocations,
-      verify: (token) => this.verify(token),
+      verify: (token) => verifyToken(token, (kid) => this.publicKey(kid)),
     });
   }
 
@@ -67,16 +61,15 @@ export class CopiedIdentity implements Facts {
 
   /** Whether the token names a signing key that the copy does not have. */
   lacksKeyOf(token: string): boolean {
-    const kid = takeApart(token)?.kid;
+    const kid = keyIdOf(token);
     return kid !== undefined && this.rows.get('token_key')?.has(kid) !== true;
   }
 
-  private async verify(token: string): Promise<TokenClaims | undefined> {
-    const parts = takeApart(token);
-    const row = parts && (await findFact(this, 'token_key', parts.kid));
-    if (parts === undefined || row === undefined) return undefined;
+  private async publicKey(kid: string): Promise<KeyObject | undefined> {
+    const row = await findFact(this, 'token_key', kid);
+    if (row === undefined) return undefined;
     const key = this.publicKeys.get(row) ?? publicKeyOf(JSON.parse(row.public_key));
     this.publicKeys.set(row, key);
-    return isGenuine(parts, key) ? readClaims(parts) : undefined;
+    return key;
   }
 }

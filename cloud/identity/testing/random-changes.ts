@@ -269,7 +269,7 @@ export class RandomChanges {
     await keyring.reload();
     const auditId = this.name();
     this.tokens.push(
-      keyring.sign({
+      await keyring.sign({
         userId,
         scope: { kind: 'project', projectId },
         methods: ['mapped'],

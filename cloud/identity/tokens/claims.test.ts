@@ -1,16 +1,7 @@
 import { generateKeyPairSync, sign, verify } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { compactVerify, importJWK } from 'jose';
 import { describe, expect, it } from 'vitest';
-import {
-  derOf,
-  encodeToken,
-  isGenuine,
-  publicKeyOf,
-  readClaims,
-  type TokenClaims,
-  takeApart,
-} from './claims.ts';
+import { encodeToken, publicKeyOf, type TokenClaims, verifyToken } from './claims.ts';
 
 interface Golden {
   readonly kid: string;
@@ -32,73 +23,57 @@ const claims: TokenClaims = {
 const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
 
 /** What a validator would accept of a token. */
-function accepted(token: string, publicKey = key): TokenClaims | undefined {
-  const parts = takeApart(token);
-  return parts !== undefined && isGenuine(parts, publicKey) ? readClaims(parts) : undefined;
-}
+const accepted = (token: string, publicKey = key) => verifyToken(token, async () => publicKey);
 
 describe('tokens', () => {
-  it('of the first version still read as they were written', () => {
+  it('of the first version still read as they were written', async () => {
     for (const { claims: expected, token } of Object.values(golden.tokens))
-      expect(accepted(token)).toEqual(expected);
+      expect(await accepted(token)).toEqual(expected);
     expect(Object.keys(golden.tokens)).toHaveLength(5);
   });
 
-  it('of the second version do too, and are not mistaken for the first', () => {
+  it('of the second version do too, and are not mistaken for the first', async () => {
     const second = goldenOf(2);
     for (const { claims: expected, token } of Object.values(second.tokens)) {
-      expect(accepted(token, publicKeyOf(second.publicKey))).toEqual(expected);
+      expect(await accepted(token, publicKeyOf(second.publicKey))).toEqual(expected);
       const payload = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString());
       expect(payload.iss).toBe('pileus2');
     }
     expect(Object.keys(second.tokens)).toHaveLength(3);
   });
 
-  it('are JWS that another implementation verifies', async () => {
-    const { token = '' } = golden.tokens.project ?? {};
-    const verified = await compactVerify(token, await importJWK(golden.publicKey, 'ES256'));
-    expect(verified.protectedHeader).toEqual({ typ: 'JWT', alg: 'ES256', kid: golden.kid });
-    const payload = JSON.parse(Buffer.from(verified.payload).toString());
-    expect(payload.openstack_project_id).toBe('2af024a4dd457c91e6f80589228f3baa');
-  });
-
-  it('come back as they went in', () => {
+  it('are written as earlier releases verify them', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const token = encodeToken(claims, 'k', pair.privateKey);
-    expect(accepted(token, pair.publicKey)).toEqual(claims);
-    expect(accepted(token)).toBeUndefined();
-  });
-
-  it('are checked in the form OpenSSL reads, whatever their leading digits', () => {
-    const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-    const lengths = new Set<number>();
-    for (let at = 0; at < 2000; at++) {
-      const data = Buffer.from(`message ${at}`);
-      const signature = sign('sha256', data, { key: pair.privateKey, dsaEncoding: 'ieee-p1363' });
-      const der = derOf(signature);
-      lengths.add(der.length);
-      if (at < 200) expect(verify('sha256', data, pair.publicKey, der)).toBe(true);
-      else if (der.length < 70) expect(verify('sha256', data, pair.publicKey, der)).toBe(true);
+    const options = { key: pair.publicKey, dsaEncoding: 'ieee-p1363' as const };
+    for (const stored of Object.values(golden.tokens)) {
+      const token = await encodeToken(stored.claims, golden.kid, pair.privateKey);
+      const [signed, signature] = [token.slice(0, -87), token.slice(-86)];
+      expect(signed).toBe(stored.token.slice(0, -87));
+      expect(
+        verify('sha256', Buffer.from(signed), options, Buffer.from(signature, 'base64url')),
+      ).toBe(true);
     }
-    // Leading zeros make it shorter, leading ones longer; all must have come along.
-    expect(lengths.size).toBeGreaterThanOrEqual(3);
-    const zeros = derOf(Buffer.alloc(64));
-    expect(zeros.toString('hex')).toBe('3006020100020100');
-    expect(verify('sha256', Buffer.from('x'), pair.publicKey, zeros)).toBe(false);
   });
 
-  it('are refused when any character is changed', () => {
+  it('come back as they went in', async () => {
+    const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    const token = await encodeToken(claims, 'k', pair.privateKey);
+    expect(await accepted(token, pair.publicKey)).toEqual(claims);
+    expect(await accepted(token)).toBeUndefined();
+  });
+
+  it('are refused when any character is changed', async () => {
     const { token = '' } = golden.tokens.system ?? {};
     for (let at = 0; at < token.length; at++) {
       for (const other of ['A', 'B', '.', '=']) {
         if (token[at] === other) continue;
         const forged = token.slice(0, at) + other + token.slice(at + 1);
-        expect(accepted(forged), `character ${at}`).toBeUndefined();
+        expect(await accepted(forged), `character ${at}`).toBeUndefined();
       }
     }
   });
 
-  it('are refused with another algorithm, whoever signed', () => {
+  it('are refused with another algorithm, whoever signed', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const payload = part({ iss: 'pileus', sub: 'u', iat: 1, exp: 2, openstack_audit_ids: ['a'] });
     const make = (header: object) => {
@@ -109,7 +84,7 @@ describe('tokens', () => {
       });
       return `${signed}.${signature.toString('base64url')}`;
     };
-    expect(accepted(make({ alg: 'ES256', kid: 'k' }), pair.publicKey)).toBeDefined();
+    expect(await accepted(make({ alg: 'ES256', kid: 'k' }), pair.publicKey)).toBeDefined();
     for (const header of [
       { alg: 'none', kid: 'k' },
       { alg: 'HS256', kid: 'k' },
@@ -117,10 +92,10 @@ describe('tokens', () => {
       { alg: 'ES256', kid: 1 },
       { alg: 'ES256', kid: 'k', crit: ['exp'] },
     ])
-      expect(accepted(make(header), pair.publicKey)).toBeUndefined();
+      expect(await accepted(make(header), pair.publicKey)).toBeUndefined();
   });
 
-  it('are refused when they are no tokens', () => {
+  it('are refused when they are no tokens', async () => {
     for (const text of [
       '',
       '.',
@@ -131,13 +106,13 @@ describe('tokens', () => {
       'gAAAAABf',
       '\u0000..',
     ])
-      expect(takeApart(text)).toBeUndefined();
+      expect(await accepted(text)).toBeUndefined();
     const signature = Buffer.alloc(64).toString('base64url');
-    expect(takeApart(`${part([])}.${part({})}.${signature}`)).toBeUndefined();
-    expect(takeApart(`${part('x')}.${part({})}.${signature}`)).toBeUndefined();
+    expect(await accepted(`${part([])}.${part({})}.${signature}`)).toBeUndefined();
+    expect(await accepted(`${part('x')}.${part({})}.${signature}`)).toBeUndefined();
   });
 
-  it('with two scopes are not believed', () => {
+  it('with two scopes are not believed', async () => {
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const signed = `${part({ alg: 'ES256', kid: 'k' })}.${part({
       iss: 'pileus',
@@ -150,6 +125,6 @@ describe('tokens', () => {
     })}`;
     const options = { key: pair.privateKey, dsaEncoding: 'ieee-p1363' as const };
     const signature = sign('sha256', Buffer.from(signed), options).toString('base64url');
-    expect(accepted(`${signed}.${signature}`, pair.publicKey)).toBeUndefined();
+    expect(await accepted(`${signed}.${signature}`, pair.publicKey)).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@
  * A token: a JWS in compact form (RFC 7515), ES256, with Keystone's own claim names. Layout: docs/formats/token.md.
  * Everything about a token that could change meanwhile (names, roles, enabled) is deliberately not in it.
  */
-import { createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { createPublicKey, type KeyObject } from 'node:crypto';
 
 export type TokenScope =
   | { readonly kind: 'unscoped' }
@@ -33,65 +33,50 @@ export interface FederatedClaims {
 
 /** Longer texts are not even parsed. */
 export const tokenCharactersMax = 8192;
-const algorithm = { dsaEncoding: 'ieee-p1363' } as const;
 
-export function encodeToken(claims: TokenClaims, kid: string, privateKey: KeyObject): string {
-  const header = encodePart({ typ: 'JWT', alg: 'ES256', kid });
-  const signed = `${header}.${encodePart(payloadOf(claims))}`;
-  const signature = sign('sha256', Buffer.from(signed), { key: privateKey, ...algorithm });
-  return `${signed}.${signature.toString('base64url')}`;
+export async function encodeToken(
+  claims: TokenClaims,
+  kid: string,
+  privateKey: KeyObject,
+): Promise<string> {
+  // Loaded at first use: a node that serves only S3 never needs it.
+  const { CompactSign } = await import('jose/jws/compact/sign');
+  return new CompactSign(Buffer.from(JSON.stringify(payloadOf(claims))))
+    .setProtectedHeader({ typ: 'JWT', alg: 'ES256', kid })
+    .sign(privateKey);
 }
 
-export interface TokenParts {
-  readonly kid: string;
-  readonly signed: Buffer;
-  readonly signature: Buffer;
-  readonly payload: string;
-}
+/** A 64-byte signature in canonical base64url. `jose` accepts other spellings too, and a token must have only one. */
+const tokenForm = /^([\w-]+)\.[\w-]+\.[\w-]{85}[AQgw]$/;
 
-/** Takes a token apart without believing any of it; nothing when it is not one of ours. */
-export function takeApart(token: string): TokenParts | undefined {
+/** The signing key that a token names, unverified; undefined if the text is not in our format. */
+export function keyIdOf(token: string): string | undefined {
   if (token.length > tokenCharactersMax) return undefined;
-  const [header, payload, signature, more] = token.split('.');
-  if (header === undefined || payload === undefined || signature === undefined) return undefined;
-  if (more !== undefined) return undefined;
-  const fields = decodePart(header);
-  // The algorithm is ours to say: a token that names another one is not looked at.
-  if (fields === undefined || fields.alg !== 'ES256' || fields.crit !== undefined) return undefined;
-  const { kid } = fields;
-  if (typeof kid !== 'string') return undefined;
-  const bytes = Buffer.from(signature, 'base64url');
-  // Base64 has several spellings of the same bytes; only the one we write is a token.
-  if (bytes.length !== 64 || bytes.toString('base64url') !== signature) return undefined;
-  return { kid, signed: Buffer.from(`${header}.${payload}`), signature: bytes, payload };
+  const header = tokenForm.exec(token)?.[1];
+  const { kid, crit } = (header && objectIn(Buffer.from(header, 'base64url'))) || {};
+  return typeof kid === 'string' && crit === undefined ? kid : undefined;
 }
 
-export function isGenuine(parts: TokenParts, publicKey: KeyObject): boolean {
-  return verify('sha256', parts.signed, publicKey, derOf(parts.signature));
+/** The claims of a token with a valid signature, expired or not. */
+export async function verifyToken(
+  token: string,
+  findKey: (kid: string) => Promise<KeyObject | undefined>,
+): Promise<TokenClaims | undefined> {
+  const kid = keyIdOf(token);
+  const key = kid === undefined ? undefined : await findKey(kid);
+  if (key === undefined) return undefined;
+  const { compactVerify } = await import('jose/jws/compact/verify');
+  try {
+    const { payload } = await compactVerify(token, key, { algorithms: ['ES256'] });
+    return readClaims(objectIn(Buffer.from(payload)));
+  } catch (error) {
+    if (error instanceof (await import('jose/errors')).JOSEError) return undefined;
+    throw error;
+  }
 }
 
-/**
- * r ‖ s as the ASN.1 sequence that OpenSSL checks. Node can do this itself (`dsaEncoding`), at 60 µs a token: more than
- * half of what the check costs.
- */
-export function derOf(signature: Buffer): Buffer {
-  const r = derInteger(signature.subarray(0, 32));
-  const s = derInteger(signature.subarray(32));
-  return Buffer.concat([Buffer.of(0x30, r.length + s.length), r, s]);
-}
-
-function derInteger(bytes: Buffer): Buffer {
-  let from = 0;
-  while (from < bytes.length - 1 && bytes.readUInt8(from) === 0) from++;
-  const digits = bytes.subarray(from);
-  // A first bit that is set would make the number negative.
-  const padding = digits.readUInt8(0) >= 0x80 ? [0] : [];
-  return Buffer.concat([Buffer.of(0x02, digits.length + padding.length, ...padding), digits]);
-}
-
-/** The claims of a genuine token; nothing when a later program wrote what this one cannot honour. */
-export function readClaims(parts: TokenParts): TokenClaims | undefined {
-  const payload = decodePart(parts.payload);
+/** Undefined when a later release wrote what this one cannot honour. */
+function readClaims(payload: Record<string, unknown> | undefined): TokenClaims | undefined {
   // The second issuer is the first with claims that a program without them must not overlook.
   if (payload === undefined || (payload.iss !== 'pileus' && payload.iss !== 'pileus2'))
     return undefined;
@@ -163,12 +148,10 @@ function scopeOf(payload: Record<string, unknown>): TokenScope | undefined {
 const textsOf = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : [];
 
-const encodePart = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
-
-function decodePart(part: string): Record<string, unknown> | undefined {
+function objectIn(json: Buffer): Record<string, unknown> | undefined {
   let value: unknown;
   try {
-    value = JSON.parse(Buffer.from(part, 'base64url').toString('utf8'));
+    value = JSON.parse(json.toString('utf8'));
   } catch (error) {
     // Not JSON: not a token. Anything but a syntax error would be news.
     if (error instanceof SyntaxError) return undefined;

@@ -7,14 +7,7 @@ import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure, type Random } from '#common';
 import type { Sealer } from '../sealing.ts';
 import type { IdentityTables, TokenKeyRow } from '../tables.ts';
-import {
-  encodeToken,
-  isGenuine,
-  publicKeyOf,
-  readClaims,
-  type TokenClaims,
-  takeApart,
-} from './claims.ts';
+import { encodeToken, publicKeyOf, type TokenClaims, verifyToken } from './claims.ts';
 
 export interface KeyringOptions {
   readonly db: Kysely<IdentityTables>;
@@ -80,7 +73,7 @@ export class Keyring {
     await transaction.insertInto('identity_token_key').values(row).execute();
   }
 
-  sign(claims: TokenClaims): string {
+  async sign(claims: TokenClaims): Promise<string> {
     if (this.signing === undefined)
       throw new Failure('closed', 'no-signing-key', 'Identity is not open yet');
     return encodeToken(claims, this.signing.kid, this.signing.privateKey);
@@ -88,15 +81,10 @@ export class Keyring {
 
   /** The claims of a token with a genuine signature, expired or not. */
   async verify(token: string): Promise<TokenClaims | undefined> {
-    const parts = takeApart(token);
-    if (parts === undefined) return undefined;
-    let key = this.verifying.get(parts.kid);
-    if (key === undefined) {
-      if (!this.mayLook()) return undefined;
-      await this.reload();
-      key = this.verifying.get(parts.kid);
-    }
-    return key !== undefined && isGenuine(parts, key) ? readClaims(parts) : undefined;
+    return verifyToken(token, async (kid) => {
+      if (!this.verifying.has(kid) && this.mayLook()) await this.reload();
+      return this.verifying.get(kid);
+    });
   }
 
   private mayLook(): boolean {

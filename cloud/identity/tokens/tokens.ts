@@ -61,7 +61,7 @@ export class Tokens {
       ...(request.trustId === undefined ? {} : { trustId: request.trustId }),
       ...(request.federated === undefined ? {} : { federated: request.federated }),
     };
-    const token = this.core.keyring.sign(claims);
+    const token = await this.core.keyring.sign(claims);
     return { token, info: infoOf(claims, context) };
   }
 
