@@ -1,4 +1,4 @@
-/** Who is calling: what the object front door asks of an identity service, which `server/` hands in. */
+/** What S3 and Swift need from an identity service, which `server/` provides. */
 
 export interface Identity {
   readonly userId: string;
@@ -63,7 +63,7 @@ export interface Authenticator {
   s3Secret(accessKey: string): AccessKey | undefined | Promise<AccessKey | undefined>;
   /** The project of that id, or of a user with that address; absent where nobody can tell. */
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
-  /** Whether the project is there and enabled, with all that is above it: keys that this room gives out are good for no longer. */
+  /** Whether the project and its ancestors exist and are enabled. IAM keys are valid only then. */
   isProjectOpen(id: string): Promise<boolean>;
   /** False while there may be a revocation that the listeners have not heard of: no cached answer may be used then. */
   isCurrent?(): boolean;

@@ -109,7 +109,11 @@ export abstract class HeldBody implements ExchangeBody {
 }
 
 function tooLarge(maxBytes: number): Error {
-  return objectFailure('body-too-large', 'The body is larger than this request may bring', {
-    facts: { max: maxBytes },
-  });
+  return objectFailure(
+    'body-too-large',
+    'The request body exceeds the size limit of this operation. Send a smaller one',
+    {
+      facts: { max: maxBytes },
+    },
+  );
 }

@@ -184,7 +184,7 @@ function takePlain(server: http.Server, options: HttpServerOptions, { answer, pl
     refuseGarbage(error, socket, options);
   server.removeAllListeners(event);
   server.on(event, (socket: Socket) => {
-    // Fronts of sockets are for Node's parser, too.
+    // A `ReencodedSocket` goes straight to Node's parser.
     if (!(socket instanceof Socket)) return handOver(socket);
     const connection = new PlainConnection(socket, {
       clock,
@@ -275,7 +275,7 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
       await way.send(reply, isLast);
     } catch (error) {
       const facts = { transaction: exchange.transactionId, reason: messageOf(error) };
-      log.info(facts, 'answer cut short');
+      log.info(facts, 'response aborted');
       way.cut();
     } finally {
       body.close();
@@ -349,7 +349,10 @@ function refuseGarbage(
   if (refuse === undefined) end({ status, headers: {} });
   else
     refuse(status, http.STATUS_CODES[status] ?? '').then(end, (cause: unknown) => {
-      log.info({ reason: messageOf(cause) }, 'answer to garbage failed');
+      log.info(
+        { reason: messageOf(cause) },
+        'cannot send the error response to a malformed request',
+      );
       socket.destroy();
     });
 }

@@ -1,4 +1,4 @@
-/** The object front door: a dialect-free object service, and the Swift and S3 dialects over it. */
+/** The Swift and S3 APIs over the object service. */
 export * from './authenticator.ts';
 export { Fronts } from './fronts/fronts.ts';
 export { frontsMax } from './fronts/load.ts';

@@ -1,6 +1,6 @@
 /**
  * Request targets with bytes beyond ASCII, sent as they are, as old clients and scripts do. Swift's server takes them; Node's parser does not,
- * in any of its modes. So its refusal is where they are mended:
+ * in any of its modes. So its refusal is where they are repaired:
  *
  * 1. The parser stops at such a byte: it says where in the packet it is, and that this is within a request's target. Every request
  *    and body before it has been framed by the parser itself; nothing here guesses where a message begins.
@@ -50,7 +50,7 @@ function percent(byte: string): string {
   return `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
 }
 
-/** A connection whose parser begins anew with a mended line: what is read here is that line, then what the socket brings. */
+/** Wraps a socket for a new parser: yields the percent-encoded request line, then the socket's further bytes. */
 export class Front extends Duplex {
   private readonly socket: Socket;
   private readonly lineBytesMax: number;
@@ -131,7 +131,7 @@ export class Front extends Duplex {
   }
 }
 
-/** A front of the socket; or, where a front's own parser stopped at a line again, the next one. */
+/** Wraps the socket, or replaces its wrapper when another request line needs encoding. */
 export function frontOf(socket: Socket | Front, line: Buffer, lineBytesMax: number): Front {
   if (!(socket instanceof Front)) return new Front(socket, line, lineBytesMax);
   const { socket: bare, rest } = socket.release();

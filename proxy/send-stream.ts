@@ -53,7 +53,11 @@ function write(to: Writable, head: string | undefined, chunk: Buffer): boolean {
 }
 
 function clientGone(): Failure {
-  return new Failure('closed', 'client-gone', 'The client left before the answer was sent');
+  return new Failure(
+    'closed',
+    'client-gone',
+    'The client disconnected before the response was complete',
+  );
 }
 
 /** Waits until the client has taken what was written. */
@@ -70,7 +74,12 @@ function drained({ to, clock, idleMs }: StreamOptions): Promise<void> {
     const onClose = () => settle(clientGone());
     const timer = clock.after(idleMs, () => {
       settle(
-        new Failure('closed', 'client-slow', 'The client takes nothing', { facts: { idleMs } }),
+        new Failure(
+          'closed',
+          'client-slow',
+          'The client stopped reading the response. Raise proxy.sendIdleMs if clients pause that long',
+          { facts: { idleMs } },
+        ),
       );
     });
     to.on('drain', onDrain);

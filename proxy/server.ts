@@ -1,4 +1,4 @@
-/** The two front doors, each a listening server of its own. */
+/** The Swift and S3 listeners. */
 import {
   type Address,
   type Clock,
@@ -88,7 +88,7 @@ export interface S3Server extends ListeningServer {
   flushLogs(): Promise<void>;
 }
 
-/** The S3 door, with what works for it in the background: lifecycle rules, inventories, notifications, access logs. */
+/** The S3 listener and its background work: lifecycle rules, inventories, notifications, access logs. */
 export async function createS3Server(options: S3DoorOptions): Promise<S3Server> {
   const { s3: settings, objects, clock, log, random } = options;
   const notifier = createNotifier({ ...options, settings });

@@ -1,4 +1,4 @@
-/** Settings of the object front door. */
+/** Settings that S3 and Swift share. */
 import { declareSettings, type SettingsOf } from '#common';
 import { objectSettings } from '#objects';
 
@@ -9,14 +9,14 @@ export const proxySettings = declareSettings({
     default: 10_000,
     min: 0,
     max: 300_000,
-    about: 'For how long a validated token is believed without asking identity again.',
+    about: 'Time for which a validated token is cached.',
   },
   authCacheMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'How many validated tokens are remembered.',
+    about: 'Maximum number of cached token validations.',
   },
   requestsInFlightMax: {
     type: 'integer',
@@ -24,7 +24,7 @@ export const proxySettings = declareSettings({
     min: 1,
     max: 100_000,
     about:
-      'Requests served at once; further ones are answered 503. One project can use three quarters.',
+      'Maximum number of concurrent requests; further ones get 503. One project can use three quarters.',
   },
   frontThreads: {
     type: 'integer',
@@ -32,28 +32,28 @@ export const proxySettings = declareSettings({
     min: -1,
     max: 64,
     about:
-      'At most so many threads take connections of Swift and S3 while the main thread is busy; 0: it takes them all itself; −1: one for each processor beyond the second, up to three.',
+      'Maximum number of HTTP worker threads, which accept Swift and S3 connections while the main thread is busy. 0 disables them; −1 allows one for each CPU beyond the second, up to three.',
   },
   frontThreadsKept: {
     type: 'integer',
     default: 0,
     min: 0,
     max: 64,
-    about: 'So many of these threads run all the time, busy or not.',
+    about: 'Number of HTTP workers that run even when the node is idle.',
   },
   headerBytesMax: {
     type: 'integer',
     default: 32_768,
     min: 8_192,
     max: 262_144,
-    about: 'All header lines of one request together.',
+    about: 'Maximum total size of the headers of a request.',
   },
   headerCountMax: {
     type: 'integer',
     default: 200,
     min: 32,
     max: 2_000,
-    about: 'Header lines of one request.',
+    about: 'Maximum number of headers in a request.',
   },
   headersTimeoutMs: {
     type: 'integer',
@@ -95,14 +95,14 @@ export const proxySettings = declareSettings({
     default: 5_000,
     min: 1,
     max: 3_600_000,
-    about: 'Requests that took longer are logged at level info, the rest at debug.',
+    about: 'Requests slower than this are logged at level info, all others at debug.',
   },
   tokenLifeSeconds: {
     type: 'integer',
     default: 86_400,
     min: 60,
     max: 31_536_000,
-    about: 'What X-Auth-Token-Expires says at most.',
+    about: 'Upper bound of `X-Auth-Token-Expires` in responses to the Swift v1 login.',
   },
 });
 

@@ -49,7 +49,13 @@ export abstract class WireBody extends HeldBody {
   /** Before the end the client is gone. */
   protected gone(cause?: unknown): void {
     if (this.ended) return;
-    this.fail(objectFailure('body-aborted', 'The client left before the body ended', { cause }));
+    this.fail(
+      objectFailure(
+        'body-aborted',
+        'The client disconnected before the request body was complete. Send the request again',
+        { cause },
+      ),
+    );
   }
 
   // One timer per idle period, not per chunk: it looks whether anything came since it was set.
@@ -65,9 +71,13 @@ export abstract class WireBody extends HeldBody {
       const leftMs = this.activeMs + this.idleMs - this.clock.monotonicMs();
       if (leftMs > 0) return this.arm(leftMs);
       this.fail(
-        objectFailure('body-timeout', 'The client paused for too long while sending', {
-          facts: { idleMs: this.idleMs },
-        }),
+        objectFailure(
+          'body-timeout',
+          'The request body timed out because the client stopped sending. Send the request again',
+          {
+            facts: { idleMs: this.idleMs },
+          },
+        ),
       );
     });
   }

@@ -235,7 +235,7 @@ export class Edge<C extends Caller> {
     }
   }
 
-  /** Whoever asks from within has a place already, or is an operation, whose number has its own limit. */
+  /** An in-process call belongs to a request that was admitted already, or to an operation, which has its own limit. */
   private async admit(route: Route<C>, tenant: string): Promise<(() => void) | undefined> {
     if (isFromNeighbour() && !route.streams) return undefined;
     return await this.parts.admission.enter(tenant, this.service.name, route.queue);
@@ -270,7 +270,9 @@ export class Edge<C extends Caller> {
     if (check === undefined) return undefined;
     const { failures } = this.service.dialect;
     if (nestsDeeper(request.body, bodyDepthMax))
-      throw failureOf(failures, 'body-invalid', { detail: 'it is nested too deeply' });
+      throw failureOf(failures, 'body-invalid', {
+        detail: 'it is nested more than 32 levels deep; flatten it',
+      });
     const problem = check(request.body ?? null);
     if (problem !== undefined) throw failureOf(failures, 'schema-invalid', { ...problem });
     return request.body;
@@ -379,7 +381,10 @@ export class Edge<C extends Caller> {
     // Half an answer is out already: the client must see that it ends too early.
     if (reply.sent || reply.raw.headersSent) {
       if (!isFailure(error, 'closed'))
-        this.parts.log.error({ err: error, requestId: request.id }, 'a reply broke off');
+        this.parts.log.error(
+          { err: error, requestId: request.id },
+          'a response failed after its headers were sent; closing the connection',
+        );
       reply.raw.destroy();
       return;
     }
@@ -444,7 +449,12 @@ const methods: readonly (Method | 'HEAD')[] = ['GET', 'HEAD', 'POST', 'PUT', 'PA
 
 function methodOf(text: string): Method | 'HEAD' {
   const found = methods.find((method) => method === text);
-  if (found === undefined) throw new Failure('bug', 'no-such-method', 'No route has this method');
+  if (found === undefined)
+    throw new Failure(
+      'bug',
+      'no-such-method',
+      `HTTP method ${text} reached a route that cannot serve it. Report this as a bug`,
+    );
   return found;
 }
 

@@ -335,7 +335,7 @@ describe('an API server', () => {
         headers: {},
         authenticate: async () => undefined,
       });
-    expect(broken).toThrow('policy rule that is not there');
+    expect(broken).toThrow('undefined policy rule');
   });
 });
 

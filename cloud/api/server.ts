@@ -80,9 +80,9 @@ export interface ApiServerOptions {
   /** It listens here, for the requests that a `Forwarder` at `host` and `port` passes on. */
   readonly socketPath?: string | undefined;
   readonly unavailable?: UnavailableServices;
-  /** Prefix → what answers requests below it by itself, such as the doors of the object store. */
+  /** Prefix → a handler that bypasses fastify, such as Swift's and S3's. */
   readonly doors?: Readonly<Record<string, Door>>;
-  /** Prefix → what speaks other protocols below it; elsewhere such wishes are ignored, as HTTP allows. */
+  /** Prefix → a handler of `Upgrade` requests. Elsewhere the header is ignored, as HTTP allows. */
   readonly upgrades?: Readonly<Record<string, UpgradeDoor>>;
   readonly host: string;
   readonly port: number;
@@ -106,9 +106,9 @@ export interface ApiServer {
   readonly port: number;
   /** Asks a mounted service from within the process. */
   readonly ask: AskNeighbour;
-  /** Asks for a client whose request another door of this process has taken. */
+  /** Asks for a client whose request another listener of this process has taken. */
   readonly askFor: AskForClient;
-  /** Answers a request that another door of this process has taken, as if it had come here. */
+  /** Answers a request that another listener of this process has taken, as if it had come here. */
   serve(request: IncomingMessage, response: ServerResponse): void;
   /** The same of a connection whose client asks for another protocol. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
@@ -121,9 +121,14 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
     const known = route.policy === 'public' || route.policy === 'any-token';
     if (!known && !service.policy.has(route.policy)) {
       const facts = { path: route.path, rule: route.policy };
-      throw new Failure('bug', 'unknown-rule', 'A route names a policy rule that is not there', {
-        facts,
-      });
+      throw new Failure(
+        'bug',
+        'unknown-rule',
+        'A route refers to an undefined policy rule. Report this as a bug',
+        {
+          facts,
+        },
+      );
     }
   }
   const checks = new Map<Route<C>, BodyCheck>();
@@ -244,7 +249,11 @@ function refuseUnknownPolicies({ policies = {}, services, unavailable }: ApiServ
   ];
   const unknown = Object.keys(policies).find((name) => !known.includes(name));
   if (unknown !== undefined)
-    throw new Failure('invalid', 'bad-policy', `There is no service ${unknown} with policy rules`);
+    throw new Failure(
+      'invalid',
+      'bad-policy',
+      `policy.yaml has a section for the unknown service ${unknown}. Correct its name or remove it`,
+    );
 }
 
 /** Node closes the connections that are idle at the moment; those that become so while others finish need asking again. */

@@ -14,14 +14,14 @@ export const apiSettings = declareSettings({
     min: 0,
     max: 1_000_000,
     about:
-      'Requests a second of one user in one project, or of one address without a token; more are answered 429. 0: no limit.',
+      'Rate limit in requests per second, for each user in a project and for each unauthenticated address. Excess requests get 429; 0 disables the limit.',
   },
   requestsBurstMax: {
     type: 'integer',
     default: 5_000,
     min: 1,
     max: 10_000_000,
-    about: 'Requests that a caller may make at once after a pause.',
+    about: 'Burst size of the rate limit: the requests that an idle client may send at once.',
   },
   corsOrigins: {
     type: 'text',
@@ -86,13 +86,13 @@ export const apiSettings = declareSettings({
     type: 'switch',
     default: false,
     about:
-      "Whether the public APIs speak TLS, with a certificate of the cluster's own authority unless `certificateFile` names another.",
+      "Enables TLS on the public listeners. The cluster's own CA issues the certificate unless `certificateFile` or `acmeDirectory` is set.",
   },
   certificateFile: {
     type: 'text',
     default: '',
     about:
-      'A certificate of your own for the public APIs, with those between it and its authority (PEM). A renewed one is in use within a minute.',
+      'Certificate chain (PEM) for the public listeners. A renewed file is in use within a minute.',
   },
   keyFile: {
     type: 'text',
@@ -105,7 +105,7 @@ export const apiSettings = declareSettings({
     pattern: /^$|^https:\/\/\S+$/,
     example: 'https://acme-v02.api.letsencrypt.org/directory',
     about:
-      'The address of the directory of an ACME authority, such as Let’s Encrypt, that gives and renews the certificate of the public APIs. Empty: none is ordered.',
+      "Directory URL of an ACME CA, such as Let's Encrypt, that issues and renews the certificate. Empty disables ACME.",
   },
   acmeNames: {
     type: 'text',
@@ -113,7 +113,7 @@ export const apiSettings = declareSettings({
     pattern: /^$|^[a-z0-9.-]+(, ?[a-z0-9.-]+)*$/,
     example: 'cloud.example.org, s3.example.org',
     about:
-      'The public names in that certificate, separated by commas; empty: the one that `--host` names.',
+      'DNS names in the ACME certificate, separated by commas. Empty: those of `publicHost` and the public URLs, or else `--host`.',
   },
   acmePort: {
     type: 'integer',
@@ -121,20 +121,20 @@ export const apiSettings = declareSettings({
     min: 1,
     max: 65_535,
     about:
-      'Where this machine answers while the authority looks whether the names are its own; the authority asks at port 80 of each name.',
+      'Local port for ACME HTTP-01 challenges. The CA always connects to port 80, which must be forwarded here.',
   },
   acmeContact: {
     type: 'text',
     default: '',
     pattern: /^$|^[^\s@,]+@[^\s@,]+$/,
     example: 'admin@example.org',
-    about: 'The address to which that authority may write.',
+    about: 'Contact email address of the ACME account.',
   },
   acmeTrustFile: {
     type: 'text',
     default: '',
     about:
-      'The certificate by which an ACME authority of your own is known (PEM); empty for a public one.',
+      "CA certificate (PEM) for the connection to a private ACME server. Empty: the machine's CA store.",
   },
 });
 

@@ -1,4 +1,4 @@
-/** Users and projects as operators and the object front door speak of them: by name, in the default domain. */
+/** Users and projects by name, in the default domain: for operator commands and the Swift v1 login. */
 
 import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
@@ -55,7 +55,7 @@ export class Accounts {
     this.authenticator = authenticator;
   }
 
-  /** TempAuth's log-in: `project:user`, both in the default domain. Nothing when the pair is not good. */
+  /** TempAuth's login: `project:user`, both in the default domain. Nothing when the pair is not good. */
   async logIn(projectUser: string, password: string): Promise<Issued | undefined> {
     const colon = projectUser.indexOf(':');
     const domain = { id: defaultDomainId };
@@ -162,7 +162,7 @@ export class Accounts {
     return [...found.values()];
   }
 
-  /** Whether this password is in force. It is no log-in: a wrong one counts as no attempt. */
+  /** Whether this password is in force. It is no login: a wrong one counts as no attempt. */
   async hasPassword(userName: string, password: string): Promise<boolean> {
     const userId = await findUser(this.core.db, userName);
     const [current] = userId === undefined ? [] : await passwordsOf(this.core.db, userId);
@@ -206,7 +206,9 @@ export const projectIdOf = (db: Db, name: string): Promise<string | undefined> =
 async function roleNamed(transaction: Tx, name: string): Promise<string> {
   const row = await findRow(transaction, 'identity_role', { name, domain_id: '' }, ['id']);
   if (row === undefined)
-    throw identityFailure('schema-invalid', { detail: `There is no role ${name}.` });
+    throw identityFailure('schema-invalid', {
+      detail: `There is no role ${name}. List the roles with: openstack role list`,
+    });
   return row.id;
 }
 

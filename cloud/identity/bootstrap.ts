@@ -76,10 +76,15 @@ export async function writeAdminCredentials(
 
 function parseAdmin(content: Buffer, path: string): AdminCredentials {
   const refuse = (why: string, cause?: unknown) =>
-    new Failure('corrupt', 'admin-file-damaged', `The administrator's credentials: ${why}`, {
-      facts: { path },
-      cause,
-    });
+    new Failure(
+      'corrupt',
+      'admin-file-damaged',
+      `The administrator's credentials file is damaged (${why}). Restore it from a backup`,
+      {
+        facts: { path },
+        cause,
+      },
+    );
   let value: unknown;
   try {
     value = JSON.parse(content.toString('utf8'));
@@ -89,7 +94,7 @@ function parseAdmin(content: Buffer, path: string): AdminCredentials {
   if (typeof value !== 'object' || value === null) throw refuse('not an object');
   const document: Record<string, unknown> = { ...value };
   if (document.format !== 'pileus-admin' || document.version !== 1)
-    throw refuse('of another program or version');
+    throw refuse('unknown format or version');
   const text = (name: string): string => {
     const field = document[name];
     if (typeof field !== 'string' || field === '') throw refuse(`${name} is missing`);
@@ -146,7 +151,11 @@ async function fill(
   const adminProjectId = projectIds.get(admin.project);
   const roleId = roleIds.get('admin');
   if (adminProjectId === undefined || roleId === undefined)
-    throw new Failure('bug', 'bootstrap-incomplete', 'The first project or role is missing');
+    throw new Failure(
+      'bug',
+      'bootstrap-incomplete',
+      "The administrator's project or role was not created. Set project to admin in secrets/admin.json",
+    );
   const user = await insertUser(core, transaction, {
     name: admin.username,
     domainId: defaultDomainId,

@@ -30,7 +30,7 @@ import { type Revocation, Revocations } from './tokens/revocations.ts';
 export type { Db };
 export type Tx = Transaction<IdentityTables>;
 
-/** What became of a resource, for whoever follows what changes in the cloud. */
+/** A change of a resource, for the event feed. */
 export interface IdentityEvent {
   /** `identity.user.created`, as upstream's notifications are called. */
   readonly type: string;
@@ -206,7 +206,11 @@ export class IdentityCore {
     } catch (error) {
       reportFailure(this.log, { name: 'identity refresh' }, error);
       // The next look repeats it; what is remembered grows stale meanwhile, which an operator should know.
-      if (!this.closed) this.log.error({ err: error }, 'cannot follow changes of identity');
+      if (!this.closed)
+        this.log.error(
+          { err: error },
+          'cannot read identity changes from the database; cached users and roles may be stale',
+        );
     }
   }
 }

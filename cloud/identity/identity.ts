@@ -44,7 +44,7 @@ export interface IdentityOptions extends CoreOptions {
 export interface IdentitySource {
   /** Brings the copy's file up to date; `repair` if it is missing or damaged. */
   publishIdentity(how: 'update' | 'repair'): Promise<void>;
-  /** Swift's log-in by `project:user`. */
+  /** Swift's login by `project:user`. */
   logIn(projectUser: string, password: string): Promise<Issued | undefined>;
   /** A token that the control plane has lent to one of its services, and that ends with its process. */
   validateLentToken(token: string): Promise<TokenInfo | undefined>;
@@ -60,7 +60,7 @@ export interface Identity {
    * own included. Call once at every start.
    */
   bootstrap(admin: AdminCredentials, endpoints: readonly CatalogEntry[]): Promise<boolean>;
-  /** TempAuth's log-in by `project:user`; nothing when the pair is not good. */
+  /** TempAuth's login by `project:user`; nothing when the pair is not good. */
   authenticatePassword(projectUser: string, password: string): Promise<Issued | undefined>;
   /**
    * What a token stands for now; nothing when it is not valid, or not for this request. Who does not say what the request
@@ -98,7 +98,7 @@ export interface Identity {
   stands(standing: string): Promise<boolean>;
   /** Verifies a provider's ID token. Returns a ticket that the federated login route accepts once as a bearer token. */
   signOn(tokens: SignOnTokens): Promise<string>;
-  /** Revokes every token of the log-in that `token` came from, even if `token` itself is no longer valid. */
+  /** Revokes every token of the login that `token` came from, even if `token` itself is no longer valid. */
   endLogIn(token: string): Promise<void>;
   /** Signs with a new key from now on; nobody is logged out. */
   rotateTokenKey(): Promise<void>;

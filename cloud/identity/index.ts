@@ -1,4 +1,4 @@
-/** Identity: who somebody is and what they may do, for every room and over Keystone's v3 API. */
+/** Authentication and authorization, for other modules and as Keystone's v3 API. */
 export {
   type ApiServer,
   type ApiServerOptions,

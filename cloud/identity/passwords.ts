@@ -3,8 +3,8 @@
  * Parameters travel with each hash, so raising the cost keeps old ones valid. Hashing runs on libuv's threads,
  * a bounded number at once: each takes 128·N·r bytes.
  *
- * Tenants take turns, and within a tenant the accounts do. A log-in has no token yet, so its tenant is the client's address: neither many
- * log-ins to one account nor many accounts tried from one address hold up other clients.
+ * Tenants take turns, and within a tenant the accounts do. A login has no token yet, so its tenant is the client's address: neither many
+ * logins to one account nor many accounts tried from one address hold up other clients.
  */
 import { scrypt, timingSafeEqual } from 'node:crypto';
 import { currentTenant, Failure, FairGate, type GateOptions, type Random } from '#common';
@@ -50,9 +50,14 @@ export class Passwords {
 
   async hash(password: string): Promise<string> {
     if (Buffer.byteLength(password) > passwordBytesMax) {
-      throw new Failure('invalid', 'password-too-long', 'The password is too long', {
-        facts: { bytesMax: passwordBytesMax },
-      });
+      throw new Failure(
+        'invalid',
+        'password-too-long',
+        'The password is too long. Use at most 1024 bytes',
+        {
+          facts: { bytesMax: passwordBytesMax },
+        },
+      );
     }
     const salt = this.random.bytes(saltBytes);
     const hash = await this.inTurn('', () => derive(password, salt, this.parameters));
@@ -97,7 +102,15 @@ function derive(password: string, salt: Uint8Array, parameters: Parameters): Pro
   return new Promise((resolve, reject) => {
     scrypt(password, salt, hashBytes, options, (error, key) => {
       if (error === null) resolve(key);
-      else reject(new Failure('bug', 'scrypt-failed', 'Hashing failed', { cause: error }));
+      else
+        reject(
+          new Failure(
+            'bug',
+            'scrypt-failed',
+            'Password hashing failed. Check free memory and identity.passwordCostLog2',
+            { cause: error },
+          ),
+        );
     });
   });
 }
@@ -115,7 +128,11 @@ function parse(stored: string) {
   const [, costLog2, blockSize, parallel, salt = '', hash = ''] = pattern.exec(stored) ?? [];
   const bytes = Buffer.from(hash, 'base64');
   if (bytes.length !== hashBytes)
-    throw new Failure('corrupt', 'password-hash-damaged', 'A stored password hash is damaged');
+    throw new Failure(
+      'corrupt',
+      'password-hash-damaged',
+      'A stored password hash is damaged. Have an administrator set a new password',
+    );
   const parameters = {
     costLog2: Number(costLog2),
     blockSize: Number(blockSize),

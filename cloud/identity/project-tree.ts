@@ -1,4 +1,4 @@
-/** The tree of projects in the database: what lies above and below a project, and where a user holds roles. */
+/** The project hierarchy in the database: ancestors, descendants, and where a user holds roles. */
 import type { Db } from './core.ts';
 import { factsIn } from './facts/stored-facts.ts';
 import { type ActorsBeside, ancestorsOf, assignmentsOfUser } from './rules/roles.ts';

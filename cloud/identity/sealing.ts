@@ -33,9 +33,14 @@ export async function ensureSealingKey(disk: Disk, path: string, random: Random)
 export async function readSealingKey(disk: Disk, path: string): Promise<Buffer> {
   const key = await readWhole(disk, path, 1024);
   if (key.length === keyBytes) return key;
-  throw new Failure('corrupt', 'sealing-key-damaged', 'The key of the stored secrets is damaged', {
-    facts: { path, bytes: key.length, expected: keyBytes },
-  });
+  throw new Failure(
+    'corrupt',
+    'sealing-key-damaged',
+    'The encryption key file sealing.key is damaged. Restore it from a backup',
+    {
+      facts: { path, bytes: key.length, expected: keyBytes },
+    },
+  );
 }
 
 export class Sealer {
@@ -44,12 +49,16 @@ export class Sealer {
 
   constructor(key: Uint8Array, random: Random) {
     if (key.length !== keyBytes)
-      throw new Failure('invalid', 'sealing-key-invalid', 'The sealing key must have 32 bytes');
+      throw new Failure(
+        'invalid',
+        'sealing-key-invalid',
+        'The encryption key for stored secrets must be 32 bytes long. Restore sealing.key from a backup',
+      );
     this.key = key;
     this.random = random;
   }
 
-  /** `purpose` names the row the secret belongs to: a sealed value moved to another row does not open. */
+  /** `purpose` names the row the secret belongs to: an encrypted value moved to another row does not open. */
   seal(purpose: string, secret: string): string {
     const nonce = this.random.bytes(gcmNonceBytes);
     return prefix + encryptGcm(this.key, secret, { nonce, aad: purpose }).toString('base64url');
@@ -67,7 +76,7 @@ function damaged(purpose: string): Failure {
   return new Failure(
     'corrupt',
     'sealed-secret-damaged',
-    'A stored secret does not open: it is damaged, or the sealing key is another one',
+    'A stored secret cannot be decrypted: it is damaged, or sealing.key does not match the database. Restore both from the same backup',
     { facts: { purpose } },
   );
 }

@@ -98,7 +98,11 @@ export function identityRoutes(parts: IdentityParts): Route<IdentityCaller>[] {
 export function identityService(parts: IdentityParts, overrides: PolicyRules): MountableService {
   for (const rule of Object.keys(overrides)) {
     if (!Object.hasOwn(identityRules, rule))
-      throw new Failure('invalid', 'bad-policy', `There is no policy rule ${rule} to replace`);
+      throw new Failure(
+        'invalid',
+        'bad-policy',
+        `There is no policy rule ${rule} to replace. Correct its name in policy.yaml, or remove it`,
+      );
   }
   return apiService<IdentityCaller>({
     name: 'identity',

@@ -7,7 +7,7 @@ export const identitySettings = declareSettings({
     default: 14_400,
     min: 60,
     max: 604_800,
-    about: 'How long a token is valid.',
+    about: 'Lifetime of a token.',
   },
   tokenKeyLifetimeS: {
     type: 'integer',
@@ -22,35 +22,38 @@ export const identitySettings = declareSettings({
     default: 10_000,
     min: 0,
     max: 1_000_000,
-    about: 'Tokens whose signature need not be checked again (about 1 KiB each).',
+    about: 'Size of the cache of verified tokens (about 1 KiB each).',
   },
   contextsMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'Users in a scope whose names and roles are remembered until anything changes.',
+    about:
+      'Size of the cache of names and roles, with one entry for each user and scope. Any identity change clears it.',
   },
   followMs: {
     type: 'integer',
     default: 500,
     min: 50,
     max: 60_000,
-    about: 'How often this process looks whether another one changed users, roles or revocations.',
+    about:
+      'Interval at which an API node polls for changes that other nodes made to users, roles or revocations.',
   },
   passwordCostLog2: {
     type: 'integer',
     default: 15,
     min: 10,
     max: 20,
-    about: 'scrypt cost of new password hashes as a power of two; 15 takes 32 MiB and some 0.1 s.',
+    about:
+      'scrypt cost of new password hashes, as a power of two. 15 takes 32 MiB and about 0.1 s.',
   },
   passwordsInFlightMax: {
     type: 'integer',
     default: 2,
     min: 1,
     max: 64,
-    about: 'Passwords hashed at once, each on a thread of its own.',
+    about: 'Maximum number of passwords hashed concurrently, one thread each.',
   },
   passwordsWaitingMax: {
     type: 'integer',
@@ -58,31 +61,32 @@ export const identitySettings = declareSettings({
     min: 0,
     max: 100_000,
     about:
-      'Log-ins from one address that may wait for those; past it, the account with the most is answered 503.',
+      'Maximum number of logins from one address that wait for password hashing. Beyond it, the account with the most gets 503.',
   },
   lockoutFailuresMax: {
     type: 'integer',
     default: 0,
     min: 0,
     max: 1_000,
-    about: 'Wrong passwords in a row after which a user is locked out for a while; 0 never locks.',
+    about: 'Consecutive failed logins after which a user is locked out; 0 disables lockout.',
   },
   lockoutDurationS: {
     type: 'integer',
     default: 300,
     min: 1,
     max: 86_400,
-    about: 'How long a locked-out user stays so.',
+    about: 'Duration of a lockout.',
   },
   passwordRegex: {
     type: 'text',
     default: '',
-    about: 'What a new password must match (a JavaScript expression); empty for anything.',
+    about:
+      'JavaScript regular expression that new passwords must match; empty accepts any password.',
   },
   passwordRegexDescription: {
     type: 'text',
     default: '',
-    about: 'What `passwordRegex` asks for, in words, for users whose password it refuses.',
+    about: 'Explanation of `passwordRegex`, shown to users whose password is rejected.',
   },
   passwordExpiresDays: {
     type: 'integer',
@@ -96,40 +100,40 @@ export const identitySettings = declareSettings({
     default: 0,
     min: 0,
     max: 3_650,
-    about: 'Days that a user keeps a password of their own choice.',
+    about: 'Minimum number of days before users may change their own password again.',
   },
   passwordsUniqueLast: {
     type: 'integer',
     default: 0,
     min: 0,
     max: 100,
-    about: 'How many of the last passwords a user may not choose again; 0 for none.',
+    about: 'Number of previous passwords that a user cannot reuse; 0 allows reuse.',
   },
   passwordChangeOnFirstUse: {
     type: 'switch',
     default: false,
-    about: 'Whether a password that an administrator set must be changed before it opens anything.',
+    about: 'Requires users to change a password that an administrator set before they can log in.',
   },
   inactiveDaysMax: {
     type: 'integer',
     default: 0,
     min: 0,
     max: 36_500,
-    about: 'Days without a log-in after which a user counts as disabled; 0 for never.',
+    about: 'Days without a login after which a user is disabled; 0 for never.',
   },
   totpWindowsBefore: {
     type: 'integer',
     default: 1,
     min: 0,
     max: 10,
-    about: 'How many 30 s windows a one-time passcode may be late.',
+    about: 'Number of earlier 30 s windows in which a TOTP passcode is still accepted.',
   },
   receiptLifetimeS: {
     type: 'integer',
     default: 300,
     min: 10,
     max: 86_400,
-    about: 'How long the receipt of a first factor waits for the others.',
+    about: 'Lifetime of an auth receipt: the time to complete multi-factor authentication.',
   },
   allowExpiredS: {
     type: 'integer',
@@ -137,41 +141,41 @@ export const identitySettings = declareSettings({
     min: 0,
     max: 31_536_000,
     about:
-      'How long after its end a token can be validated by a service that asks for `allow_expired`.',
+      'Time after expiry during which services can still validate a token with `allow_expired`.',
   },
   redelegationsMax: {
     type: 'integer',
     default: 3,
     min: 0,
     max: 100,
-    about: 'How often a trust may be handed on.',
+    about: 'Maximum redelegation depth of a trust.',
   },
   federationAudience: {
     type: 'text',
     default: '',
     about:
-      'What the access tokens of identity providers must be for (their `aud`); empty takes every token of theirs.',
+      'Required audience (`aud`) of the OpenID access tokens that API clients present; empty accepts any.',
   },
   limitModel: {
     type: 'choice',
     default: 'flat',
     choices: ['flat', 'strict_two_level'],
     about:
-      'Whether a domain limits the sum of its projects (`strict_two_level`), or each limit stands alone.',
+      'Enforcement model of unified limits. With `strict_two_level` a domain limits the sum of its projects; with `flat` each limit is independent.',
   },
   projectDepthMax: {
     type: 'integer',
     default: 5,
     min: 1,
     max: 16,
-    about: 'How deeply projects nest, domains included.',
+    about: 'Maximum depth of the project hierarchy, including the domain.',
   },
   listMax: {
     type: 'integer',
     default: 1_000,
     min: 1,
     max: 10_000,
-    about: 'Rows of one page of a listing.',
+    about: 'Maximum number of entries in one page of a listing.',
   },
 });
 

@@ -1,6 +1,6 @@
 /**
  * What somebody was allowed when something began that outlives a request, such as a look at a server's screen: as text, for whoever keeps
- * that thing, and the answer whether it still is so. The token may have expired meanwhile; it may not have been revoked.
+ * it, and the answer whether it still is so. The token may have expired meanwhile; it may not have been revoked.
  */
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';

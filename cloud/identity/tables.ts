@@ -137,7 +137,7 @@ export type TokenKeyRow = {
   kid: string;
   /** Public JWK. */
   public_key: string;
-  /** Private JWK, sealed. */
+  /** Private JWK, encrypted. */
   sealed_private_key: string;
   created_at_us: number;
   /** When it stopped signing; null for the key in use. */
@@ -228,7 +228,7 @@ export type DomainConfigRow = {
   domain_id: string;
   group_name: string;
   option_name: string;
-  /** JSON; sealed when `sensitive`. */
+  /** JSON; encrypted when `sensitive`. */
   value: string;
   sensitive: number;
 };
@@ -247,7 +247,7 @@ export type ProviderRow = {
   /** JSON array of issuers. */
   remote_ids: string;
   enabled: number;
-  /** Minutes that memberships given by a mapping last after a log-in. */
+  /** Minutes that memberships given by a mapping last after a login. */
   authorization_ttl: number | null;
 };
 

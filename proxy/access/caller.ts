@@ -30,7 +30,7 @@ export interface Caller {
   readonly grant?: Grant;
   /** The key with which another cluster's container sync proved itself. */
   readonly syncKey?: string;
-  /** Where the request comes from, for bucket policies; absent where the caller is asked about by another door. */
+  /** The request's origin, for bucket policies; absent when another service asks about the caller. */
   readonly origin?: Origin;
   /** Absent: the rules that hold unless settings say otherwise. */
   readonly rules?: AccessRules;

@@ -53,7 +53,10 @@ export class Answerer {
   ): Promise<void> {
     try {
       const dialect = this.parts.dialects.get(door);
-      if (dialect === undefined) throw new Error(`no dialect ${door}`);
+      if (dialect === undefined)
+        throw new Error(
+          `An HTTP worker forwarded a request for the unknown protocol ${door}. Report this as a bug`,
+        );
       const { status, headers, body } = await ask(dialect);
       const isAwaited = 'method' in asked && asked.method === 'HEAD';
       if (body === undefined || typeof body === 'string')

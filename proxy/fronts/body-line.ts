@@ -92,5 +92,5 @@ export class BodyLine {
 const left = {
   kind: 'closed',
   code: 'body-aborted',
-  message: 'The client left before the body ended',
+  message: 'The client disconnected before the request body was complete. Send the request again',
 } as const;

@@ -1,4 +1,4 @@
-/** Sends a body to another thread, as far as that has room for it. */
+/** Sends a body to another thread, within the receiver's flow-control window. */
 import { Buffer } from 'node:buffer';
 import { giveBack, isFailure, type Lender, Md5, messageOf, takeOver } from '#common';
 import type { Broken, OfBody } from './messages.ts';

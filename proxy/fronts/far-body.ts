@@ -1,4 +1,4 @@
-/** A body that another thread sends: what has been taken of it makes room for more. */
+/** A body that another thread sends. Reading it opens the flow-control window. */
 import type { Buffer } from 'node:buffer';
 import { Failure } from '#common';
 import { HeldBody } from '../held-body.ts';
@@ -50,7 +50,11 @@ export class FarBody extends HeldBody {
 
   private known(): string {
     if (this.sum === undefined)
-      throw new Failure('bug', 'no-sum', 'The sum of a body was asked for before its end');
+      throw new Failure(
+        'bug',
+        'no-sum',
+        'The MD5 of a request body was read before the body ended. Report this as a bug',
+      );
     return this.sum;
   }
 

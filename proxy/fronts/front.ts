@@ -86,7 +86,7 @@ export class Front {
       worker.postMessage({ say: 'certificate', pair } satisfies Order),
     );
     worker.on('error', (error) => {
-      log.error({ err: error }, `a front thread failed: ${messageOf(error)}`);
+      log.error({ err: error }, `an HTTP worker failed: ${messageOf(error)}`);
     });
     const ended = new Promise<void>((resolve) => {
       worker.once('exit', () => {
@@ -99,7 +99,11 @@ export class Front {
     const listening = new Promise<readonly number[]>((resolve) => worker.once('message', resolve));
     const ports = await Promise.race([listening, ended]);
     if (ports === undefined)
-      throw new Failure('unreachable', 'no-front', 'A front thread did not start');
+      throw new Failure(
+        'unreachable',
+        'no-front',
+        'An HTTP worker exited during startup. See the preceding log entry, or set proxy.httpWorkers to 0',
+      );
     // It is the main thread that keeps the process alive.
     worker.unref();
     port1.unref();

@@ -74,7 +74,7 @@ export class Fronts {
     this.running.add(front);
     void front.ended.then(() => {
       this.running.delete(front);
-      this.parts.log.info({ fronts: this.running.size }, 'a front thread has ended');
+      this.parts.log.info({ fronts: this.running.size }, 'an HTTP worker stopped');
     });
     return front;
   }
@@ -106,10 +106,10 @@ export class Fronts {
     const { log } = this.parts;
     try {
       await this.start();
-      log.info({ fronts: this.running.size }, 'a front thread takes connections');
+      log.info({ fronts: this.running.size }, 'started an HTTP worker');
     } catch (error) {
       this.load.rest();
-      log.error({ err: error }, `a front thread did not start: ${messageOf(error)}`);
+      log.error({ err: error }, `cannot start an HTTP worker: ${messageOf(error)}`);
     }
     this.starting = undefined;
   }

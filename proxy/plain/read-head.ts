@@ -1,6 +1,6 @@
 /**
  * Reads the head of a request that holds nothing out of the ordinary. Whatever does, be it allowed, doubtful or wrong, is left to Node's parser, which
- * then sees the very same bytes: nothing is refused or mended here.
+ * then sees the very same bytes: nothing is refused or repaired here.
  *
  * Ordinary is: all of the head is there; one of five methods and a path, in printable ASCII; HTTP/1.1; lines that end with CR LF, each with another
  * name; a host; no body, or one whose length is said in digits. So there is one way to read it, for whoever stands before this server as well.

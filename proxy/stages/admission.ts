@@ -19,7 +19,11 @@ export function createAdmission(options: PipelineOptions): Stage {
       if (charged !== undefined) shares.release(charged);
       charged = shares.tryTake(tenant) ? tenant : undefined;
       if (charged === undefined)
-        throw new Failure('busy', 'too-many-waiting', 'Too many requests are in progress');
+        throw new Failure(
+          'busy',
+          'too-many-waiting',
+          'Too many requests of this project or address are in progress. Retry with lower concurrency',
+        );
     };
     try {
       return await next(exchange);

@@ -20,19 +20,19 @@ function instrumentsOn(registry: Metrics): Instruments {
   const instruments = {
     requests: new Counts({
       name: 'pileus_proxy_requests_total',
-      help: 'Requests answered',
+      help: 'S3 and Swift requests by method and status',
       type: 'counter',
       registry,
     }),
     seconds: new Durations({
       name: 'pileus_proxy_request_seconds',
-      help: 'Time from request to the start of its answer',
+      help: 'Time from an S3 or Swift request to the start of its response',
       bounds: durationBuckets,
       registry,
     }),
     inFlight: new Counts({
       name: 'pileus_proxy_requests_in_flight',
-      help: 'Requests being handled',
+      help: 'S3 and Swift requests in progress',
       type: 'gauge',
       registry,
     }),

@@ -243,7 +243,7 @@ describe('a download', () => {
     const { url: address } = JSON.parse((await offer('/object-store/v1/AUTH_a/b/c')).text);
     const fetched = await ask(address, { headers: {} });
     expect(fetched.headers['content-security-policy']).toBe("default-src 'none'; sandbox");
-    expect((await ask(address, { headers: {} })).text).toContain('good once');
+    expect((await ask(address, { headers: {} })).text).toContain('already used');
   });
 });
 

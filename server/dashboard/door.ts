@@ -63,7 +63,7 @@ export interface DoorParts {
 const ownHeader = 'x-pileus-dashboard';
 /** Sent with a question that "no" is an answer to: browsers write each refusal into their console, as if something had gone wrong. The answer names the status. */
 const refusalHeader = 'x-pileus-refusal';
-/** What is between the browser and this door. */
+/** Headers of the browser that are not passed on to the API. */
 const ownNames = new Set(['cookie', 'origin', 'referer', 'x-auth-token', ownHeader, refusalHeader]);
 const bodyBytesMax = 16_384;
 const bodyMsMax = 30_000;
@@ -169,7 +169,7 @@ class Door {
     if (!isKnown || !isFromOrigin(request, originOf(request)) || session === undefined)
       return void socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n');
     if (path === '/console') {
-      // What lies beyond knows whose console it is by the token in the address, and nobody by a cookie.
+      // The console service authenticates by the token in the URL, and must not see the cookie.
       delete request.headers.cookie;
       request.url = `/compute-console/websockify?${query}`;
       api.upgrade(request, socket, head);
@@ -189,7 +189,11 @@ class Door {
     if (path.startsWith('/downloads/')) return this.download(request, response, path);
     if (isBelow(path, '/sign-on')) return this.signOn(request, response, path);
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      throw new Failure('invalid', 'method-not-allowed', 'There is nothing to send here');
+      throw new Failure(
+        'invalid',
+        'method-not-allowed',
+        'Dashboard pages accept only GET and HEAD. Send API requests to the API port',
+      );
     const { assets, page } = await this.parts.bundler.bundle();
     const asset = assets.get(path);
     if (asset !== undefined) {
@@ -203,7 +207,11 @@ class Door {
       return void response.end(zips ? asset.gzipped : asset.body);
     }
     if (path.startsWith('/assets/'))
-      throw new Failure('missing', 'no-such-file', 'There is no such file');
+      throw new Failure(
+        'missing',
+        'no-such-file',
+        'This dashboard asset does not exist. Reload the page',
+      );
     response.writeHead(200, {
       'Content-Type': 'text/html; charset=utf-8',
       'Cache-Control': 'no-store',
@@ -235,9 +243,18 @@ class Door {
     const { token } = this.sessionOf(request);
     const asked = await readJson(request);
     if (request.method !== 'POST' || !Value.Check(Offer, asked))
-      throw new Failure('invalid', 'bad-download', 'The path of an object is wanted');
+      throw new Failure(
+        'invalid',
+        'bad-download',
+        'Invalid download request. POST the path of an object below /object-store/v1',
+      );
     const owner = await this.parts.authenticate(token);
-    if (owner === undefined) throw new Failure('denied', 'not-logged-in', 'Log in first');
+    if (owner === undefined)
+      throw new Failure(
+        'denied',
+        'not-logged-in',
+        'You are not logged in, or your session has expired. Log in again',
+      );
     const id = this.parts.downloads.offer({ path: asked.path, token, owner });
     send(response, 200, { url: `/downloads/${id}` });
   }
@@ -245,7 +262,11 @@ class Door {
   private download(request: Request, response: Response, address: string): void {
     const offered = this.parts.downloads.take(address.slice('/downloads/'.length));
     if (offered === undefined || request.method !== 'GET')
-      throw new Failure('missing', 'no-such-download', 'This address was good once');
+      throw new Failure(
+        'missing',
+        'no-such-download',
+        'This download link has expired or was already used. Start the download again',
+      );
     request.url = offered.path;
     this.hand(request, response, offered.token);
   }
@@ -279,7 +300,11 @@ class Door {
       wantOwnHeader(request);
       const asked = await readJson(request);
       if (!Value.Check(LogIn, asked))
-        throw new Failure('invalid', 'bad-log-in', 'A user name and a password are wanted');
+        throw new Failure(
+          'invalid',
+          'bad-log-in',
+          'Invalid login request. Enter a user name and a password',
+        );
       return this.welcome(response, await this.accounts.logIn(asked, from), from);
     }
     if (request.method === 'GET') {
@@ -293,12 +318,20 @@ class Door {
     if (request.method === 'PUT') {
       const asked = await readJson(request);
       if (!Value.Check(Enter, asked))
-        throw new Failure('invalid', 'bad-project', 'The id of a project is wanted');
+        throw new Failure(
+          'invalid',
+          'bad-project',
+          'Invalid request to switch projects. Send a project_id',
+        );
       const entered = await this.accounts.enter(token, asked.project_id, from);
       return this.welcome(response, entered, from);
     }
     if (request.method !== 'DELETE')
-      throw new Failure('invalid', 'method-not-allowed', 'GET, POST, PUT or DELETE');
+      throw new Failure(
+        'invalid',
+        'method-not-allowed',
+        'This method is not allowed for the session. Use GET, POST, PUT or DELETE',
+      );
     await this.accounts.logOut(token, from);
     // Each change of project made another token, and an earlier cookie may still hold one.
     await this.parts.identity.endLogIn(token);
@@ -316,7 +349,12 @@ class Door {
   private sessionOf(request: Request): Session {
     wantOwnHeader(request);
     const session = this.parts.cookies.read(request);
-    if (session === undefined) throw new Failure('denied', 'not-logged-in', 'Log in first');
+    if (session === undefined)
+      throw new Failure(
+        'denied',
+        'not-logged-in',
+        'You are not logged in, or your session has expired. Log in again',
+      );
     return session;
   }
 }
@@ -335,7 +373,11 @@ const isBelow = (path: string, top: string): boolean => path === top || path.sta
 
 function wantOwnHeader(request: Request): void {
   if (request.headers[ownHeader] === undefined)
-    throw new Failure('denied', 'foreign-request', 'Only the dashboard itself may ask this');
+    throw new Failure(
+      'denied',
+      'foreign-request',
+      'The request has no X-Pileus-Dashboard header. Use the dashboard, or send it to the API port',
+    );
 }
 
 /** Browsers name the origin of whoever opens a websocket; others may leave it out, and have no cookie that was not given to them. */
@@ -351,7 +393,12 @@ async function readJson(request: Request): Promise<unknown> {
   try {
     for await (const part of request as AsyncIterable<Buffer>) {
       bytes += part.length;
-      if (bytes > bodyBytesMax) throw new Failure('invalid', 'body-too-large', 'That is too much');
+      if (bytes > bodyBytesMax)
+        throw new Failure(
+          'invalid',
+          'body-too-large',
+          'The request body is too large. Send at most 16 KiB',
+        );
       parts.push(part);
     }
   } finally {
@@ -361,7 +408,12 @@ async function readJson(request: Request): Promise<unknown> {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new Failure('invalid', 'bad-json', 'The request is no JSON', { cause: error });
+    throw new Failure(
+      'invalid',
+      'bad-json',
+      'The request body is not valid JSON. Correct it and retry',
+      { cause: error },
+    );
   }
 }
 
@@ -389,7 +441,9 @@ function refuse(response: Response, error: unknown): void {
   if (response.headersSent) return void response.destroy();
   const known = isFailure(error) && error.kind !== 'bug';
   const code = known ? error.code : 'bug';
-  const message = known ? error.message : 'Something went wrong; the log says what.';
+  const message = known
+    ? error.message
+    : 'Internal error in the dashboard server. Ask the operator to check log/pileus.log.';
   const status = known ? (statusOf[code] ?? statusOfKind[error.kind] ?? 500) : 500;
   send(response, status, { error: { code, message } });
 }

@@ -31,7 +31,7 @@ interface Page {
 
 /** A page past these limits is refused, and asks again later. */
 const limits = { placesMax: 1_024, userMax: 256 };
-/** A page that reads nothing is cut off; it asks for everything anew when it comes back. */
+/** A page that stops reading is disconnected; it reloads its data when it reconnects. */
 const unreadBytesMax = 1024 * 1024;
 const lookMs = 300;
 const eventsMax = 200;

@@ -159,7 +159,11 @@ function tokenOf(reply: NeighbourReply): string {
   const token = reply.headers['x-subject-token'];
   if (reply.status === 201 && typeof token === 'string') return token;
   if (reply.status === 401 && reply.headers['openstack-auth-receipt'] !== undefined)
-    throw new Failure('denied', 'passcode-wanted', 'A one-time password is wanted as well');
+    throw new Failure(
+      'denied',
+      'passcode-wanted',
+      'This account requires a one-time password. Enter the code from your authenticator app',
+    );
   throw refusal(reply);
 }
 
@@ -167,5 +171,9 @@ function tokenOf(reply: NeighbourReply): string {
 function refusal({ status, text }: NeighbourReply): Failure {
   const { error } = JSON.parse(text) as { readonly error?: { readonly message?: string } };
   const kind = status === 401 ? 'denied' : status === 429 || status >= 500 ? 'busy' : 'invalid';
-  return new Failure(kind, 'log-in-refused', error?.message ?? 'The login was refused');
+  return new Failure(
+    kind,
+    'log-in-refused',
+    error?.message ?? 'The login was refused. Check the user name and password',
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * Who is logged in at the dashboard. The browser holds the token sealed in a cookie that scripts cannot read; this process puts it back into
- * each request. There is no list of sessions: any front of the cloud can open the cookie, also after a restart.
+ * Who is logged in at the dashboard. The browser holds the token encrypted in a cookie that scripts cannot read; this process puts it back into
+ * each request. There is no list of sessions: any API node can open the cookie, also after a restart.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Sealer } from '#cloud/identity';
@@ -17,12 +17,12 @@ export interface CookieOptions {
   readonly clock: Clock;
   readonly port: number;
   readonly isSecure: (request: IncomingMessage) => boolean;
-  /** Who has done nothing for so long must log in again. */
+  /** A session expires after this much inactivity. */
   readonly idleMs: number;
 }
 
 const purpose = 'dashboard session';
-/** The cookie is written anew when it is older than this. */
+/** The cookie is renewed when it is older than this. */
 const renewAfterMs = 60_000;
 
 export class SessionCookies {

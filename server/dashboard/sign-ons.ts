@@ -31,7 +31,7 @@ const read = (path: string): SignOns =>
     schema: All,
     code: 'bad-sign-ons',
     expected:
-      'names, each with title, issuer, clientId, identityProvider and perhaps clientSecret, scope and protocol',
+      'provider names, each with title, issuer, clientId, identityProvider and optionally clientSecret, scope and protocol',
   }) ?? {};
 
 /** As the file says at the time: a start fails where it is wrong; later that changes nothing, and the log says why. */

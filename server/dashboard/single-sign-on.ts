@@ -1,7 +1,7 @@
 /**
  * Logging in by a provider of OpenID Connect, as browsers do it (authorization code with PKCE, RFC 7636):
  *
- *  1. `/sign-on/NAME` sends the browser to the provider. A sealed cookie remembers what was begun.
+ *  1. `/sign-on/NAME` sends the browser to the provider. An encrypted cookie remembers what was begun.
  *  2. The provider sends it back to `/sign-on/back` with a code, which is good for who holds that cookie.
  *  3. The provider exchanges the code for an ID token and an access token. Identity verifies them and maps the user.
  */
@@ -34,7 +34,7 @@ const Begun = Type.Object({
 type Begun = Static<typeof Begun>;
 
 const purpose = 'dashboard sign-on';
-/** As long as somebody may look for their password over there. */
+/** The time that a user has to log in at the provider. */
 const lastsMs = 600_000;
 
 export interface Arrived {

@@ -108,7 +108,7 @@ function fullCatalog(api: string): readonly CatalogEntry[] {
     { type: 'metric', name: 'gnocchi', description: 'Measures', url: `${api}/metric` },
     { type: 'rating', name: 'cloudkitty', description: 'Costs', url: `${api}/rating` },
     { type: 'alarming', name: 'aodh', description: 'Alarms', url: `${api}/alarming` },
-    { type: 's3', name: 's3', description: 'Object storage by S3', url: `${api}/s3` },
+    { type: 's3', name: 's3', description: 'S3 object storage', url: `${api}/s3` },
     {
       type: 'control',
       name: 'pileus',

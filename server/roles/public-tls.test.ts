@@ -26,7 +26,7 @@ test('a certificate of somebody else is taken with its key, and refused with ano
   const pair = ownCertificate(certificate, file('one.key', one.key));
   // The authority that clients know already is not named to them.
   expect(pair).toEqual({ certificate: fs.readFileSync(certificate, 'utf8'), key: one.key });
-  expect(() => ownCertificate(certificate, file('other.key', other.key))).toThrow('is not that of');
+  expect(() => ownCertificate(certificate, file('other.key', other.key))).toThrow('does not match');
   expect(() => ownCertificate(certificate, '')).toThrow('api.keyFile');
   expect(() => ownCertificate(file('no.pem', 'hello'), join(scratch, 'one.key'))).toThrow('api.');
 });

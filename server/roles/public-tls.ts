@@ -24,22 +24,22 @@ import type { Place } from '../start-check.ts';
 import type { RoleContext } from './context.ts';
 
 export interface PublicTls extends CertificateAndKey {
-  /** What clients must trust beside the authorities that they know. */
+  /** The CA that clients must trust, if it is the cluster's own. */
   readonly authority?: string;
 }
 
-/** One of the cluster's own with less than this ahead of it is made anew. */
+/** A certificate of the cluster's CA is renewed this long before it expires. */
 const renewDays = 60;
 const lookMs = 60_000;
 const firstOrderMsMax = 30_000;
 const dayMs = 86_400_000;
-/** Whoever renews somebody else's does so earlier. */
+/** Tools such as certbot renew earlier than this. */
 const warnDays = 14;
 
 export interface PublicTlsParts {
   readonly folder: DataFolder;
   readonly place: Place;
-  /** This process's certificate, where somebody has prepared one. */
+  /** This process's certificate, if `prepare` wrote one. */
   readonly prepared?: PublicTls | undefined;
 }
 
@@ -132,7 +132,7 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
       const { key, certificate } = await look();
       if (certificate !== tls.certificate) {
         tls.replace({ key, cert: certificate });
-        log.info('the public APIs have a new certificate');
+        log.info('loaded a new TLS certificate for the public APIs');
       }
       said = '';
       reportSuccess(log, work);
@@ -140,7 +140,11 @@ export function followCertificate({ tls, look, clock, log }: Following, opened: 
       reportFailure(log, work, error);
       // A renewal may be half-way: its two files are not written at once.
       const why = messageOf(error);
-      if (why !== said) log.warn({ err: error }, `the last certificate stays in use: ${why}`);
+      if (why !== said)
+        log.warn(
+          { err: error },
+          `cannot load the new TLS certificate; the previous one stays in use: ${why}`,
+        );
       said = why;
     }
     if (!isClosed) timer = clock.after(lookMs, () => void step());
@@ -187,12 +191,17 @@ async function publicTls(
   return { ...issued, authority: authority.certificate };
 }
 
-/** A certificate that somebody else gave, and renews. */
+/** A certificate that the operator provides and renews. */
 export function ownCertificate(certificateFile: string, keyFile: string): PublicTls {
   const refuse = (why: string, cause?: unknown): Failure =>
-    new Failure('invalid', 'bad-certificate', `api.certificateFile, api.keyFile: ${why}`, {
-      cause,
-    });
+    new Failure(
+      'invalid',
+      'bad-certificate',
+      `Cannot load the TLS certificate: ${why}. Set api.certificateFile and api.keyFile to a matching pair of PEM files`,
+      {
+        cause,
+      },
+    );
   let pair: CertificateAndKey;
   let isPair: boolean;
   try {
@@ -204,7 +213,7 @@ export function ownCertificate(certificateFile: string, keyFile: string): Public
   } catch (error) {
     throw refuse(messageOf(error), error);
   }
-  if (!isPair) throw refuse('the key is not that of the certificate');
+  if (!isPair) throw refuse('the private key does not match the certificate');
   return pair;
 }
 

@@ -1,7 +1,7 @@
 /**
  * From proofs of identity to a token.
  *
- * 1. Every proof that a log-in names must hold, and all must be of one user.
+ * 1. Every proof that a login names must hold, and all must be of one user.
  * 2. The methods proven, with those of a receipt, must complete one of the user's rules; else a receipt is given.
  * 3. The scope asked for must be the user's: a role there, or a trust.
  *
@@ -78,7 +78,7 @@ export interface Proven {
   readonly federated?: FederatedClaims;
 }
 
-/** The methods a log-in may name. */
+/** The methods a login may name. */
 export const authMethods = [
   'password',
   'token',
@@ -132,7 +132,7 @@ export class Authenticator {
     return this.issueFor({ ...merged(proven), userId: user.id, methods }, wanted);
   }
 
-  /** A token for whoever was proven to be somebody, in the scope they want. */
+  /** Issues a token for an authenticated user, in the requested scope. */
   async issueFor(proven: Proven, wanted: WantedScope): Promise<Issued> {
     const issued =
       wanted.kind === 'trust'
@@ -292,7 +292,7 @@ export class Authenticator {
 
 const refused = () => identityFailure('unauthorized');
 
-/** What stands for somebody else, or for less than the user, must not be exchanged for more. */
+/** A delegated or restricted token must not be exchanged for a stronger one. */
 function refuseExchange(info: TokenInfo, wanted: WantedScope): void {
   const refuse = (action: string) => identityFailure('forbidden-action', { action });
   if (info.trust !== undefined)

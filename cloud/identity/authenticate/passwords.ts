@@ -103,7 +103,7 @@ export class PasswordProofs {
       .execute();
   }
 
-  /** After all factors: else whoever has a password could forget the wrong passcodes by giving it again. */
+  /** Only after all factors: otherwise repeating the password would reset the count of wrong passcodes. */
   async noteSuccess(user: UserRow): Promise<void> {
     const nowUs = this.core.clock.nowUs();
     const today = Math.floor(nowUs / dayUs);
@@ -133,8 +133,11 @@ export class PasswordProofs {
         .where('hash', '=', stored.hash)
         .execute();
     } catch (error) {
-      // The log-in itself succeeded, and the old hash still serves; the next log-in tries again.
-      this.core.log.warn({ reason: messageOf(error) }, 'a password hash could not be renewed');
+      // The login itself succeeded, and the old hash still serves; the next login tries again.
+      this.core.log.warn(
+        { reason: messageOf(error) },
+        'cannot upgrade a password hash; the next login tries again',
+      );
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Receipts: what a log-in is given when its factors are not enough yet. Sealed with the key of the stored secrets, so that
+ * Receipts: what a login is given when its factors are not enough yet. Sealed with the key of the stored secrets, so that
  * any process of the cloud can open one and nobody else can make or change one.
  */
 import { isFailure } from '#common';
@@ -13,7 +13,7 @@ export interface Receipt {
 }
 
 const purpose = 'auth receipt';
-// Three sealed methods and an id: a longer text is none of ours.
+// Three encrypted methods and an id: a longer text is none of ours.
 const charactersMax = 1024;
 
 export function sealReceipt(

@@ -1,4 +1,4 @@
-/** Users, domains and projects as a log-in names them: by id, or by a name in a domain. */
+/** Users, domains and projects as a login names them: by id, or by a name in a domain. */
 import type { Db } from '../core.ts';
 import type { UserRow } from '../tables.ts';
 

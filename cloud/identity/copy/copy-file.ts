@@ -45,13 +45,13 @@ export function encodeHeader({ fileId, end }: CopyHeader): Buffer {
 
 export async function readHeader(file: DiskFile): Promise<CopyHeader> {
   const bytes = await readExactly(file, 0, headerBytes);
-  if (!bytes.subarray(0, 8).equals(magic)) throw damaged(file, 'it has the wrong magic');
+  if (!bytes.subarray(0, 8).equals(magic)) throw damaged(file, 'its magic number is wrong');
   if (bytes.readUInt32BE(8) !== version)
     throw damaged(file, `it has version ${bytes.readUInt32BE(8)}, not ${version}`);
   if (bytes.readUInt32BE(36) !== crc32c(bytes.subarray(0, 36)))
     throw damaged(file, 'the checksum of its header is wrong');
   const end = Number(bytes.readBigUInt64BE(28));
-  if (end < headerBytes || end > (await file.size())) throw damaged(file, 'it is cut short');
+  if (end < headerBytes || end > (await file.size())) throw damaged(file, 'it is truncated');
   return { fileId: bytes.subarray(12, 28), end };
 }
 
@@ -92,7 +92,7 @@ export async function readEntries(
     const sealed = await readExactly(file, offset + prefixBytes, length);
     const text = decryptGcm(key, Buffer.concat([prefix.subarray(4), sealed]), placeOf(offset));
     if (text === undefined)
-      throw damaged(file, `the record at ${offset} does not decrypt with the sealing key`);
+      throw damaged(file, `the record at ${offset} cannot be decrypted with sealing.key`);
     // Authenticated: only a writer of this version can have made it.
     records.push(JSON.parse(text.toString('utf8')));
     offset = next;
@@ -113,7 +113,7 @@ export function contentOf(entries: readonly FactEntry[]): Map<string, string> {
 
 async function readExactly(file: DiskFile, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
-  if ((await file.read(bytes, position)) < length) throw damaged(file, 'it is cut short');
+  if ((await file.read(bytes, position)) < length) throw damaged(file, 'it is truncated');
   return bytes;
 }
 
@@ -127,6 +127,11 @@ function placeOf(offset: number): Buffer {
 }
 
 const damaged = ({ path }: DiskFile, why: string) =>
-  new Failure('corrupt', 'identity-copy-damaged', `The copy of identity is unusable: ${why}`, {
-    facts: { path },
-  });
+  new Failure(
+    'corrupt',
+    'identity-copy-damaged',
+    `The copy of identity is unusable: ${why}. The control plane rewrites it; check that it is running`,
+    {
+      facts: { path },
+    },
+  );

@@ -65,7 +65,12 @@ export class CopyReader {
   /** Reads what memory lacks; fails if the file is missing or damaged. */
   async catchUp(): Promise<CopiedIdentity> {
     for (;;) {
-      if (this.isClosed) throw new Failure('closed', 'identity-closed', 'The cloud is stopping');
+      if (this.isClosed)
+        throw new Failure(
+          'closed',
+          'identity-closed',
+          'The cloud is stopping. Retry after it has restarted',
+        );
       const { current } = this;
       if (current !== undefined) return current;
       this.reading ??= this.read().finally(() => {

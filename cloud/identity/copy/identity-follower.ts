@@ -125,10 +125,14 @@ export class IdentityFollower implements ObjectIdentity {
       const failure = new Failure(
         'unreachable',
         'identity-copy-unavailable',
-        'The copy of identity cannot be read; the control plane writes it again as soon as it runs',
+        'The copy of identity cannot be read. Retry when the control plane has rewritten it',
         { facts: { path, reason: cause.code }, cause },
       );
-      if (this.lost === undefined) log.warn({ err: failure }, 'S3 and Swift answer 503');
+      if (this.lost === undefined)
+        log.warn(
+          { err: failure },
+          'the copy of identity is unreadable; S3 and Swift answer 503 until it is rewritten',
+        );
       reportFailure(log, work, failure);
       this.lost = { failure, untilMs: clock.monotonicMs() + retryMs };
       void this.askForRepair();
@@ -174,7 +178,7 @@ export class IdentityFollower implements ObjectIdentity {
     throw new Failure(
       'unreachable',
       'identity-late',
-      'The control plane does not answer; try again',
+      'The control plane is not responding. Retry later',
     );
   }
 

@@ -149,7 +149,7 @@ export class Publisher {
         throw new Failure(
           'corrupt',
           'identity-copy-replaced',
-          'The copy of identity was replaced',
+          'The copy of identity was replaced while it was open, and must be rewritten',
           {
             facts: { path: file.path },
           },

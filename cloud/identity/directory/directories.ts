@@ -89,7 +89,7 @@ export class Directories {
     const { users: entries, isWhole } = await directory.list();
     const before = new Map((await this.copied(domainId)).map((row) => [row.id, row]));
     const ids = entries.map(({ externalId }) => idOf(domainId, 'user', externalId));
-    // Two of one name are nobody in particular, here as at a log-in.
+    // Two of one name are nobody in particular, here as at a login.
     const known = Map.groupBy(entries, ({ name }) => name.toLowerCase());
     const changed = entries.filter(
       (entry, at) =>

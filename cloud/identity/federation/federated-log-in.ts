@@ -1,5 +1,5 @@
 /**
- * A log-in by a provider's access token.
+ * A login by a provider's access token.
  *
  * 1. The provider and the protocol are registered here, and the provider is enabled.
  * 2. The token is one of the provider's issuers, in force, and says who its bearer is.
@@ -102,7 +102,7 @@ export class FederatedLogIns {
   private async asLocalUser({ protocol, provider }: Trusted, { user }: Mapped): Promise<Issued> {
     const domain = user.domain ?? { id: provider.domain_id };
     const row = await findUserBy(this.core.db, { ...user, domain });
-    // Who has more factors here is not let in by one that is somebody else's.
+    // A provider's login does not satisfy a local user's multi-factor rules.
     if (row === undefined || missingFactors(row, [protocol.id]).length > 0)
       throw loginRefused(
         `The mapped local user ${user.name ?? user.id} does not exist or requires a second factor. Check the user and the mapping`,

@@ -1,4 +1,4 @@
-/** Users whom a provider vouches for, as users of this cloud: made at their first log-in, known again at the next. */
+/** Users whom a provider vouches for, as users of this cloud: made at their first login, known again at the next. */
 import { createHash } from 'node:crypto';
 import { findRow, insertRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../core.ts';
@@ -67,7 +67,7 @@ async function freeName(db: Db, of: ShadowOf, ownId: string | undefined): Promis
   return `${wanted} (${mark.slice(0, 16)})`;
 }
 
-/** Memberships last as long after a log-in as the provider's `authorization_ttl` says; without one, as the token. */
+/** Memberships last as long after a login as the provider's `authorization_ttl` says; without one, as the token. */
 export async function renewMemberships(
   core: IdentityCore,
   transaction: Tx,

@@ -109,7 +109,10 @@ export function collectionRoutes<
   // The schema says that the member is there; its type cannot, as its name is computed.
   const given = <S>(body: { readonly [name: string]: S }): S => {
     const value = body[member];
-    if (value === undefined) throw identityFailure('schema-invalid', { detail: `No ${member}.` });
+    if (value === undefined)
+      throw identityFailure('schema-invalid', {
+        detail: `The request body has no ${member} object. Add one.`,
+      });
     return value;
   };
 

@@ -32,9 +32,9 @@ export const refusedOperations: readonly (readonly [Method, string, string])[] =
   ['GET', '/v3/users/:user_id/OS-OAUTH1/access_tokens/:access_token_id/roles', oauth1],
   ['GET', '/v3/users/:user_id/OS-OAUTH1/access_tokens/:access_token_id/roles/:role_id', oauth1],
   ['GET', '/v3/OS-REVOKE/events', 'The list of revocation events'],
-  ['GET', '/v3/OS-SIMPLE-CERT/ca', 'PKI tokens'],
-  ['GET', '/v3/OS-SIMPLE-CERT/certificates', 'PKI tokens'],
-  ['GET', '/v3/auth/tokens/OS-PKI/revoked', 'PKI tokens'],
+  ['GET', '/v3/OS-SIMPLE-CERT/ca', 'The PKI token API'],
+  ['GET', '/v3/OS-SIMPLE-CERT/certificates', 'The PKI token API'],
+  ['GET', '/v3/auth/tokens/OS-PKI/revoked', 'The PKI token API'],
 ];
 
 export const refusedRoutes = (): Route<IdentityCaller>[] =>

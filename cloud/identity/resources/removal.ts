@@ -1,4 +1,4 @@
-/** What goes with a thing that is deleted, and names that are taken. */
+/** Cascading deletes and duplicate names. */
 
 import { deleteRows } from '#cloud/state';
 import { type Failure, isFailure } from '#common';

@@ -20,7 +20,7 @@ export async function pedigreeOf(facts: Facts, trust: Trust): Promise<Trust[]> {
   return chain;
 }
 
-/** Nothing when it is not there, over, or handed on by somebody who may not be trusted any more. */
+/** Undefined if the trust is missing or expired, or its redelegation chain is no longer valid. */
 export async function findUsableTrust(
   facts: Facts,
   id: string,

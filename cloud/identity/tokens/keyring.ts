@@ -75,7 +75,11 @@ export class Keyring {
 
   async sign(claims: TokenClaims): Promise<string> {
     if (this.signing === undefined)
-      throw new Failure('closed', 'no-signing-key', 'Identity is not open yet');
+      throw new Failure(
+        'closed',
+        'no-signing-key',
+        'The token signing keys are not loaded yet. Retry after startup',
+      );
     return encodeToken(claims, this.signing.kid, this.signing.privateKey);
   }
 
@@ -120,5 +124,9 @@ const purposeOf = (kid: string) => `token-key ${kid}`;
 function jwkOf(text: string): Record<string, unknown> {
   const value: unknown = JSON.parse(text);
   if (typeof value === 'object' && value !== null) return { ...value };
-  throw new Failure('corrupt', 'token-key-damaged', 'A stored token key is damaged');
+  throw new Failure(
+    'corrupt',
+    'token-key-damaged',
+    'A stored token signing key is damaged. Restore the database from a backup',
+  );
 }

@@ -42,7 +42,10 @@ export async function linkFederated(
     protocols.map((one) => ({ ...one, idp_id, user_id: user.id, display_name: user.name })),
   );
   const missing = () =>
-    identityFailure('schema-invalid', { detail: 'Could not find the identity provider.' });
+    identityFailure('schema-invalid', {
+      detail:
+        'Could not find the identity provider. Register it before creating its federated users.',
+    });
   for (const row of rows) {
     await onForeignKey(missing, () =>
       onDuplicate('federated user', row.unique_id, () =>

@@ -255,7 +255,9 @@ function expiryFilter(value: string): RawBuilder<boolean> {
   const named = comparators.get(value.slice(0, colon));
   const us = parseIsoTime(named === undefined ? value : value.slice(colon + 1));
   if (us === undefined)
-    throw identityFailure('schema-invalid', { detail: `Unable to parse ${value.slice(0, 64)}.` });
+    throw identityFailure('schema-invalid', {
+      detail: `Unable to parse ${value.slice(0, 64)}. Use a timestamp such as 2030-01-31T12:00:00Z.`,
+    });
   return sql<boolean>`id in (select user_id from identity_password where expires_at_us ${sql.raw(named ?? '=')} ${us})`;
 }
 
@@ -344,7 +346,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const { id } = await theUser(request);
         await core.change((transaction) => core.revokeUser(transaction, id));
-        core.log.info({ userId: id, by: callerOf(request).userId }, 'all tokens revoked');
+        core.log.info({ userId: id, by: callerOf(request).userId }, 'revoked all tokens of a user');
         return { status: 204 };
       },
     }),

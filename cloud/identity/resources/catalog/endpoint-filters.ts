@@ -92,7 +92,7 @@ const groupRoutes = (core: IdentityCore) =>
 
 type Association = 'identity_project_endpoint' | 'identity_project_endpoint_group';
 
-/** PUT, GET, HEAD and DELETE of one thing chosen for one project. */
+/** PUT, GET, HEAD and DELETE of a project's association with an endpoint or endpoint group. */
 function associationRoutes(
   core: IdentityCore,
   of: {

@@ -96,7 +96,10 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         const given = request.body.application_credential;
         const { info } = callerOf(request);
         if (info.scope.kind !== 'project')
-          throw identityFailure('schema-invalid', { detail: 'A project-scoped token is needed.' });
+          throw identityFailure('schema-invalid', {
+            detail:
+              'Creating an application credential requires a project-scoped token. Log in to a project.',
+          });
         refuseRestricted(request);
         refuseDelegation(request);
         const roles = given.roles === undefined ? info.roles : chosen(given.roles, info.roles);
@@ -178,7 +181,8 @@ function chosen(
     );
     if (role === undefined)
       throw identityFailure('schema-invalid', {
-        detail: 'Invalid application credential: a role is not among those of the token.',
+        detail:
+          'Invalid application credential: your token does not have all of the requested roles. Request only roles that you hold.',
       });
     return role;
   });

@@ -1,4 +1,4 @@
-/** Credentials of users: EC2 key pairs (which are the S3 keys), and others as opaque blobs, sealed at rest. */
+/** Credentials of users: EC2 key pairs (which are the S3 keys), and others as opaque blobs, encrypted at rest. */
 
 import { sql } from 'kysely';
 import Type from 'typebox';
@@ -63,7 +63,7 @@ export async function insertKeyPair(
   return row;
 }
 
-/** The EC2 credential with an access key, whoever's it is. */
+/** The EC2 credential with this access key, of any user. */
 export const findByAccessKey = (db: Db, accessKey: string): Promise<CredentialRow | undefined> =>
   findRow(db, 'identity_credential', { access_hash: credentialIdOf(accessKey), type: 'ec2' });
 
@@ -77,21 +77,21 @@ export function delegatorOf(request: Request, projectId: string | null): string 
   if (info.applicationCredential === undefined) return undefined;
   if (info.scope.kind !== 'project' || info.scope.id !== projectId)
     throw identityFailure('forbidden', {
-      why: 'An application credential makes keys for its own project only.',
+      why: 'An application credential can create keys only in its own project. Log in to the other project.',
     });
   return info.applicationCredential.id;
 }
 
-/** Changing a stored key could loosen its binding, so only the user's own log-in may. */
+/** Changing a stored key could loosen its binding, so only the user's own login may. */
 export function refuseDelegated(request: Request): void {
   refuseStandIn(request);
   if (callerOf(request).info.applicationCredential !== undefined)
     throw identityFailure('forbidden', {
-      why: 'An application credential cannot change credentials.',
+      why: 'An application credential cannot change credentials. Log in with a password.',
     });
 }
 
-/** Who stands for somebody else by a trust or a signature has no business with that one's secrets. */
+/** A token obtained through a trust or a signature must not access the user's secrets. */
 function refuseStandIn(request: Request): void {
   if (isDelegated(request))
     throw identityFailure('forbidden-action', {
@@ -103,7 +103,7 @@ export function refuseRestricted(request: Request): void {
   refuseStandIn(request);
   if (callerOf(request).info.applicationCredential?.unrestricted === false)
     throw identityFailure('forbidden', {
-      why: 'A restricted application credential cannot manage credentials.',
+      why: 'A restricted application credential cannot manage credentials. Use an unrestricted one, or log in with a password.',
     });
 }
 

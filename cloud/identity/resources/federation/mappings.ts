@@ -21,7 +21,7 @@ const newMapping = Type.Object({
 
 const mappingView = (row: MappingRow): View => ({ ...row, rules: JSON.parse(row.rules) });
 
-/** Expressions that do not compile would refuse every log-in; better said now. */
+/** Expressions that do not compile would refuse every login; better said now. */
 function refuseBadExpressions(rules: Static<typeof mappingRules>): void {
   for (const part of rules.flatMap((rule) => rule.remote)) {
     if (!('regex' in part) || part.regex !== true) continue;
@@ -32,7 +32,7 @@ function refuseBadExpressions(rules: Static<typeof mappingRules>): void {
       } catch (error) {
         if (!(error instanceof SyntaxError)) throw error;
         throw identityFailure('schema-invalid', {
-          detail: `${String(expression).slice(0, 100)} is not a regular expression`,
+          detail: `${String(expression).slice(0, 100)} is not a regular expression. Correct it, or remove regex from the mapping rule`,
         });
       }
     }

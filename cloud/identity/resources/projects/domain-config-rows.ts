@@ -1,4 +1,4 @@
-/** Domain configuration in the state: a row an option, sealed when it is a secret. */
+/** Domain configuration in the state: a row an option, encrypted when it is a secret. */
 
 import { insertRows, sortedRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';

@@ -132,7 +132,7 @@ function defaultRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   return [one('', () => defaults), one('/:group', named), one('/:group/:option', named)];
 }
 
-/** Password rules are for everybody to read, as whoever must keep them should know them. */
+/** Every user may read the password rules. */
 function authorizeRead(request: Request): void {
   const action =
     request.params.group === 'security_compliance'

@@ -54,7 +54,9 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     changed: (before, given) => {
       refuseImmutable(before, given, 'domain');
       if (before.id === defaultDomainId && given.enabled === false)
-        throw identityFailure('forbidden', { why: 'The default domain cannot be disabled.' });
+        throw identityFailure('forbidden', {
+          why: 'The default domain cannot be disabled. Disable its users or projects instead.',
+        });
       return {
         ...before,
         name: given.name?.trim() ?? before.name,

@@ -20,7 +20,9 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       refuseImmutable(row, { tags: [] }, 'project');
       const tags = [...new Set(change(tagsOf(row)))];
       if (tags.length > 80)
-        throw identityFailure('schema-invalid', { detail: 'A project has at most 80 tags.' });
+        throw identityFailure('schema-invalid', {
+          detail: 'A project can have at most 80 tags. Remove one first.',
+        });
       await transaction
         .updateTable('identity_project')
         .set({ tags: JSON.stringify(tags) })
@@ -85,7 +87,9 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const tag = parameter(request, 'tag');
         if (!/^[^,/]{1,255}$/.test(tag))
-          throw identityFailure('schema-invalid', { detail: 'A tag has no comma and no slash.' });
+          throw identityFailure('schema-invalid', {
+            detail: 'A project tag cannot contain a comma or a slash. Choose another name.',
+          });
         await setTags(request, (tags) => [...tags, tag]);
         const self = `${request.baseUrl}${request.url}`;
         return { status: 201, headers: { Location: self } };

@@ -16,7 +16,7 @@ import { domainRow, emptyDomain } from './domain-rows.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
 import { clearProject, matchesTags, projectRow, projects, projectView } from './project-rows.ts';
 
-/** A domain that acts as a project is not its managers' to change, nor is the end of a project on which somebody above them works. */
+/** Domain managers may not change a domain, or remove a project in which a more privileged user has a role. */
 async function changeTarget(
   db: Db,
   row: ProjectRow | undefined,

@@ -1,4 +1,4 @@
-/** What a token that stands for somebody else, or for less than its user, may not do. */
+/** Operations that delegated and restricted tokens may not perform. */
 import { callerOf, type Request } from '../../caller.ts';
 import { identityFailure } from '../../failures.ts';
 import { isStandIn } from '../../tokens/lent-tokens.ts';

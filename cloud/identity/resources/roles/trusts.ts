@@ -253,7 +253,9 @@ async function refuseUnheld(core: IdentityCore, wish: Wish, db: Db): Promise<voi
   }
   await projects.get(db, projectId);
   if (parent !== undefined && parent.project_id !== projectId)
-    throw forbid('The redelegated trust is for another project.');
+    throw forbid(
+      'The redelegated trust is for another project. Use the project of the original trust.',
+    );
   const first = parent === undefined ? undefined : (await pedigreeOf(factsIn(db), parent)).at(-1);
   const trustorId = first?.trustor_user_id ?? trust.trustor_user_id;
   const held = await heldRoleIds(factsIn(db), {

@@ -1,4 +1,4 @@
-/** What a log-in sends: proofs of identity, and the scope it wants. */
+/** What a login sends: proofs of identity, and the scope it wants. */
 import Type, { type Static } from 'typebox';
 import type { Proof, WantedScope } from '../../authenticate/authenticator.ts';
 import { identityFailure } from '../../failures.ts';
@@ -46,7 +46,7 @@ export const authBody = Type.Object({
   auth: Type.Object({ identity, scope: Type.Optional(scope) }),
 });
 
-/** The proofs a log-in brings: every method it names must have its part. */
+/** The proofs a login brings: every method it names must have its part. */
 export function proofsOf(given: Static<typeof identity>): Proof[] {
   const missing = (method: string) =>
     identityFailure('schema-invalid', { detail: `Expecting to find ${method} in identity.` });
@@ -88,7 +88,10 @@ export function scopeOf(given: Static<typeof scope> | undefined): WantedScope {
   if (given === undefined) return { kind: 'default' };
   if (typeof given === 'string') {
     if (given === 'unscoped') return { kind: 'unscoped' };
-    throw identityFailure('schema-invalid', { detail: 'The only scope in one word is unscoped.' });
+    throw identityFailure('schema-invalid', {
+      detail:
+        'Invalid scope. Use "unscoped", or an object that names a project, domain, trust or the system.',
+    });
   }
   const parts = Object.keys(given);
   if (parts.length > 1)
