@@ -20,7 +20,7 @@ import {
 } from '#common';
 import type { Exchange, Handler, Reply } from './exchange.ts';
 import { type Asked, PlainConnection, type Way } from './plain/plain-connection.ts';
-import { brokenLine, frontOf, isFronted, type ParserFailure } from './raw-targets.ts';
+import { brokenLine, isReencoded, type ParserFailure, reencode } from './raw-targets.ts';
 import { RequestBody } from './request-body.ts';
 import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
@@ -107,13 +107,13 @@ export async function listenHttp(
     genReqId: () => '',
     forceCloseConnections: false,
     clientErrorHandler: (error, socket) => {
-      if (isFronted(socket)) return;
+      if (isReencoded(socket)) return;
       const line = brokenLine(error);
       if (server === undefined || line === undefined || isAnswering(socket))
         refuseGarbage(error, socket, options);
       else {
-        const front = frontOf(socket, line, settings.headerBytesMax);
-        server.emit(options.tls === undefined ? 'connection' : 'secureConnection', front);
+        const wrapper = reencode(socket, line, settings.headerBytesMax);
+        server.emit(options.tls === undefined ? 'connection' : 'secureConnection', wrapper);
       }
     },
   });

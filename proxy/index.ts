@@ -1,8 +1,8 @@
 /** The Swift and S3 APIs over the object service. */
 export * from './authenticator.ts';
-export { Fronts } from './fronts/fronts.ts';
-export { frontsMax } from './fronts/load.ts';
 export type { ListeningServer } from './http-server.ts';
+export { HttpWorkers } from './http-workers/http-workers.ts';
+export { httpWorkersMax } from './http-workers/load.ts';
 export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
 export * from './server.ts';
 export * from './settings.ts';

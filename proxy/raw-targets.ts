@@ -6,7 +6,7 @@
  *    and body before it has been framed by the parser itself; nothing here guesses where a message begins.
  * 2. In that one line the bytes beyond ASCII become `%XX`: the same target, as RFC 3986 writes it. No other byte changes, so whoever
  *    else reads this connection sees the same messages.
- * 3. The line and all that follows go to a parser of their own, over a `Front` of the socket; the old parser gets nothing more.
+ * 3. The line and all that follows go to a parser of their own, over a `ReencodedSocket` of the socket; the old parser gets nothing more.
  *
  * Refused as before: a target that does not begin with `/`, control characters, a line that began in an earlier packet, one that
  * comes while an answer is still under way, and one longer than headers may be.
@@ -37,11 +37,11 @@ export function brokenLine({ code, bytesParsed, rawPacket }: ParserFailure): Buf
 }
 
 /** The same with `%XX` for the bytes beyond ASCII of its first line. */
-export function mendLine(bytes: Buffer): Buffer {
+export function encodeLine(bytes: Buffer): Buffer {
   const end = bytes.indexOf(lineEnd);
   const line = bytes.toString('latin1', 0, end < 0 ? undefined : end);
-  const mended = line.replace(/[\x80-\xff]/g, percent);
-  return Buffer.concat([Buffer.from(mended, 'latin1'), end < 0 ? nothing : bytes.subarray(end)]);
+  const encoded = line.replace(/[\x80-\xff]/g, percent);
+  return Buffer.concat([Buffer.from(encoded, 'latin1'), end < 0 ? nothing : bytes.subarray(end)]);
 }
 
 const nothing = Buffer.alloc(0);
@@ -51,7 +51,7 @@ function percent(byte: string): string {
 }
 
 /** Wraps a socket for a new parser: yields the percent-encoded request line, then the socket's further bytes. */
-export class Front extends Duplex {
+export class ReencodedSocket extends Duplex {
   private readonly socket: Socket;
   private readonly lineBytesMax: number;
   /** The line, as long as its end has not come. */
@@ -83,7 +83,7 @@ export class Front extends Duplex {
       const isWhole = all.includes(lineEnd) || all.length > this.lineBytesMax;
       this.line = isWhole ? undefined : all;
       if (!isWhole) return;
-      bytes = mendLine(all);
+      bytes = encodeLine(all);
     }
     if (!this.push(bytes)) this.socket.pause();
   }
@@ -132,16 +132,20 @@ export class Front extends Duplex {
 }
 
 /** Wraps the socket, or replaces its wrapper when another request line needs encoding. */
-export function frontOf(socket: Socket | Front, line: Buffer, lineBytesMax: number): Front {
-  if (!(socket instanceof Front)) return new Front(socket, line, lineBytesMax);
+export function reencode(
+  socket: Socket | ReencodedSocket,
+  line: Buffer,
+  lineBytesMax: number,
+): ReencodedSocket {
+  if (!(socket instanceof ReencodedSocket)) return new ReencodedSocket(socket, line, lineBytesMax);
   const { socket: bare, rest } = socket.release();
-  return new Front(bare, Buffer.concat([line, ...rest]), lineBytesMax);
+  return new ReencodedSocket(bare, Buffer.concat([line, ...rest]), lineBytesMax);
 }
 
 /** Sockets whose first parser has nothing more to say, not even that it waited too long. */
 const takenOver = new WeakSet<object>();
 
-export function isFronted(socket: object): boolean {
+export function isReencoded(socket: object): boolean {
   return takenOver.has(socket);
 }
 

@@ -14,8 +14,8 @@ import type { ObjectService } from '#objects';
 import { cacheAuthenticator } from './auth-cache.ts';
 import type { Authenticator } from './authenticator.ts';
 import type { Handler, Reply } from './exchange.ts';
-import type { Fronts } from './fronts/fronts.ts';
 import { type HttpServerOptions, type ListeningServer, listenHttp } from './http-server.ts';
+import type { HttpWorkers } from './http-workers/http-workers.ts';
 import { createPipeline } from './pipeline.ts';
 import {
   AccessLog,
@@ -30,7 +30,7 @@ import type { ProxySettings } from './settings.ts';
 import { createSwiftHandler, type SwiftSettings, startSwiftWorkers } from './swift/index.ts';
 import { counted, type TrafficCounts } from './traffic.ts';
 
-export interface FrontDoorOptions {
+export interface ObjectListenerOptions {
   readonly address: Address;
   readonly objects: ObjectService;
   readonly authenticator: Authenticator;
@@ -47,38 +47,38 @@ export interface FrontDoorOptions {
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
   /** Threads that listen at the same address while there is much to do. */
-  readonly fronts?: Fronts | undefined;
+  readonly workers?: HttpWorkers | undefined;
   /** See `HttpServerOptions`. */
   readonly isNodeOnly?: boolean;
 }
 
-export interface S3DoorOptions extends FrontDoorOptions {
+export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly s3: S3Settings;
   /** The cluster's secret: seals session tokens and users' keys. Without it there are no sessions and no users. */
   readonly secret?: Buffer;
 }
 
-export interface SwiftDoorOptions extends FrontDoorOptions {
+export interface SwiftListenerOptions extends ObjectListenerOptions {
   readonly swift: SwiftSettings;
 }
 
-export async function createSwiftServer(options: SwiftDoorOptions): Promise<ListeningServer> {
+export async function createSwiftServer(options: SwiftListenerOptions): Promise<ListeningServer> {
   const refuse = async (status: number, reason: string): Promise<Reply> => ({
     status,
     headers: { 'Content-Type': 'text/plain' },
     body: reason,
   });
-  const door = await openDoor(options, {
+  const listener = await openListener(options, {
     name: 'swift',
     refuse,
     create: (authenticator) => createSwiftHandler({ ...options, authenticator }),
   });
   const workers = startSwiftWorkers(options, options.random);
   return {
-    ...door,
+    ...listener,
     close: async () => {
       await workers.close();
-      await door.close();
+      await listener.close();
     },
   };
 }
@@ -89,13 +89,13 @@ export interface S3Server extends ListeningServer {
 }
 
 /** The S3 listener and its background work: lifecycle rules, inventories, notifications, access logs. */
-export async function createS3Server(options: S3DoorOptions): Promise<S3Server> {
+export async function createS3Server(options: S3ListenerOptions): Promise<S3Server> {
   const { s3: settings, objects, clock, log, random } = options;
   const notifier = createNotifier({ ...options, settings });
   const accessLog = new AccessLog({ objects, clock, log, random, region: settings.region });
   const s3 = { ...options, settings, notifier, accessLog };
   let accounts: Accounts | undefined;
-  const server = await openDoor(options, {
+  const server = await openListener(options, {
     name: 's3',
     refuse: createS3Refusal(random),
     create: (authenticator) => {
@@ -121,7 +121,7 @@ export async function createS3Server(options: S3DoorOptions): Promise<S3Server> 
 
 const writing = new Set(['PUT', 'POST', 'DELETE', 'COPY']);
 
-function telling({ stored }: FrontDoorOptions, handler: Handler): Handler {
+function telling({ stored }: ObjectListenerOptions, handler: Handler): Handler {
   if (stored === undefined) return handler;
   return async (exchange) => {
     const reply = await handler(exchange);
@@ -138,7 +138,10 @@ interface Dialect {
   readonly create: (authenticator: Authenticator) => Handler;
 }
 
-async function openDoor(options: FrontDoorOptions, dialect: Dialect): Promise<ListeningServer> {
+async function openListener(
+  options: ObjectListenerOptions,
+  dialect: Dialect,
+): Promise<ListeningServer> {
   const authenticator = cacheAuthenticator(options.authenticator, options.clock, options.settings);
   const handler = createPipeline(
     {
@@ -161,9 +164,9 @@ async function openDoor(options: FrontDoorOptions, dialect: Dialect): Promise<Li
   };
   const listener = { clock, random, log, settings, proxies, isNodeOnly, ...served, ...tls };
   const server = await listenWith(options, listener);
-  if (options.fronts !== undefined && 'host' in options.address) {
+  if (options.workers !== undefined && 'host' in options.address) {
     const address = { host: options.address.host, port: server.port };
-    options.fronts.add({ name: dialect.name, address }, served);
+    options.workers.add({ name: dialect.name, address }, served);
   }
   return {
     ...server,
@@ -175,11 +178,11 @@ async function openDoor(options: FrontDoorOptions, dialect: Dialect): Promise<Li
 }
 
 async function listenWith(
-  { address, fronts }: FrontDoorOptions,
+  { address, workers }: ObjectListenerOptions,
   listener: HttpServerOptions,
 ): Promise<ListeningServer> {
-  if (fronts === undefined) return await listenHttp(listener, address);
+  if (workers === undefined) return await listenHttp(listener, address);
   // Another cloud that shares its ports too would be let in beside this one.
   await ensureFree(systemNet, address);
-  return await listenHttp({ ...listener, isLeft: fronts.areOpen }, { ...address, isShared: true });
+  return await listenHttp({ ...listener, isLeft: workers.areOpen }, { ...address, isShared: true });
 }

@@ -26,7 +26,8 @@ export const proxySettings = declareSettings({
     about:
       'Maximum number of concurrent requests; further ones get 503. One project can use three quarters.',
   },
-  frontThreads: {
+  httpWorkers: {
+    formerly: 'frontThreads',
     type: 'integer',
     default: -1,
     min: -1,
@@ -34,7 +35,8 @@ export const proxySettings = declareSettings({
     about:
       'Maximum number of HTTP worker threads, which accept Swift and S3 connections while the main thread is busy. 0 disables them; −1 allows one for each CPU beyond the second, up to three.',
   },
-  frontThreadsKept: {
+  httpWorkersMin: {
+    formerly: 'frontThreadsKept',
     type: 'integer',
     default: 0,
     min: 0,

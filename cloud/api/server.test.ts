@@ -348,7 +348,7 @@ it('runs a pipelined request only after the one before it has been answered', as
       response.end();
     });
   };
-  const { port } = await start({ doors: { '/door': door } });
+  const { port } = await start({ rawHandlers: { '/door': door } });
   const socket = connect(port, '127.0.0.1').resume();
   const head = (path: string) => `GET /door/${path} HTTP/1.1\r\nHost: x\r\n`;
   socket.write(`${head('a')}\r\n${head('b')}Connection: close\r\n\r\n`);

@@ -69,10 +69,14 @@ export type Refuse = (
   reply: FastifyReply,
 ) => Promise<void>;
 
-export type Door = (request: IncomingMessage, response: ServerResponse, prefix: string) => void;
+export type RawHandler = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  prefix: string,
+) => void;
 
 /** Takes over a connection whose client asks for another protocol, such as a websocket. */
-export type UpgradeDoor = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
 export interface ApiServerOptions {
   /** Prefix (`` or `/identity`) → service. */
@@ -81,9 +85,9 @@ export interface ApiServerOptions {
   readonly socketPath?: string | undefined;
   readonly unavailable?: UnavailableServices;
   /** Prefix → a handler that bypasses fastify, such as Swift's and S3's. */
-  readonly doors?: Readonly<Record<string, Door>>;
+  readonly rawHandlers?: Readonly<Record<string, RawHandler>>;
   /** Prefix → a handler of `Upgrade` requests. Elsewhere the header is ignored, as HTTP allows. */
-  readonly upgrades?: Readonly<Record<string, UpgradeDoor>>;
+  readonly upgrades?: Readonly<Record<string, UpgradeHandler>>;
   readonly host: string;
   readonly port: number;
   readonly tls?: ServerTls;
@@ -309,7 +313,7 @@ function factoryOf(
   options: ApiServerOptions,
   taken: Set<Duplex>,
 ): FastifyServerFactory {
-  const doors = Object.entries(options.doors ?? {});
+  const rawHandlers = Object.entries(options.rawHandlers ?? {});
   // Behind a `Forwarder`, the other process terminates TLS and knows the proxies.
   const { tls, settings }: Partial<ApiServerOptions> =
     options.socketPath === undefined ? options : {};
@@ -317,9 +321,9 @@ function factoryOf(
   return (handler) => {
     const listener: RequestListener = (request, response) => {
       const url = request.url ?? '';
-      const door = doors.find(([prefix]) => isBelow(url, prefix));
-      if (door === undefined) handler(request, response);
-      else door[1](request, response, door[0]);
+      const raw = rawHandlers.find(([prefix]) => isBelow(url, prefix));
+      if (raw === undefined) handler(request, response);
+      else raw[1](request, response, raw[0]);
     };
     // Bodies have deadlines of their own.
     const parameters = {
@@ -340,7 +344,7 @@ function factoryOf(
   };
 }
 
-const upgradeOf = ({ upgrades = {} }: ApiServerOptions, url = ''): UpgradeDoor | undefined =>
+const upgradeOf = ({ upgrades = {} }: ApiServerOptions, url = ''): UpgradeHandler | undefined =>
   Object.entries(upgrades).find(([prefix]) => isBelow(url, prefix))?.[1];
 
 function metersOf(metrics: Metrics): { durations: Histogram; requests: Counter } {

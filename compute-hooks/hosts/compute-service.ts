@@ -1,6 +1,6 @@
 /** The compute service as the rest of the program sees it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
+import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
@@ -30,7 +30,7 @@ export interface Compute {
   /** What the scheduler gives out, over Placement's API. */
   readonly placement: MountableService;
   /** Below `/compute-console`: pages for browsers, and the websockets to screens and serial lines. */
-  readonly consoles: { readonly serve: Door; readonly upgrade: UpgradeDoor };
+  readonly consoles: { readonly serve: RawHandler; readonly upgrade: UpgradeHandler };
   /** What guests ask about themselves; who asks is told by the network. */
   answerGuest(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void>;
   /** A volume has grown: guests that have it see its new size. */

@@ -124,7 +124,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
       return {
         compute,
         services: { '': compute.service, '/placement': compute.placement },
-        doors: { '/compute-console': compute.consoles.serve },
+        rawHandlers: { '/compute-console': compute.consoles.serve },
         upgrades: { '/compute-console': compute.consoles.upgrade },
       };
     },

@@ -6,7 +6,7 @@ import { createMemoryCluster } from '../../objects/testing/memory-cluster.ts';
 import { createSwiftServer } from '../server.ts';
 import { proxySettings } from '../settings.ts';
 import { swiftSettings } from '../swift/index.ts';
-import { createTestAuthenticator } from '../testing/front-door.ts';
+import { createTestAuthenticator } from '../testing/swift-server.ts';
 
 const memory = createMemoryCluster();
 const shared = { clock: systemClock, random: systemRandom, log: silentLogger };

@@ -12,7 +12,7 @@ import {
 import { createObjectService } from '#objects';
 import { createSwiftServer, proxySettings, swiftSettings } from '#proxy';
 import { createMemoryDevice } from '#storage-node';
-import { createTestAuthenticator } from '../testing/front-door.ts';
+import { createTestAuthenticator } from '../testing/swift-server.ts';
 
 const shared = {
   clock: systemClock,

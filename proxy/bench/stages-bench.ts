@@ -14,7 +14,7 @@ import { composeStages, stageNames } from '../swift/pipeline.ts';
 import { defaultPipeline, swiftSettings } from '../swift/settings.ts';
 import { subRequest } from '../swift/sub-request.ts';
 import type { SwiftRequest, SwiftServices } from '../swift/swift-request.ts';
-import { createTestAuthenticator } from '../testing/front-door.ts';
+import { createTestAuthenticator } from '../testing/swift-server.ts';
 
 const rounds = 200_000;
 const account = 'AUTH_id-demo';

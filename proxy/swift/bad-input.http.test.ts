@@ -1,13 +1,13 @@
 /** What hostile, broken and slow clients get, and that nothing half-written becomes visible. */
 import * as net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type FrontDoor, openFrontDoor } from '../testing/front-door.ts';
 import { exchangeRaw, statusOf } from '../testing/raw-http.ts';
+import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
-let door: FrontDoor;
+let door: TestSwiftServer;
 
 beforeAll(async () => {
-  door = await openFrontDoor({
+  door = await startSwiftServer({
     bodyIdleMs: 2_000,
     blobDeleteDelayMs: 0,
     requestsInFlightMax: 8,
@@ -166,7 +166,7 @@ test('a chunked body may not grow past the largest object', async () => {
 });
 
 test('a project beyond its share is told to come back, and another is served', async () => {
-  const busy = await openFrontDoor({ requestsInFlightMax: 8 });
+  const busy = await startSwiftServer({ requestsInFlightMax: 8 });
   const holders = Array.from({ length: 8 }, () => net.connect(busy.port, '127.0.0.1'));
   const status = async () =>
     statusOf(await exchangeRaw(busy.port, [head('GET', object)], { silenceMs: 10_000 }));

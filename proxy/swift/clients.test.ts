@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { quickly } from '../../common/testing/python-programs.ts';
-import { type FrontDoor, openFrontDoor } from '../testing/front-door.ts';
+import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
 const run = promisify(execFile);
-let door: FrontDoor;
+let door: TestSwiftServer;
 let folder: string;
 
 const names = [
@@ -26,7 +26,7 @@ const names = [
 ];
 
 beforeAll(async () => {
-  door = await openFrontDoor();
+  door = await startSwiftServer();
   folder = fs.mkdtempSync(join(tmpdir(), 'swift-clients-'));
   fs.mkdirSync(join(folder, 'up/sub'), { recursive: true });
   for (const name of names) fs.writeFileSync(join(folder, 'up/sub', name), `content of ${name}`);

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type FrontDoor, openFrontDoor } from '../testing/front-door.ts';
+import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
-let door: FrontDoor;
+let door: TestSwiftServer;
 let base: string;
 const alice = { 'X-Auth-Token': 'token-alice' };
 
 beforeAll(async () => {
-  door = await openFrontDoor({ blobDeleteDelayMs: 0 });
+  door = await startSwiftServer({ blobDeleteDelayMs: 0 });
   base = `${door.origin}/v1/AUTH_id-demo`;
 });
 afterAll(() => door.close());

@@ -1,6 +1,6 @@
-/** Requests to a Swift server in tests, as users of `front-door.ts`. */
+/** Requests to a Swift server in tests, as users of `swift-server.ts`. */
 import { createHash } from 'node:crypto';
-import { type FrontDoor, openFrontDoor } from './front-door.ts';
+import { startSwiftServer, type TestSwiftServer } from './swift-server.ts';
 
 export interface Answer {
   readonly status: number;
@@ -18,19 +18,19 @@ export interface AskOptions {
 }
 
 export class SwiftClient {
-  readonly door: FrontDoor;
+  readonly door: TestSwiftServer;
   private serial = 0;
 
-  constructor(door: FrontDoor) {
+  constructor(door: TestSwiftServer) {
     this.door = door;
   }
 
   static async open(
-    swift: Parameters<typeof openFrontDoor>[2] = {},
-    proxy: Parameters<typeof openFrontDoor>[0] = {},
+    swift: Parameters<typeof startSwiftServer>[2] = {},
+    proxy: Parameters<typeof startSwiftServer>[0] = {},
   ): Promise<SwiftClient> {
     return new SwiftClient(
-      await openFrontDoor({ blobDeleteDelayMs: 0, ...proxy }, undefined, swift),
+      await startSwiftServer({ blobDeleteDelayMs: 0, ...proxy }, undefined, swift),
     );
   }
 

@@ -8,8 +8,8 @@ import { originOf, seededRandom, silentLogger, systemClock, systemRandom } from 
 import { startTestCloud, type TestCloud } from '../../cloud/identity/testing/cloud.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';
 import { Bundler } from './bundle.ts';
-import { type DashboardDoor, openDoor } from './door.ts';
 import { Downloads } from './downloads.ts';
+import { type DashboardListener, listenDashboard } from './listener.ts';
 import { Live } from './live.ts';
 import { SessionCookies } from './session.ts';
 import { type SignOns, SingleSignOn } from './single-sign-on.ts';
@@ -22,7 +22,7 @@ let journal: TestDatabase;
 let events: Events;
 let emit: (projectId: string | undefined, id: string) => Promise<void>;
 let live: Live;
-let door: DashboardDoor;
+let dashboard: DashboardListener;
 let url: string;
 
 beforeAll(async () => {
@@ -40,7 +40,7 @@ beforeAll(async () => {
     });
   const authenticate = authenticatorFor(cloud.identity);
   live = new Live({ events, authenticate, clock: systemClock, log: silentLogger });
-  door = await openDoor({
+  dashboard = await listenDashboard({
     only: 'all',
     originOf,
     address: { host: '127.0.0.1', port: 0 },
@@ -59,10 +59,10 @@ beforeAll(async () => {
     bundler: new Bundler(),
     log: silentLogger,
   });
-  url = `http://127.0.0.1:${door.port}`;
+  url = `http://127.0.0.1:${dashboard.port}`;
 });
 afterAll(async () => {
-  await door.close();
+  await dashboard.close();
   await journal.remove();
   await cloud.close();
 });

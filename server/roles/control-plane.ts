@@ -149,7 +149,11 @@ export async function openControlPlane(
           isValidToken: async (token) => (await controller.authenticate(token)) !== undefined,
         },
         // The object store answers at its own ports, and here too: one address serves the whole cloud.
-        doors: { '/object-store': data.swift, '/s3': data.s3, ...services.joined('doors') },
+        rawHandlers: {
+          '/object-store': data.swift,
+          '/s3': data.s3,
+          ...services.joined('rawHandlers'),
+        },
         upgrades: services.joined('upgrades'),
         ofControl: {
           call: handedOn({ ...calls, ...data.calls }),

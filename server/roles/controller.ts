@@ -56,7 +56,7 @@ import { type SignalTaker, signalsOf } from './hosts/signals.ts';
 
 export type ListenOptions = Pick<
   ApiServerOptions,
-  'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'doors' | 'upgrades'
+  'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'rawHandlers' | 'upgrades'
 > & {
   /** What the control service has of other rooms. */
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
@@ -80,7 +80,7 @@ export interface Controller {
   listen(at: ListenOptions): Promise<ApiServer>;
   /** Asks one of these services from within the process, once it listens. */
   readonly ask: AskNeighbour;
-  /** For other doors of this process, once it listens. */
+  /** For other listeners of this process, once it listens. */
   readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
   /** Whoever waits for what guests tell says whether a signal was for him; one that nobody takes becomes an event of the project. */
   onSignal(taker: SignalTaker): void;

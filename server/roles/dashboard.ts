@@ -6,8 +6,8 @@ import { Sealer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { Only } from '../cloud-types.ts';
 import { Bundler } from '../dashboard/bundle.ts';
-import { type DashboardDoor, openDoor } from '../dashboard/door.ts';
 import { Downloads } from '../dashboard/downloads.ts';
+import { type DashboardListener, listenDashboard } from '../dashboard/listener.ts';
 import { Live } from '../dashboard/live.ts';
 import { SessionCookies } from '../dashboard/session.ts';
 import { followSignOns } from '../dashboard/sign-ons.ts';
@@ -32,7 +32,7 @@ export function dashboardOf(
   controller: Pick<Controller, 'api' | 'events' | 'authenticate' | 'identity' | 'onAnswered'>,
   { settings, random, log: parent }: RoleContext,
   { address, tls, only, s3Endpoint, salt, signOnsPath, followStores }: DashboardOptions,
-): Promise<DashboardDoor> {
+): Promise<DashboardListener> {
   const log = parent.child({ room: 'dashboard' });
   const key = createHash('sha256').update('pileus dashboard sessions').update(salt).digest();
   const { api, events, authenticate, identity } = controller;
@@ -62,7 +62,7 @@ export function dashboardOf(
   });
   const secure = tls === undefined ? {} : { tls };
   const downloads = new Downloads(systemClock, random);
-  return openDoor({
+  return listenDashboard({
     address,
     ...secure,
     proxies: trustedProxiesOf(settings.api),

@@ -22,8 +22,8 @@ import {
   createS3Server,
   createSwiftServer,
   doubtfulS3Documents,
-  Fronts,
-  frontsMax,
+  HttpWorkers,
+  httpWorkersMax,
   TrafficCounts,
 } from '#proxy';
 import type { DeviceService } from '#wire';
@@ -191,10 +191,10 @@ export async function openDataPlane(
   });
   const traffic = new TrafficCounts();
   const { authenticator, changed } = followIdentity(folder, control, context, opened);
-  let doors: Pick<DataPlane, 'swift' | 's3'> | undefined;
+  let listeners: Pick<DataPlane, 'swift' | 's3'> | undefined;
   const listening = () => {
-    assert(doors !== undefined, 'S3 and Swift listen before the API port does');
-    return doors;
+    assert(listeners !== undefined, 'S3 and Swift listen before the API port does');
+    return listeners;
   };
   const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
   return {
@@ -216,7 +216,7 @@ export async function openDataPlane(
     listenForObjects: async () => {
       const stored = (account: string) => control().stored(account);
       const served = { objects, authenticator, stored, traffic };
-      doors = await listenForObjects({ place, salt, tls, served }, context, opened);
+      listeners = await listenForObjects({ place, salt, tls, served }, context, opened);
     },
     listenForVolumes: async () => {
       keep(await gateway.listen(addressOf(place, 'nbd')));
@@ -315,11 +315,11 @@ async function listenForObjects(
     proxies: trustedProxiesOf(settings.api),
     ...(tls && { tls: tls.tls }),
   };
-  const frontThreads = frontsMax(settings.proxy.frontThreads, availableParallelism());
-  const proxy = { ...settings.proxy, frontThreads };
-  const hasFronts = frontThreads + proxy.frontThreadsKept > 0;
-  const fronts = hasFronts ? new Fronts({ settings: proxy, ...common }) : undefined;
-  const shared = { ...served, ...common, settings: proxy, fronts };
+  const httpWorkers = httpWorkersMax(settings.proxy.httpWorkers, availableParallelism());
+  const proxy = { ...settings.proxy, httpWorkers };
+  const hasWorkers = httpWorkers + proxy.httpWorkersMin > 0;
+  const workers = hasWorkers ? new HttpWorkers({ settings: proxy, ...common }) : undefined;
+  const shared = { ...served, ...common, settings: proxy, workers };
   const s3 = await createS3Server({
     ...shared,
     address: addressOf(place, 's3'),
@@ -333,7 +333,7 @@ async function listenForObjects(
     swift: settings.swift,
   });
   opened.add(() => swift.close());
-  fronts?.watch();
-  opened.add(async () => await fronts?.close());
+  workers?.watch();
+  opened.add(async () => await workers?.close());
   return { swift: swift.serve, s3: s3.serve };
 }

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { VolumeExportsOptions } from '#block-gateway';
-import type { Door } from '#cloud/api';
+import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
 import type { DoubtfulDocument } from '#common';
@@ -32,8 +32,8 @@ export interface DataPlane {
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
   /** The handlers of the object store, for requests that arrive at the API port. */
-  readonly swift: Door;
-  readonly s3: Door;
+  readonly swift: RawHandler;
+  readonly s3: RawHandler;
   /** The port of nodes and compute hosts. `listen` fails with the reason when it cannot be opened. */
   readonly hosts: { listen(): Promise<void>; dismiss(name: string): Promise<void> };
   /** The data plane's calls of the control socket. */

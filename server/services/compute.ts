@@ -36,7 +36,7 @@ export const open: OpenService<'compute'> = async (parts) => {
   return {
     provides: compute,
     apis: { '/compute': compute.service, '/placement': compute.placement },
-    doors: { '/compute-console': compute.consoles.serve },
+    rawHandlers: { '/compute-console': compute.consoles.serve },
     upgrades: { '/compute-console': compute.consoles.upgrade },
     calls: guestCalls(compute.localHypervisors),
     listen: {

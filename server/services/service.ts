@@ -1,5 +1,5 @@
 /** What the function that opens a service gets, and what it returns. */
-import type { Door, MountableService, UpgradeDoor } from '#cloud/api';
+import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
 import type { Networks } from '#cloud/network';
@@ -57,10 +57,10 @@ export interface ServiceParts extends ControlPlaneParts {
 
 export interface OpenedService<Name extends ServiceName> {
   readonly provides: Provided[Name];
-  /** By path prefix on the API port, as are `doors` and `upgrades`. */
+  /** By path prefix on the API port, as are `rawHandlers` and `upgrades`. */
   readonly apis?: Readonly<Record<string, MountableService>>;
-  readonly doors?: Readonly<Record<string, Door>>;
-  readonly upgrades?: Readonly<Record<string, UpgradeDoor>>;
+  readonly rawHandlers?: Readonly<Record<string, RawHandler>>;
+  readonly upgrades?: Readonly<Record<string, UpgradeHandler>>;
   readonly calls?: ControlCalls;
   /** What `doctor` scans. */
   readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;

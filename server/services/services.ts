@@ -27,7 +27,7 @@ import type {
 } from './service.ts';
 import { isEnabled, serviceNames, serviceTable } from './service-table.ts';
 
-type Joined = 'apis' | 'doors' | 'upgrades' | 'doubtful';
+type Joined = 'apis' | 'rawHandlers' | 'upgrades' | 'doubtful';
 
 export class Services implements OtherServices {
   private readonly parts: Omit<ServiceParts, 'opened'>;

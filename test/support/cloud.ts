@@ -189,16 +189,16 @@ const withoutGuest = 'image:\n  guest: false\n';
 
 /**
  * Passwords are hashed at the least cost, unless a test says otherwise: clients log in again and again, at 0.1 s of processor time each.
- * With `PILEUS_TEST_FRONT=1` a front thread takes the connections of Swift and S3.
+ * With `PILEUS_TEST_HTTP_WORKER=1` an HTTP worker takes the connections of Swift and S3.
  */
 function forTests(settings: string, portBase: number): string {
   const { identity, network, proxy, ...others } = parse(settings) ?? {};
-  const frontThreadsKept = process.env.PILEUS_TEST_FRONT === '1' ? 1 : 0;
+  const workers = process.env.PILEUS_TEST_HTTP_WORKER === '1' ? { httpWorkersMin: 1 } : {};
   return stringify({
     ...others,
     identity: { passwordCostLog2: 10, ...identity },
     network: { externalRange: publicRangeOf(portBase), ...network },
-    proxy: { frontThreadsKept, ...proxy },
+    proxy: { ...workers, ...proxy },
   });
 }
 

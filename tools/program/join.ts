@@ -25,7 +25,7 @@ const entries = [
   'cloud/orchestration/jobs/thread.ts',
   'cloud/state/sqlite/worker.ts',
   'common/work/task-thread.ts',
-  'proxy/fronts/front-thread.ts',
+  'proxy/http-workers/worker-thread.ts',
   'server/planes/control-plane-main.ts',
 ];
 

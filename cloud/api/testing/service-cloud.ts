@@ -101,7 +101,7 @@ export interface ServiceCloudOptions<S> {
   /** Makes the service before operations begin. */
   start(
     parts: ServiceParts,
-  ): Promise<S & Pick<ApiServerOptions, 'services' | 'doors' | 'upgrades'>>;
+  ): Promise<S & Pick<ApiServerOptions, 'services' | 'rawHandlers' | 'upgrades'>>;
   /** Asked when everything has ended, before the database goes. */
   check?(state: State, made: S): Promise<void>;
 }
@@ -128,10 +128,10 @@ export async function startServiceCloud<S>(
   const parts = { state, operations, quotas: createQuotas(state), ...common };
   const made = await options.start(parts);
   await operations.open();
-  const { services, doors, upgrades } = made;
+  const { services, rawHandlers, upgrades } = made;
   const server = await startApiServer({
     services,
-    ...(doors === undefined ? {} : { doors }),
+    ...(rawHandlers === undefined ? {} : { rawHandlers }),
     ...(upgrades === undefined ? {} : { upgrades }),
     host: '127.0.0.1',
     port: 0,

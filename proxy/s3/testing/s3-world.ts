@@ -17,7 +17,7 @@ import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts'
 import { createS3Server, createSwiftServer } from '../../server.ts';
 import { type ProxySettings, proxySettings } from '../../settings.ts';
 import { swiftSettings } from '../../swift/index.ts';
-import { isNodeOnly, portThrough, testFronts } from '../../testing/through-front.ts';
+import { isNodeOnly, portThrough, testWorkers } from '../../testing/through-worker.ts';
 import { TrafficCounts } from '../../traffic.ts';
 import { type S3Settings, s3Settings } from '../settings.ts';
 
@@ -110,12 +110,12 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     changeSettleMs: options.changeSettleMs ?? 0,
     ...shared,
   });
-  const fronts = testFronts({ ...shared, settings });
+  const workers = testWorkers({ ...shared, settings });
   const traffic = new TrafficCounts();
   const server = await createS3Server({
     address: { host: '127.0.0.1', port: 0 },
     objects,
-    fronts,
+    workers,
     traffic,
     isNodeOnly,
     authenticator,
@@ -135,7 +135,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     metrics: createMetrics(),
     ...shared,
   });
-  const port = await portThrough(fronts, 's3', server.port);
+  const port = await portThrough(workers, 's3', server.port);
   return {
     port,
     swift: `http://127.0.0.1:${swift.port}/v1`,
@@ -145,7 +145,7 @@ export async function startS3World(options: WorldOptions = {}): Promise<S3World>
     traffic,
     flushLogs: () => server.flushLogs(),
     close: async () => {
-      await fronts?.close();
+      await workers?.close();
       await server.close();
       await swift.close();
       await objects.close();

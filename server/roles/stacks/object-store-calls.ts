@@ -2,14 +2,14 @@
 import { createServer, type IncomingMessage, request } from 'node:http';
 import { duplexPair } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
-import type { Door } from '#cloud/api';
+import type { RawHandler } from '#cloud/api';
 import type { CallService } from '#cloud/orchestration';
 import { Failure } from '#common';
 import type { Endpoints } from '../../cloud-types.ts';
 
 const prefix = '/object-store';
 
-export function objectStoreCalls({ api }: Endpoints, door: Door): CallService {
+export function objectStoreCalls({ api }: Endpoints, door: RawHandler): CallService {
   const server = createServer((incoming, response) => door(incoming, response, prefix));
   const { host } = new URL(api);
   return async ({ token, method, path, headers }) => {

@@ -1,6 +1,6 @@
 /** Stacks: other services are asked within the process, with the rights of a stack's author. */
 
-import type { AskNeighbour, Door } from '#cloud/api';
+import type { AskNeighbour, RawHandler } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';
 import {
@@ -23,7 +23,7 @@ type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | '
   readonly billing: Pick<Billing, 'hourlyPrice'>;
   readonly readings: Readings;
   /** Swift's handler, which exists before any operation runs. */
-  readonly swiftDoor: Door;
+  readonly swiftHandler: RawHandler;
 };
 
 /** Between two looks at the schedules of scaling groups. */
@@ -42,7 +42,7 @@ export function openStacks(
     operations,
     sealer,
     delegations: identity,
-    call: callsTo(endpoints, ask, objectStoreCalls(endpoints, parts.swiftDoor)),
+    call: callsTo(endpoints, ask, objectStoreCalls(endpoints, parts.swiftHandler)),
     templates: templateStore({ objects, identity, endpoints }, context),
     hourlyPrice: billing.hourlyPrice,
     loadHistory: loadIn(readings),

@@ -89,7 +89,7 @@ describe.each([
         ...printed,
       ),
       cloud: { processes },
-      proxy: { frontThreadsKept: 1 },
+      proxy: { httpWorkersMin: 1 },
       identity: { passwordCostLog2: 10 },
       image: { guest: false },
       compute: { hypervisor: 'fake' },

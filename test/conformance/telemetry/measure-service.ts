@@ -59,7 +59,7 @@ export async function startMeasureService(): Promise<MeasureService> {
       };
       return {
         services: { '': service },
-        doors: {
+        rawHandlers: {
           '/forget': (_request, response) => {
             forget().then(
               () => response.end(),

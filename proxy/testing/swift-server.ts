@@ -13,7 +13,7 @@ import type { Authenticator, Identity } from '../authenticator.ts';
 import { createSwiftServer } from '../server.ts';
 import { type ProxySettings, proxySettings } from '../settings.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/index.ts';
-import { isNodeOnly, portThrough, testFronts } from './through-front.ts';
+import { isNodeOnly, portThrough, testWorkers } from './through-worker.ts';
 
 export interface TestUser {
   readonly project: string;
@@ -72,7 +72,7 @@ export function createTestAuthenticator(): Authenticator {
   };
 }
 
-export interface FrontDoor {
+export interface TestSwiftServer {
   readonly origin: string;
   readonly port: number;
   readonly cluster: MemoryCluster;
@@ -80,11 +80,11 @@ export interface FrontDoor {
   close(): Promise<void>;
 }
 
-export async function openFrontDoor(
+export async function startSwiftServer(
   changes: Partial<ProxySettings> = {},
   log: Logger = silentLogger,
   swift: Partial<SwiftSettings> = {},
-): Promise<FrontDoor> {
+): Promise<TestSwiftServer> {
   const settings = { ...defaultsOf(proxySettings), ...changes };
   const cluster = createMemoryCluster(seededRandom(7));
   const shared = { clock: systemClock, random: seededRandom(8), log, settings };
@@ -94,25 +94,25 @@ export async function openFrontDoor(
     changeSettleMs: 0,
     ...shared,
   });
-  const fronts = testFronts({ ...shared });
+  const workers = testWorkers({ ...shared });
   const server = await createSwiftServer({
     ...shared,
     address: { host: '127.0.0.1', port: 0 },
     objects,
-    fronts,
+    workers,
     isNodeOnly,
     authenticator: createTestAuthenticator(),
     swift: { ...defaultsOf(swiftSettings), ...swift },
     metrics: createMetrics(),
   });
-  const port = await portThrough(fronts, 'swift', server.port);
+  const port = await portThrough(workers, 'swift', server.port);
   return {
     origin: `http://127.0.0.1:${port}`,
     port,
     cluster,
     objects,
     close: async () => {
-      await fronts?.close();
+      await workers?.close();
       await server.close();
       await objects.close();
     },

@@ -1,4 +1,4 @@
-/** Requests that go through a front: its HTTP server and the dialect at two ends of a channel, as in two threads. */
+/** Requests that go through a worker: its HTTP server and the dialect at two ends of a channel, as in two threads. */
 import { createHash } from 'node:crypto';
 import { connect } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';

@@ -1,5 +1,5 @@
 /**
- * What the main thread and a front say to each other about requests, which have a number each. Bodies go both ways by the same words: pieces as far as the
+ * What the main thread and a worker say to each other about requests, which have a number each. Bodies go both ways by the same words: pieces as far as the
  * other end has `room` for them, then `end` or `broken`.
  */
 import type { IncomingHttpHeaders } from 'node:http';
@@ -50,7 +50,7 @@ export type OfBody = Piece | Room | End | Broken | Back;
 export interface Ask {
   readonly say: 'ask';
   readonly id: number;
-  readonly door: string;
+  readonly listener: string;
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
@@ -70,12 +70,12 @@ export interface Ask {
 export interface Refuse {
   readonly say: 'refuse';
   readonly id: number;
-  readonly door: string;
+  readonly listener: string;
   readonly status: number;
   readonly reason: string;
 }
 
-/** The front has sent the answer, or given up: nobody speaks of this request any more. */
+/** The worker has sent the answer, or given up: nobody speaks of this request any more. */
 export interface Over {
   readonly say: 'over';
   readonly id: number;
@@ -87,7 +87,7 @@ export interface Note {
   readonly text: string;
 }
 
-export type FrontSays = Ask | Refuse | OfBody | Over | Note;
+export type WorkerSays = Ask | Refuse | OfBody | Over | Note;
 
 export interface Answer {
   readonly say: 'answer';

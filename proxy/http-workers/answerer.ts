@@ -1,10 +1,10 @@
-/** In the main thread: answers the requests that one front sends, by the dialects that answer the main thread's own. */
+/** In the main thread: answers the requests that one worker sends, by the dialects that answer the main thread's own. */
 import type { MessagePort } from 'node:worker_threads';
 import { type Clock, type Logger, messageOf } from '#common';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { BodyLine } from './body-line.ts';
 import { copied } from './body-sender.ts';
-import type { Ask, FrontSays, MainSays, Refuse } from './messages.ts';
+import type { Ask, MainSays, Refuse, WorkerSays } from './messages.ts';
 import { Turns } from './turns.ts';
 
 /** A dialect behind its pipeline. */
@@ -22,22 +22,22 @@ export interface AnswererParts {
 
 export class Answerer {
   private readonly parts: AnswererParts;
-  private readonly turns: Turns<MainSays, FrontSays>;
+  private readonly turns: Turns<MainSays, WorkerSays>;
   private readonly bodies: BodyLine;
 
   constructor(parts: AnswererParts) {
     this.parts = parts;
-    this.turns = new Turns<MainSays, FrontSays>(parts.port, (heard) => this.hear(heard));
+    this.turns = new Turns<MainSays, WorkerSays>(parts.port, (heard) => this.hear(heard));
     this.bodies = new BodyLine((...said) => this.turns.say(...said));
   }
 
-  /** The front is gone, and its clients with it. */
+  /** The worker is gone, and its clients with it. */
   close(): void {
     this.turns.close();
     this.bodies.close();
   }
 
-  private hear(heard: FrontSays): void {
+  private hear(heard: WorkerSays): void {
     if (heard.say === 'ask')
       void this.answer(heard, ({ handler }) => handler(this.exchangeOf(heard)));
     else if (heard.say === 'refuse')
@@ -48,14 +48,14 @@ export class Answerer {
   }
 
   private async answer(
-    { id, door, ...asked }: Ask | Refuse,
+    { id, listener, ...asked }: Ask | Refuse,
     ask: (dialect: Dialect) => Promise<Reply>,
   ): Promise<void> {
     try {
-      const dialect = this.parts.dialects.get(door);
+      const dialect = this.parts.dialects.get(listener);
       if (dialect === undefined)
         throw new Error(
-          `An HTTP worker forwarded a request for the unknown protocol ${door}. Report this as a bug`,
+          `An HTTP worker forwarded a request for the unknown protocol ${listener}. Report this as a bug`,
         );
       const { status, headers, body } = await ask(dialect);
       const isAwaited = 'method' in asked && asked.method === 'HEAD';

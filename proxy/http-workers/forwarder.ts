@@ -1,5 +1,5 @@
 /**
- * In a front thread: hands each request to the main thread, and its answer back to the HTTP server.
+ * In an HTTP worker: hands each request to the main thread, and its answer back to the HTTP server.
  *
  *  1. The head goes at once, and as much of the body as the other end takes unasked: a small request is one message.
  *  2. The answer comes, whole or in pieces.
@@ -11,7 +11,7 @@ import { Failure } from '#common';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { WireBody } from '../wire-body.ts';
 import { BodyLine } from './body-line.ts';
-import type { Answer, FrontSays, MainSays } from './messages.ts';
+import type { Answer, MainSays, WorkerSays } from './messages.ts';
 import { Turns } from './turns.ts';
 
 const plain = { isAwaited: false, isSummed: false };
@@ -32,30 +32,30 @@ interface Waiting {
 }
 
 export class Forwarder {
-  private readonly turns: Turns<FrontSays, MainSays>;
+  private readonly turns: Turns<WorkerSays, MainSays>;
   private readonly bodies: BodyLine;
   private readonly waiting = new Map<number, Waiting>();
   private lastId = 0;
 
   constructor(port: MessagePort) {
-    this.turns = new Turns<FrontSays, MainSays>(port, (heard) => this.hear(heard));
+    this.turns = new Turns<WorkerSays, MainSays>(port, (heard) => this.hear(heard));
     this.bodies = new BodyLine((...said) => this.turns.say(...said));
   }
 
   /** A dialect of the main thread. */
-  handler(door: string): Handler {
+  handler(listener: string): Handler {
     return async (exchange) => {
       const id = ++this.lastId;
       const reply = this.answer(id);
-      this.ask(id, door, exchange);
+      this.ask(id, listener, exchange);
       return await reply;
     };
   }
 
-  refuser(door: string): (status: number, reason: string) => Promise<Reply> {
+  refuser(listener: string): (status: number, reason: string) => Promise<Reply> {
     return (status, reason) => {
       const id = ++this.lastId;
-      this.turns.say({ say: 'refuse', id, door, status, reason });
+      this.turns.say({ say: 'refuse', id, listener, status, reason });
       return this.answer(id);
     };
   }
@@ -70,14 +70,14 @@ export class Forwarder {
     });
   }
 
-  private ask(id: number, door: string, exchange: Exchange): void {
+  private ask(id: number, listener: string, exchange: Exchange): void {
     const { method, url, headers, rawHeaders, transactionId, secure, body, peer } = exchange;
     const isAwaited = body instanceof WireBody && body.isAwaited;
     const isSummed = isWorthSumming(exchange);
     this.turns.say({
       say: 'ask',
       id,
-      door,
+      listener,
       method,
       url,
       headers,

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { defaultsOf, ServerTls, silentLogger, systemClock, systemRandom } from '#common';
 import { createAuthority, issueCertificate } from '#wire';
 import { proxySettings } from '../settings.ts';
-import { Fronts } from './fronts.ts';
+import { HttpWorkers } from './http-workers.ts';
 
 const clock = systemClock;
 
@@ -33,22 +33,22 @@ function ask(port: number): Promise<string> {
   });
 }
 
-test('a front thread answers, takes a renewed certificate, and ends when it is told to leave', async () => {
+test('an HTTP worker answers, takes a renewed certificate, and ends when it is told to leave', async () => {
   const tls = new ServerTls(await pairFor('first'));
   const settings = defaultsOf(proxySettings);
-  const fronts = new Fronts({ settings, tls, clock, log: silentLogger });
+  const workers = new HttpWorkers({ settings, tls, clock, log: silentLogger });
   const reply = async () => ({ status: 200, headers: {}, body: 'hello' });
-  const door = { name: 'd', address: { host: '127.0.0.1', port: 0 } };
-  fronts.add(door, { handler: reply, refuse: reply });
-  const front = await fronts.start();
-  const [port = 0] = front.ports;
-  expect(fronts.areOpen()).toBe(true);
+  const listener = { name: 'd', address: { host: '127.0.0.1', port: 0 } };
+  workers.add(listener, { handler: reply, refuse: reply });
+  const worker = await workers.start();
+  const [port = 0] = worker.ports;
+  expect(workers.areOpen()).toBe(true);
   expect(await ask(port)).toBe('first: hello');
   tls.replace(await pairFor('second'));
   await expect.poll(() => ask(port), { timeout: 200_000 }).toBe('second: hello');
-  front.tell({ say: 'leave' });
-  await front.ended;
-  expect(fronts.areOpen()).toBe(false);
+  worker.tell({ say: 'leave' });
+  await worker.ended;
+  expect(workers.areOpen()).toBe(false);
   await expect(ask(port)).rejects.toThrow();
-  await fronts.close();
+  await workers.close();
 });

@@ -1,8 +1,8 @@
 /**
- * What a request costs by each way that it can take: read by the main thread (`main`), by Node's HTTP server there (`node`), by a front thread (`front`). Each row
- * is asked by all three in turns. Three stores on disk, the load from another process. Prints µs of processor time per request: of the process, of its main thread, of the front.
+ * What a request costs by each way that it can take: read by the main thread (`main`), by Node's HTTP server there (`node`), by an HTTP worker (`worker`). Each row
+ * is asked by all three in turns. Three stores on disk, the load from another process. Prints µs of processor time per request: of the process, of its main thread, of the worker.
  *
- *     node proxy/bench/fronts-bench.ts FOLDER [METHOD:BYTES:REQUESTS:CONNECTIONS …]
+ *     node proxy/bench/http-workers-bench.ts FOLDER [METHOD:BYTES:REQUESTS:CONNECTIONS …]
  */
 import { fork } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -18,9 +18,9 @@ import {
   systemRandom,
 } from '#common';
 import { createObjectService } from '#objects';
-import { createSwiftServer, Fronts, proxySettings, swiftSettings } from '#proxy';
+import { createSwiftServer, HttpWorkers, proxySettings, swiftSettings } from '#proxy';
 import { openDevice, storageNodeSettings } from '#storage-node';
-import { createTestAuthenticator } from '../testing/front-door.ts';
+import { createTestAuthenticator } from '../testing/swift-server.ts';
 
 const host = '127.0.0.1';
 const rounds = 3;
@@ -110,9 +110,9 @@ async function serve(folder: string, rows: readonly Row[]): Promise<void> {
   });
   const settings = defaultsOf(proxySettings);
   const objects = createObjectService({ ...shared, ...cluster, settings, soleCoordinator: true });
-  const fronts = new Fronts({ settings, ...shared });
+  const workers = new HttpWorkers({ settings, ...shared });
   const address = { host, port: 0 };
-  const door = {
+  const listener = {
     ...shared,
     settings,
     objects,
@@ -120,26 +120,26 @@ async function serve(folder: string, rows: readonly Row[]): Promise<void> {
     swift: defaultsOf(swiftSettings),
     authenticator: createTestAuthenticator(),
   };
-  // One that has fronts sends its own clients away.
-  const server = await createSwiftServer(door);
-  const byNode = await createSwiftServer({ ...door, isNodeOnly: true });
-  await createSwiftServer({ ...door, fronts });
+  // One that has workers sends its own clients away.
+  const server = await createSwiftServer(listener);
+  const byNode = await createSwiftServer({ ...listener, isNodeOnly: true });
+  await createSwiftServer({ ...listener, workers });
   const known = new Set(fs.readdirSync(threads));
-  const front = await fronts.start([{ name: 'swift', address }]);
+  const worker = await workers.start([{ name: 'swift', address }]);
   const [thread] = fs
     .readdirSync(threads)
     .filter((one) => !known.has(one))
     .sort((one, other) => threadUs(other) - threadUs(one));
   const headers = { 'X-Auth-Token': 'token-alice' };
-  const container = `http://${host}:${front.ports[0]}/v1/AUTH_id-demo/bench`;
+  const container = `http://${host}:${worker.ports[0]}/v1/AUTH_id-demo/bench`;
   await fetch(container, { method: 'PUT', headers });
-  console.log('row                      through  process    main   front');
+  console.log('row                      through  process    main   worker');
   for (let round = 0; round < rounds; round++)
     for (const row of rows)
       for (const [way, port] of [
         ['main', server.port],
         ['node', byNode.port],
-        ['front', front.ports[0]],
+        ['worker', worker.ports[0]],
       ] as const) {
         const [all, main, own] = [process.cpuUsage(), process.threadCpuUsage(), threadUs(thread)];
         const loading = fork(import.meta.filename, ['load', String(port), JSON.stringify(row)]);
@@ -162,7 +162,7 @@ if (first === 'load') await load(Number(rest[0]), JSON.parse(rest[1] ?? ''));
 else {
   const texts =
     rest.length > 0 ? rest : ['PUT:4096', 'GET:4096', 'PUT:1048576:200:8', 'GET:1048576:500:8'];
-  const folder = fs.mkdtempSync(join(first, 'fronts-bench-'));
+  const folder = fs.mkdtempSync(join(first, 'http-workers-bench-'));
   await serve(folder, texts.map(rowOf));
   fs.rmSync(folder, { recursive: true });
 }

@@ -39,7 +39,7 @@ import { Accounts, LogIn } from './log-in.ts';
 import type { Session, SessionCookies } from './session.ts';
 import type { SingleSignOn } from './single-sign-on.ts';
 
-export interface DoorParts {
+export interface DashboardParts {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly tls?: ServerTls;
   readonly proxies?: TrustedProxies | undefined;
@@ -96,13 +96,13 @@ const Enter = Type.Object({ project_id: Type.String({ maxLength: 64 }) });
 type Request = http.IncomingMessage;
 type Response = http.ServerResponse;
 
-export interface DashboardDoor {
+export interface DashboardListener {
   readonly port: number;
   close(): Promise<void>;
 }
 
-export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
-  const door = new Door(parts);
+export async function listenDashboard(parts: DashboardParts): Promise<DashboardListener> {
+  const dashboard = new DashboardRoutes(parts);
   const { tls, proxies } = parts;
   const server = createHttpServer(
     {
@@ -113,12 +113,12 @@ export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
       requestTimeout: 0,
       keepAliveTimeout: apiBounds.keepAliveMs,
     },
-    (request, response) => void door.answer(request, response),
+    (request, response) => void dashboard.answer(request, response),
   );
   server.maxConnections = connectionsMax;
   server.on('drop', () => server.closeIdleConnections());
   server.on('upgrade', (request: Request, socket: Duplex, head: Buffer) =>
-    door.upgrade(request, socket, head),
+    dashboard.upgrade(request, socket, head),
   );
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => reject(listenFailure(error, parts.address)));
@@ -136,11 +136,11 @@ export async function openDoor(parts: DoorParts): Promise<DashboardDoor> {
   };
 }
 
-class Door {
-  private readonly parts: DoorParts;
+class DashboardRoutes {
+  private readonly parts: DashboardParts;
   private readonly accounts: Accounts;
 
-  constructor(parts: DoorParts) {
+  constructor(parts: DashboardParts) {
     this.parts = parts;
     this.accounts = new Accounts(parts.api.askFor, parts.only);
   }

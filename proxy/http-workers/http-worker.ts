@@ -1,4 +1,4 @@
-/** The main thread's end of one front thread. */
+/** The main thread's end of one HTTP worker. */
 import type { EventLoopUtilization } from 'node:perf_hooks';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import {
@@ -14,15 +14,15 @@ import {
 import type { ProxySettings } from '../settings.ts';
 import { Answerer, type Dialect } from './answerer.ts';
 
-export interface Door {
+export interface Listener {
   readonly name: string;
   readonly address: { readonly host: string; readonly port: number };
 }
 
-/** What a front is started with. */
-export interface FrontStart {
+/** What a worker is started with. */
+export interface WorkerStart {
   readonly port: MessagePort;
-  readonly doors: readonly Door[];
+  readonly listeners: readonly Listener[];
   readonly settings: ProxySettings;
   readonly pair: KeyAndCertificate | undefined;
   readonly proxies: ProxyConfig | undefined;
@@ -36,8 +36,8 @@ export type Order =
   /** To let requests in flight finish, and end. */
   | { readonly say: 'close' };
 
-export interface FrontParts {
-  readonly doors: readonly Door[];
+export interface HttpWorkerParts {
+  readonly listeners: readonly Listener[];
   readonly dialects: ReadonlyMap<string, Dialect>;
   readonly settings: ProxySettings;
   readonly tls: ServerTls | undefined;
@@ -49,8 +49,8 @@ export interface FrontParts {
 /** Of V8's young generation: requests leave much that is short-lived. */
 const youngMib = 32;
 
-export class Front {
-  /** Where it listens, in the order of the doors. */
+export class HttpWorker {
+  /** Where it listens, in the order of the listeners. */
   readonly ports: readonly number[];
   readonly ended: Promise<void>;
   private readonly worker: Worker;
@@ -64,18 +64,18 @@ export class Front {
   }
 
   /** Resolves when it listens. */
-  static async start(parts: FrontParts): Promise<Front> {
-    const { doors, settings, log, tls } = parts;
+  static async start(parts: HttpWorkerParts): Promise<HttpWorker> {
+    const { listeners, settings, log, tls } = parts;
     const { port1, port2 } = new MessageChannel();
     const answerer = new Answerer({ ...parts, port: port1 });
-    const start: FrontStart = {
+    const start: WorkerStart = {
       port: port2,
-      doors,
+      listeners,
       settings,
       pair: tls?.pair,
       proxies: parts.proxies?.config,
     };
-    const worker = new Worker(new URL('./front-thread.ts', import.meta.url), {
+    const worker = new Worker(new URL('./worker-thread.ts', import.meta.url), {
       workerData: start,
       transferList: [port2],
       // Flags of the process (a profiler, `--eval`) are not for this thread.
@@ -107,7 +107,7 @@ export class Front {
     // It is the main thread that keeps the process alive.
     worker.unref();
     port1.unref();
-    return new Front(worker, ports, ended);
+    return new HttpWorker(worker, ports, ended);
   }
 
   /** The share of the time since it was asked last that the thread was busy. */

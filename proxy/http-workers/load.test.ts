@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { FrontLoad, frontsMax } from './load.ts';
+import { httpWorkersMax, WorkerLoad } from './load.ts';
 
-const loadOf = (frontThreads: number, frontThreadsKept = 0) =>
-  new FrontLoad({ frontThreads, frontThreadsKept });
+const loadOf = (httpWorkers: number, httpWorkersMin = 0) =>
+  new WorkerLoad({ httpWorkers, httpWorkersMin });
 
-test('fronts come one by one, each when all threads are busy', () => {
+test('workers come one by one, each when all threads are busy', () => {
   const load = loadOf(2);
   expect(load.look(0.5, [])).toBe(false);
   expect(load.look(0.9, [])).toBe(true);
@@ -19,8 +19,8 @@ test('fronts come one by one, each when all threads are busy', () => {
 
 test('unless a number is set, there are as many as the machine has use for', () => {
   const processors = [1, 2, 3, 4, 5, 64];
-  expect(processors.map((count) => frontsMax(-1, count))).toEqual([0, 0, 1, 2, 3, 3]);
-  expect([frontsMax(0, 64), frontsMax(8, 2)]).toEqual([0, 8]);
+  expect(processors.map((count) => httpWorkersMax(-1, count))).toEqual([0, 0, 1, 2, 3, 3]);
+  expect([httpWorkersMax(0, 64), httpWorkersMax(8, 2)]).toEqual([0, 8]);
 });
 
 test('a minute in which little is done is quiet, and one busy second ends it', () => {

@@ -1,19 +1,19 @@
-/** A front: listens where the main thread does, and hands it what is asked. It ends once it is told to leave and nobody is connected. */
+/** A worker: listens where the main thread does, and hands it what is asked. It ends once it is told to leave and nobody is connected. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { ServerTls, systemClock, systemRandom, TrustedProxies } from '#common';
 import { listenHttp } from '../http-server.ts';
 import { Forwarder } from './forwarder.ts';
-import type { FrontStart, Order } from './front.ts';
+import type { Order, WorkerStart } from './http-worker.ts';
 
 const lookMs = 1_000;
 
-const { port, doors, settings, pair, proxies }: FrontStart = workerData;
+const { port, listeners, settings, pair, proxies }: WorkerStart = workerData;
 const forwarder = new Forwarder(port);
 const tls = pair === undefined ? undefined : new ServerTls(pair);
 let isLeaving = false;
 
 const servers = await Promise.all(
-  doors.map(({ name, address }) =>
+  listeners.map(({ name, address }) =>
     listenHttp(
       {
         clock: systemClock,
