@@ -51,7 +51,7 @@ export function renderWelcome(
     ...renderReplaced(info),
     '',
     ...trust(info),
-    'To begin with:',
+    'Next steps:',
     `  . ${data}/openrc`,
     `  echo hello > hello.txt && swift upload first hello.txt && aws --endpoint-url ${endpoints.s3} s3 ls s3://first`,
     `  ${self} volume create --name disk --size 1GiB --export --data ${data}`,
@@ -89,11 +89,11 @@ function renderReplaced({ admin, s3, data }: CloudInfo): string[] {
   return [
     ...(admin.password === ''
       ? [
-          `  ${username}'s password was changed by the API, so it is not known here; a new one: ${self} user password ${username} --data ${data}`,
+          `  ${username}'s password was changed through the API and is not stored here. To reset it: ${self} user password ${username} --data ${data}`,
         ]
       : []),
     ...(s3.access_key === ''
-      ? ['  The first S3 key was deleted; a new one: openstack ec2 credentials create']
+      ? ['  The first S3 key was deleted. To create another: openstack ec2 credentials create']
       : []),
   ];
 }

@@ -33,21 +33,21 @@ const cloudSettings = declareSettings({
     type: 'choice',
     default: 'info',
     choices: ['trace', 'debug', 'info', 'warn', 'error'],
-    about: 'The least severe level that is logged.',
+    about: 'Minimum severity of logged messages.',
   },
   devices: {
     type: 'integer',
     default: 4,
     min: 1,
     max: 64,
-    about: 'Devices made under `devices/` at first start, each in a zone of its own.',
+    about: 'Number of devices created under `devices/` at the first start, each in its own zone.',
   },
   replicas: {
     type: 'integer',
     default: 3,
     min: 1,
     max: 16,
-    about: 'Copies of every row and blob; set at first start.',
+    about: 'Number of replicas of each row and blob; applies at the first start.',
   },
   partPower: {
     type: 'integer',
@@ -61,7 +61,7 @@ const cloudSettings = declareSettings({
     default: 64,
     min: 1,
     max: 65_536,
-    about: 'Ring partitions of which a replica may move at a time, in a change of the ring.',
+    about: 'Maximum number of partitions that move in one wave of a ring change.',
   },
   processes: {
     type: 'choice',
@@ -82,7 +82,7 @@ const cloudSettings = declareSettings({
     default: 1_800_000,
     min: 60_000,
     max: 86_400_000,
-    about: 'A session at the dashboard ends after this time without activity.',
+    about: 'Idle time after which a dashboard session expires.',
   },
 });
 

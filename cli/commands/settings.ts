@@ -11,7 +11,7 @@ import {
 
 export function settingsCommand(): Command {
   const show = new Command('show')
-    .description('print the settings in force, defaults included')
+    .description('print the effective settings, including defaults')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {

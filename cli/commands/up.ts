@@ -58,7 +58,7 @@ export function upCommand(): Command {
       .addOption(dataOption())
       .option(
         '--port-base <n>',
-        `first of the ports (default ${portBaseDefault}, or what the data folder remembers)`,
+        `first port (default: the previous value, or ${portBaseDefault})`,
         portArgument,
       )
       .option(
@@ -68,17 +68,17 @@ export function upCommand(): Command {
       .addOption(
         new Option(
           '--only <services>',
-          'storage: objects, volumes and identity, without root; all: every service (default all, or what the data folder remembers)',
+          'storage: objects, volumes and identity, without root; all: every service (default: the previous value, or all)',
         ).choices(['storage', 'all']),
       )
       .option(
         '--replicas <n>',
-        'copies of the data, at the first start (default: the setting cloud.replicas, 3)',
+        'number of replicas, at the first start (default: the setting cloud.replicas, 3)',
         integerArgument(1, 16),
       )
       // What other tools call it, and the beginning of the long name.
       .addOption(new Option('--port <n>').argParser(portArgument).hideHelp())
-      .option('--foreground', 'stay, and log to standard output')
+      .option('--foreground', 'run in the foreground, and log to standard output')
       .addOption(jsonOption())
       .addHelpText('after', environmentHelp)
       .action(async ({ port, ...typed }: UpOptions & { readonly port?: number }) => {
@@ -175,7 +175,7 @@ async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess): Promi
         throw new Failure(
           'busy',
           'start-slow',
-          `The cloud has not started within ${startMsMax / 1000} s, and goes on starting; ask again with ${self} status --data ${folder.root}`,
+          `The cloud has not started within ${startMsMax / 1000} s and is still starting; check it with ${self} status --data ${folder.root}`,
           { facts: { log: folder.path('log', 'pileus.log') } },
         );
       }
@@ -203,5 +203,6 @@ function lastWords(path: string): string {
   const at = text.lastIndexOf('pileus: ');
   return at >= 0
     ? text.slice(at + 'pileus: '.length)
-    : text.slice(-2000) || 'The cloud ended at once and said nothing';
+    : text.slice(-2000) ||
+        'The cloud exited during startup without a message. Run up --foreground to see its output';
 }

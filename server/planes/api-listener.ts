@@ -40,7 +40,8 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
   const forwarder = new Forwarder(parts.socketPath);
   const listener: RequestListener = (request, response) => {
     if (serveObjects(parts.data, request, response)) return;
-    const lost = 'The control plane ended before it answered; the request may have taken effect';
+    const lost =
+      'The control plane exited before it answered. The request may have taken effect: check the resource before you retry';
     const forward = () => forwarder.request(request, response, () => refuse(response, 502, lost));
     if (control.find('listening') !== undefined) return forward();
     // A close looks like a half-close, and a client that has given up may have repeated the request.

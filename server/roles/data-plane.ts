@@ -223,7 +223,7 @@ export async function openDataPlane(
       keep(hosts);
       // The control plane tries again, and reports a failure as that of its service `hosts`.
       await hosts.listen().catch((error: unknown) => {
-        log.error({ err: error }, 'the port of nodes and compute hosts cannot be opened');
+        log.error({ err: error }, 'cannot listen on the port for storage nodes and compute hosts');
       });
     },
     listenForOperators: async () => {

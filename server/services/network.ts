@@ -31,7 +31,7 @@ export const open: OpenService<'network'> = async (parts) => {
       // The cause and the remedy are among the missing requirements.
       faults:
         networkBar() === undefined && refusedNetworks(networks).length > 0
-          ? ['networks are needed and not connected']
+          ? ['networking is required but not running']
           : [],
       problems: networkProblems(networks),
       datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
