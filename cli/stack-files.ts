@@ -16,7 +16,7 @@ export async function wantedBy(stack: string, options: StackFileOptions) {
   if (template === undefined && environments.length === 0) return { parameters };
   // Loaded only here: it would slow the start of every command.
   const { collectLocalFiles } = await import('#cloud/orchestration');
-  const stored = new Set((await call(folderOf(options), 'stack-files', { stack })) as string[]);
+  const stored = new Set(await call(folderOf(options), 'stack-files', { stack }));
   const found = collectLocalFiles({ template, environments }, { read: readSmallFile, stored });
   return { ...found, parameters };
 }

@@ -55,7 +55,7 @@ export async function unmetWishes(
 async function missingBuckets(folder: DataFolder, names: readonly string[]): Promise<string[]> {
   if (names.length === 0) return [];
   try {
-    return (await call(folder, 'missing-buckets', { names })) as string[];
+    return await call(folder, 'missing-buckets', { names });
   } catch (error) {
     // A cloud whose devices cannot be read must still start; `status` reports them.
     if (isFailure(error, 'unreachable') || isFailure(error, 'busy')) return [];

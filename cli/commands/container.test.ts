@@ -1,6 +1,7 @@
 /** What `pileus container …` asks of a running cloud. */
 import { expect, test } from 'vitest';
 import type { Container, ShardState } from '#objects';
+import { dispatch } from '#server/control/dispatch';
 import { containerCalls } from '#server/roles/calls/container-calls';
 import { renderShards } from './container.ts';
 
@@ -19,10 +20,7 @@ function open(shards: number) {
     },
   });
   return (what: string, args: Record<string, unknown> = {}) =>
-    calls[`container-${what}`]?.(
-      { account: 'AUTH_a', container: 'photos', ...args },
-      () => undefined,
-    );
+    dispatch(calls, `container-${what}`, { account: 'AUTH_a', container: 'photos', ...args });
 }
 
 test('a container is split by four and merged into one unless told otherwise', async () => {
@@ -31,6 +29,8 @@ test('a container is split by four and merged into one unless told otherwise', a
   expect(await call('split')).toMatchObject({ moving: { shards: 16 } });
   expect(await call('split', { shards: 5 })).toMatchObject({ moving: { shards: 5 } });
   expect(await call('merge')).toMatchObject({ moving: { shards: 1 } });
+  await expect(call('split', { shards: 0 })).rejects.toThrow('Invalid container-split: shards');
+  await expect(call('nothing')).rejects.toThrow('no call container-nothing');
   await expect(call('merge', { shards: 8 })).rejects.toThrow('container split');
   await expect(call('split', { shards: 2 })).rejects.toThrow('container merge');
 });

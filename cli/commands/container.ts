@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { ShardState } from '#objects';
-import type { ContainerState } from '#server/control/answers';
 import { call } from '#server/control/client';
 import {
   type DataOptions,
@@ -34,7 +33,7 @@ export function containerCommand(): Command {
       'show',
       'show the objects and shards of a container, and the progress of a change',
     ).action(async (account: string, container: string, options: Options) => {
-      const state = (await ask(options, 'show', { account, container })) as ContainerState;
+      const state = await call(folderOf(options), 'container-show', { account, container });
       const text = `${renderShards(state)}, ${state.objects} objects, ${state.bytes} bytes`;
       print(options.json === true ? state : text);
     }),
@@ -59,18 +58,11 @@ function change(name: 'split' | 'merge', about: string, usual: string): Command 
     .action(async (account: string, container: string, options: Options) => {
       const { shards } = options;
       const place = { account, container };
-      let state = (await ask(options, name, {
-        ...place,
-        ...(shards === undefined ? {} : { shards }),
-      })) as ShardState;
+      let state = await call(folderOf(options), `container-${name}`, { ...place, shards });
       while (options.wait === true && state.moving !== undefined) {
         await sleep(500);
-        state = (await ask(options, 'show', place)) as ShardState;
+        state = await call(folderOf(options), 'container-show', place);
       }
       print(options.json === true ? state : renderShards(state));
     });
-}
-
-function ask(options: Options, what: string, args: Record<string, unknown>): Promise<unknown> {
-  return call(folderOf(options), `container-${what}`, args);
 }

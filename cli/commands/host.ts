@@ -3,7 +3,6 @@ import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { writePrivate } from '#membership/data-folder';
-import type { HostAdded, HostLine } from '#server/cloud-types';
 import { self } from '#server/command-name';
 import { call } from '#server/control/client';
 import {
@@ -26,7 +25,7 @@ export function hostCommand(): Command {
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions & { folder?: string }) => {
       const folder = folderOf(options);
-      const made = (await call(folder, 'host-add', { name })) as HostAdded;
+      const made = await call(folder, 'host-add', { name });
       const target = resolve(options.folder ?? folder.path('hosts', name));
       fs.mkdirSync(join(target, 'secrets'), { recursive: true, mode: 0o700 });
       for (const [file, text] of Object.entries(made.secrets))
@@ -41,7 +40,7 @@ export function hostCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const hosts = (await call(folderOf(options), 'host-list')) as HostLine[];
+      const hosts = await call(folderOf(options), 'host-list');
       if (options.json === true) return print(hosts);
       for (const { name, tunnel, joined, since } of hosts)
         print(`${name}  ${tunnel}  ${joined ? `here since ${since}` : 'unreachable'}`);

@@ -33,7 +33,7 @@ function listCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: Shown) => {
-      const images = (await call(folderOf(options), 'image-list')) as ImageLine[];
+      const images = await call(folderOf(options), 'image-list');
       if (options.json === true) print(images);
       else for (const image of images) print(lineText(image));
     });
@@ -55,8 +55,7 @@ function createCommand(): Command {
       try {
         const onProgress = line.show;
         const folder = folderOf({ data });
-        const made = await call(folder, 'image-create', { ...options, ...from }, { onProgress });
-        const image = made as ImageLine;
+        const image = await call(folder, 'image-create', { ...options, ...from }, { onProgress });
         print(json === true ? image : lineText(image));
       } finally {
         line.end();

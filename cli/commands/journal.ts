@@ -1,6 +1,8 @@
 /** `pileus events` and `pileus audit`: what happened in a running cloud. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
+import type { AuditLine, EventLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import {
   type DataOptions,
@@ -12,24 +14,6 @@ import {
 } from './options.ts';
 import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
-
-interface EventLine {
-  readonly at: string;
-  readonly type: string;
-  readonly resource_id: string | null;
-  readonly project_id: string | null;
-  readonly payload: Readonly<Record<string, unknown>>;
-}
-
-interface AuditLine {
-  readonly at: string;
-  readonly user_id: string | null;
-  readonly project_id: string | null;
-  readonly action: string;
-  readonly path: string;
-  readonly status: number;
-  readonly address: string;
-}
 
 interface EventsOptions extends DataOptions {
   readonly type?: string;
@@ -53,14 +37,10 @@ export function eventsCommand(): Command {
     .action(async ({ data, json, follow, ...args }: EventsOptions) => {
       const folder = folderOf({ data });
       let { after } = args;
-      if (follow === true && after === undefined)
-        after = ((await call(folder, 'event-end')) as { cursor: string }).cursor;
+      if (follow === true && after === undefined) after = (await call(folder, 'event-end')).cursor;
       for (;;) {
         const wanted = after === undefined ? args : { ...args, after };
-        const page = (await call(folder, 'event-list', wanted)) as {
-          events: EventLine[];
-          cursor: string;
-        };
+        const page = await call(folder, 'event-list', wanted);
         for (const event of page.events)
           print(json === true ? JSON.stringify(event) : lineOf(printable(event)));
         after = page.cursor;
@@ -71,7 +51,7 @@ export function eventsCommand(): Command {
 }
 
 function lineOf(event: EventLine): string {
-  const facts = Object.entries(event.payload).map(([name, value]) => `${name}=${value}`);
+  const facts = Object.entries(event.payload ?? {}).map(([name, value]) => `${name}=${value}`);
   return [event.at, event.type, event.resource_id ?? '-', event.project_id ?? '-', ...facts].join(
     '  ',
   );
@@ -101,7 +81,7 @@ export function auditCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: AuditOptions) => {
-      const found = (await call(folderOf({ data }), 'audit-list', args)) as AuditLine[];
+      const found = await call(folderOf({ data }), 'audit-list', args);
       print(json === true ? found : renderAudit(printable(found)));
     });
 }

@@ -20,14 +20,14 @@ function render(versions: readonly KeyVersion[]): string {
     .join('\n');
 }
 
-function command(name: string, description: string): Command {
+function command(name: 'show' | 'rotate', description: string): Command {
   return new Command(name)
     .description(description)
     .argument('[key]', 'key name; SSE-S3 uses `default`', 'default')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (key: string, options: Options) => {
-      const versions = (await call(folderOf(options), `key-${name}`, { key })) as KeyVersion[];
+      const versions = await call(folderOf(options), `key-${name}`, { key });
       print(options.json === true ? versions : render(versions));
     });
 }

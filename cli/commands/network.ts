@@ -18,7 +18,7 @@ export function networkCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const found = (await call(folderOf(options), 'network-status')) as NetworkStatus;
+      const found = await call(folderOf(options), 'network-status');
       print(options.json === true ? found : renderNetworks(printable(found)));
       if (found.state === 'missing') process.exitCode = 1;
     });

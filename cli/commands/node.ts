@@ -1,8 +1,8 @@
 /** `pileus node …` and `pileus join`: storage nodes on machines of their own. */
 import { Command } from 'commander';
 import { self } from '#server/command-name';
+import type { NodeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
-import type { NodeLine } from '#server/roles/calls/node-calls';
 import {
   type DataOptions,
   dataOption,
@@ -24,12 +24,10 @@ export function nodeCommand(): Command {
     )
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions & { zone: number }) => {
-      const { token } = (await call(folderOf(options), 'node-add', {
+      const { token } = await call(folderOf(options), 'node-add', {
         name,
         zone: options.zone,
-      })) as {
-        token: string;
-      };
+      });
       print(`On the other machine:\n\n${self} join ${token} --host ITS_ADDRESS --data /srv/pileus`);
     });
   const list = new Command('list')
@@ -37,7 +35,7 @@ export function nodeCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const nodes = (await call(folderOf(options), 'node-list')) as NodeLine[];
+      const nodes = await call(folderOf(options), 'node-list');
       if (options.json === true) return print(nodes);
       for (const node of nodes) print(lineOf(node));
     });

@@ -1,5 +1,7 @@
 /** `pileus operation …`: long changes of a running cloud. */
+
 import { Command } from 'commander';
+import type { OperationDetail, OperationLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import {
   type DataOptions,
@@ -12,36 +14,6 @@ import {
 } from './options.ts';
 import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
-
-interface OperationLine {
-  readonly id: string;
-  readonly workflow: string;
-  readonly state: string;
-  readonly held: boolean;
-  readonly resource_id: string | null;
-  readonly step: string;
-  readonly step_number: number;
-  readonly step_count: number;
-  readonly attempts: number;
-  readonly progress: {
-    readonly done: number;
-    readonly total: number;
-    readonly unit: string;
-  } | null;
-  readonly error: { readonly message: string; readonly step: string } | null;
-  readonly next_try_at: string | null;
-  readonly created_at: string;
-  readonly ended_at: string | null;
-}
-
-interface StepLine {
-  readonly number: number;
-  readonly name: string;
-  readonly state: string;
-  readonly attempts: number;
-  readonly started_at: string;
-  readonly ended_at: string | null;
-}
 
 interface ListOptions extends DataOptions {
   readonly state?: string;
@@ -61,7 +33,7 @@ export function operationCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...args }: ListOptions) => {
-      const found = (await call(folderOf({ data }), 'operation-list', args)) as OperationLine[];
+      const found = await call(folderOf({ data }), 'operation-list', args);
       print(json === true ? found : renderOperations(printable(found)));
     });
   const show = new Command('show')
@@ -70,9 +42,7 @@ export function operationCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (id: string, options: DataOptions & { json?: boolean }) => {
-      const found = (await call(folderOf(options), 'operation-show', { id })) as OperationLine & {
-        steps: StepLine[];
-      };
+      const found = await call(folderOf(options), 'operation-show', { id });
       print(options.json === true ? found : renderOperation(printable(found)));
     });
   const cancel = new Command('cancel')
@@ -80,9 +50,9 @@ export function operationCommand(): Command {
     .argument('<id>')
     .addOption(dataOption())
     .action(async (id: string, options: DataOptions) => {
-      const { state } = (await call(folderOf(options), 'operation-cancel', {
+      const { state } = await call(folderOf(options), 'operation-cancel', {
         id,
-      })) as OperationLine;
+      });
       print(
         state === 'cancelled'
           ? `Operation ${id} was held, and was cancelled without a rollback.`
@@ -111,7 +81,7 @@ function renderOperations(found: readonly OperationLine[]): string {
   );
 }
 
-function renderOperation(one: OperationLine & { readonly steps: readonly StepLine[] }): string {
+function renderOperation(one: OperationDetail): string {
   const lines = [
     `id        ${one.id}`,
     `what      ${one.workflow}`,

@@ -31,10 +31,10 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, options: PlanOptions) => {
-      const found = (await call(folderOf(options), 'stack-plan', {
+      const found = await call(folderOf(options), 'stack-plan', {
         stack,
         ...(await wantedBy(stack, options)),
-      })) as StackPlanLine[];
+      });
       print(options.json === true ? found : renderPlan(printable(found)));
     });
   const replay = withNews(new Command('replay'))
@@ -46,7 +46,7 @@ export function stackCommand(): Command {
     .addOption(jsonOption())
     .action(async (stack: string, group: string, options: ReplayOptions) => {
       const wanted = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
-      const found = (await call(folderOf(options), 'stack-replay', wanted)) as StackReplay;
+      const found = await call(folderOf(options), 'stack-replay', wanted);
       print(options.json === true ? found : renderReplay(printable(found)));
     });
   const explain = new Command('explain')
@@ -55,7 +55,7 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, options: DataOptions & { json?: boolean }) => {
-      const found = (await call(folderOf(options), 'stack-explain', { stack })) as StackExplanation;
+      const found = await call(folderOf(options), 'stack-explain', { stack });
       print(options.json === true ? found : renderExplanation(printable(found)));
     });
   return groupCommand('stack', 'inspect stacks; use `openstack stack` to create and update them', [

@@ -15,7 +15,7 @@ export function statusCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const status = (await call(folderOf(options), 'status')) as CloudStatus;
+      const status = await call(folderOf(options), 'status');
       print(options.json === true ? status : renderStatus(status));
       if (!status.healthy) process.exitCode = 1;
     });

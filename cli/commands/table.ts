@@ -3,9 +3,9 @@ import { printableLine } from './printable.ts';
 /** Rows of text under their headings, as wide as they must be. */
 export function renderTable(
   headings: readonly string[],
-  given: readonly (readonly string[])[],
+  given: readonly (readonly (string | null)[])[],
 ): string {
-  const rows = given.map((row) => row.map(printableLine));
+  const rows = given.map((row) => row.map((cell) => printableLine(cell ?? '')));
   const widths = headings.map((heading, at) =>
     Math.max(heading.length, ...rows.map((row) => (row[at] ?? '').length)),
   );

@@ -108,9 +108,9 @@ export function upCommand(): Command {
           // A service that finds another one's cloud here has nothing to do, and has not failed.
           tellReady();
         }
-        const info = (await call(folder, 'info')) as CloudInfo;
+        const info = await call(folder, 'info');
         refuseOtherServices(info, options.only);
-        await show(info, (await call(folder, 'status')) as CloudStatus);
+        await show(info, await call(folder, 'status'));
       })
   );
 }

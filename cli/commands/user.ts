@@ -39,7 +39,7 @@ export function userCommand(): Command {
         create.error('error: specify either --password <word> or --password-stdin');
       const password = given ?? (await readPassword(process.stdin, process.stderr));
       const wanted = { ...args, password };
-      const user = (await call(folderOf({ data }), 'user-create', wanted)) as CreatedUser;
+      const user = await call(folderOf({ data }), 'user-create', wanted);
       print(json === true ? user : renderUser(user));
     });
   const list = new Command('list')
@@ -47,11 +47,7 @@ export function userCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const users = (await call(folderOf(options), 'user-list')) as {
-        id: string;
-        name: string;
-        domain: string;
-      }[];
+      const users = await call(folderOf(options), 'user-list');
       print(
         options.json === true
           ? users

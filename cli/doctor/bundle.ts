@@ -1,4 +1,5 @@
 /** Logs and state of a cloud for a report to others: an archive without its secrets, and without what its users have stored or named. */
+
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import { join, relative } from 'node:path';
@@ -8,6 +9,7 @@ import { pack } from 'tar-stream';
 import { messageOf } from '#common';
 import { type DataFolder, findRunning } from '#membership/data-folder';
 import { version } from '#membership/version';
+import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import type { Finding } from './findings.ts';
 import { redactorOf } from './redactor.ts';
@@ -30,7 +32,7 @@ export async function writeBundle(
     if (fs.existsSync(folder.path(name)))
       texts.set(name, fs.readFileSync(folder.path(name), 'utf8'));
   if (findRunning(folder) !== undefined)
-    for (const name of ['status', 'operation-list', 'network-status', 'ring-status'])
+    for (const name of ['status', 'operation-list', 'network-status', 'ring-status'] as const)
       texts.set(`${name}.json`, await answer(folder, name));
   for (const log of logsBelow(folder)) texts.set(relative(folder.root, log), endOf(log));
 
@@ -43,7 +45,7 @@ export async function writeBundle(
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
 /** A cloud that cannot answer is worth a report all the more. */
-const answer = (folder: DataFolder, name: string): Promise<string> =>
+const answer = (folder: DataFolder, name: CallName): Promise<string> =>
   call(folder, name).then(json, (error: unknown) => json({ failed: messageOf(error) }));
 
 const machine = () => ({

@@ -123,7 +123,7 @@ function lastFailure(path: string): string | undefined {
 async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding[]> {
   let status: CloudStatus;
   try {
-    status = (await call(folder, 'status')) as CloudStatus;
+    status = await call(folder, 'status');
   } catch (error) {
     if (isFailure(error) && error.code === 'compute-host') return await firewallFindings('compute');
     const log = folder.path('log', 'pileus.log');
@@ -145,7 +145,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
 
 async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocuments[]> {
   try {
-    return (await call(folder, 'doubtful-documents')) as readonly DoubtfulDocuments[];
+    return await call(folder, 'doubtful-documents');
   } catch (error) {
     return [{ kind: 'stored documents', documents: [], incomplete: sentenceOf(error) }];
   }

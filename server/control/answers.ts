@@ -1,4 +1,6 @@
-/** What answers on the control socket look like, to the roles that give them and the commands that print them. */
+/** The result types of operator calls. */
+import type { Attachment, AttachmentCredentials, SnapshotInfo } from '#block-gateway';
+import type { auditView, eventView, operationView } from '#cloud/control';
 import type { DoubtfulDocument } from '#common';
 import type { ShardState } from '#objects';
 
@@ -117,4 +119,40 @@ export interface StackReplay {
     readonly amount: number;
     readonly was: number | null;
   } | null;
+}
+
+export interface NodeLine {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  readonly devices: readonly string[];
+  readonly joined: boolean;
+  readonly since: string | null;
+  readonly version: string | null;
+  readonly epoch: number | null;
+  readonly refused: string | null;
+}
+
+interface StepLine {
+  readonly number: number;
+  readonly name: string;
+  readonly state: string;
+  readonly attempts: number;
+  readonly started_at: string | null;
+  readonly ended_at: string | null;
+}
+
+export type OperationLine = ReturnType<typeof operationView>;
+export type OperationDetail = OperationLine & { readonly steps: readonly StepLine[] };
+export type EventLine = ReturnType<typeof eventView>;
+export type EventPage = { readonly events: readonly EventLine[]; readonly cursor: string };
+export type AuditLine = ReturnType<typeof auditView>;
+export type SnapshotLine = SnapshotInfo;
+export type AttachmentLine = Attachment & Partial<AttachmentCredentials>;
+
+export interface UserLine {
+  readonly id: string;
+  readonly name: string;
+  readonly enabled: boolean;
+  readonly projects: readonly { readonly name: string; readonly role: string }[];
 }

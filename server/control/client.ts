@@ -1,22 +1,29 @@
 /** The command line's end of the control socket. */
+
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import type { DataFolder } from '#membership/data-folder';
 import { self } from '../command-name.ts';
+import type { CallArguments, CallName, CallResult } from './call-table.ts';
 import type { Progress } from './protocol.ts';
+
+/** The values are what the user typed; the cloud checks them. */
+type CommandArguments<Name extends CallName> = {
+  readonly [Key in keyof CallArguments<Name>]?: unknown;
+};
 
 export interface CallOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
 
 /** Calls the cloud that runs on `folder`; fails `missing` not-running when none does. */
-export async function call(
+export async function call<Name extends CallName>(
   folder: DataFolder,
-  name: string,
-  args: Readonly<Record<string, unknown>> = {},
+  name: Name,
+  args: CommandArguments<Name> = {},
   options: CallOptions = {},
-): Promise<unknown> {
+): Promise<CallResult<Name>> {
   const response = await post(folder, name, JSON.stringify(args));
   for await (const text of createInterface({
     input: response,
@@ -25,7 +32,7 @@ export async function call(
     const line: unknown = JSON.parse(text);
     if (typeof line !== 'object' || line === null) break;
     if ('progress' in line) options.onProgress?.(line.progress as Progress);
-    else if ('result' in line) return line.result;
+    else if ('result' in line) return line.result as CallResult<Name>;
     else if ('failure' in line) throw asFailure(line.failure);
   }
   throw new Failure(

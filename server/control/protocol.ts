@@ -17,7 +17,7 @@ export type ControlLine =
   | { readonly result: unknown }
   | { readonly failure: { kind: FailureKind; code: string; message: string; facts: Facts } };
 
-/** A call's own part of the cloud: its arguments are parsed by the handler, its result must be JSON. */
+/** A call before `dispatch` has checked its arguments. Its result must be JSON. */
 export type ControlHandler = (
   args: Readonly<Record<string, unknown>>,
   report: (progress: Progress) => void,

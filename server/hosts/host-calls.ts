@@ -1,7 +1,6 @@
 /** The control calls behind `pileus host …`. */
 
 import * as os from 'node:os';
-import { Type } from 'typebox';
 import type { Networks } from '#cloud/network';
 import { Failure, type Random, systemClock } from '#common';
 import type { Members } from '#compute-hooks';
@@ -9,12 +8,9 @@ import { authorityOf, fingerprintOf } from '#membership/certificates';
 import type { DataFolder } from '#membership/data-folder';
 import { issueCertificate } from '#wire';
 import type { HostAdded, HostLine } from '../cloud-types.ts';
-import { parseArguments } from '../control/arguments.ts';
-import type { ControlHandler } from '../control/protocol.ts';
+import type { Handlers } from '../control/call-table.ts';
 import type { GatewayCalls } from '../planes/storage-calls.ts';
 import { freeTunnel, hostNames, tunnelAddress, uplinkOf } from './registry.ts';
-
-const Name = Type.Object({ name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) });
 
 export interface HostCallsParts {
   readonly folder: DataFolder;
@@ -36,10 +32,10 @@ export interface HostCallsParts {
   readonly played: number;
 }
 
-export function hostCalls(parts: HostCallsParts): Readonly<Record<string, ControlHandler>> {
+export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
   const { members } = parts;
   return {
-    'host-add': async (args) => add(parts, parseArguments(Name, args).name),
+    'host-add': async (args) => add(parts, args.name),
     'host-list': async (): Promise<HostLine[]> =>
       (await members().list()).map(({ name, tunnel }) => {
         const since = parts.sinceUs(name);
@@ -50,8 +46,7 @@ export function hostCalls(parts: HostCallsParts): Readonly<Record<string, Contro
           since: since === undefined ? null : new Date(since / 1_000).toISOString(),
         };
       }),
-    'host-remove': async (args) => {
-      const { name } = parseArguments(Name, args);
+    'host-remove': async ({ name }) => {
       if (!(await members().remove(name)))
         throw new Failure(
           'missing',

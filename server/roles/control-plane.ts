@@ -4,8 +4,7 @@ import type { DataFolder } from '#membership/data-folder';
 import { AdminAccess } from '../admin-access.ts';
 import type { CloudInfo, Only } from '../cloud-types.ts';
 import { findCluster } from '../cluster-file.ts';
-import { callOne, handedOn } from '../control/handed-on.ts';
-import type { ControlHandler } from '../control/protocol.ts';
+import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import { addressOf } from '../ports.ts';
 import { isEnabled } from '../services/service-table.ts';
@@ -21,7 +20,7 @@ import { openController } from './controller.ts';
 import { catalogAt, publishedEndpoints } from './endpoints.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { followStoredBytes } from './metering/usage.ts';
-import type { ControlPlane, DataPlane } from './plane-interfaces.ts';
+import type { ControlCalls, ControlPlane, DataPlane } from './plane-interfaces.ts';
 import { clientCa } from './public-tls.ts';
 import { serviceProject } from './service-project.ts';
 
@@ -89,7 +88,7 @@ export async function openControlPlane(
     },
   });
   const services = new Services({ ...parts, controller, data, traffic, context }, opened);
-  const calls: Record<string, ControlHandler> = {
+  const calls: ControlCalls = {
     info: () => access.info(),
     ...userCalls(identity, access),
     ...operationCalls(controller),
@@ -104,7 +103,7 @@ export async function openControlPlane(
   const secure = tls === undefined ? {} : { tls: tls.tls };
   return {
     control: {
-      call: (name, ...call) => callOne(calls, name, ...call),
+      call: (name, ...call) => dispatch(calls, name, ...call),
       findHost: async (fingerprint) => {
         const member = await services.get('host-registry').members.find(fingerprint);
         return member && { name: member.name, tunnel: member.tunnel };
@@ -156,7 +155,7 @@ export async function openControlPlane(
         },
         upgrades: services.joined('upgrades'),
         ofControl: {
-          call: handedOn({ ...calls, ...data.calls }),
+          call: (name, args) => dispatch({ ...calls, ...data.calls }, name, args),
           emptying: {
             plan: async (host) => services.get('compute').emptying.plan(host),
             begin: async (host, asker) => services.get('compute').emptying.begin(host, asker),

@@ -28,7 +28,7 @@ import {
 } from '#proxy';
 import type { DeviceService } from '#wire';
 import type { Only } from '../cloud-types.ts';
-import { callOne } from '../control/handed-on.ts';
+import { dispatch } from '../control/dispatch.ts';
 import { serveControl } from '../control/server.ts';
 import { HostsListener } from '../hosts/listener.ts';
 import { addressWarnings } from '../listeners/address-warnings.ts';
@@ -242,7 +242,7 @@ export async function openDataPlane(
         }),
       );
       const call: ControlPlane['call'] = (name, ...rest) =>
-        Object.hasOwn(calls, name) ? callOne(calls, name, ...rest) : control().call(name, ...rest);
+        Object.hasOwn(calls, name) ? dispatch(calls, name, ...rest) : control().call(name, ...rest);
       if (parts.supervisor !== undefined) tellSupervisorReady(parts.supervisor);
       keep(await serveControl(folder.path('run', 'control.sock'), call, log));
       change.start(opened);

@@ -2,6 +2,7 @@
  * What passes between the data plane and the control plane: one interface in each direction. With two processes, `planes/` carries both;
  * `planes/link/link.ts` says what a member may take and return.
  */
+
 import type { Socket } from 'node:net';
 import type { VolumeExportsOptions } from '#block-gateway';
 import type { RawHandler } from '#cloud/api';
@@ -17,12 +18,13 @@ import type {
   ProcessLine,
   ServiceLine,
 } from '../cloud-types.ts';
+import type { Handlers } from '../control/call-table.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 import type { ListenersTls } from './public-tls.ts';
 
-export type ControlCalls = Readonly<Record<string, ControlHandler>>;
+export type ControlCalls = Partial<Handlers>;
 
 /** What the control plane uses of the data plane. */
 export interface DataPlane {

@@ -4,10 +4,13 @@
  * A service that fails to start is closed again, and its workflows are withdrawn, so its stored operations stay as they are.
  * Services that need it are not opened. All others start as usual.
  */
+
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
 import { Failure, messageOf, Undo } from '#common';
 import type { ServiceLine } from '../cloud-types.ts';
+import { dispatch } from '../control/dispatch.ts';
+import type { ControlHandler } from '../control/protocol.ts';
 import { type ControlCalls, type ControlStatus, joinStatus } from '../roles/plane-interfaces.ts';
 import {
   disabledOutage,
@@ -142,14 +145,11 @@ export class Services implements OtherServices {
 
   /** The calls of all services. Those of a service that is not running fail with the reason. */
   calls(): ControlCalls {
-    const calls: Record<string, ControlCalls[string]> = {};
+    const calls: Record<string, ControlHandler> = {};
     for (const name of serviceNames)
       for (const call of serviceTable[name].calls ?? [])
-        calls[call] = async (args, report) => {
-          const handler = this.runningOne(name).calls?.[call];
-          assert(handler !== undefined, `the service ${name} has no call ${call}`);
-          return await handler(args, report);
-        };
+        calls[call] = async (args, report) =>
+          dispatch(this.runningOne(name).calls ?? {}, call, args, report);
     return calls;
   }
 

@@ -1,9 +1,11 @@
 /** The control plane is backed up, the cloud is used, and the backup is restored. */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { dataFolder } from '#membership/data-folder';
 import type { CloudStatus } from '#server/cloud-types';
+import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import type { ActionLine, RecoveryReport } from '#server/recovery/report';
 import { pileus, runOk, TestCloud } from '../support/cloud.ts';
@@ -34,7 +36,7 @@ const later = {
   server: '',
 };
 
-const control = async <T>(name: string, args = {}) =>
+const control = async <T>(name: CallName, args = {}) =>
   (await call(dataFolder(cloud.data), name, args)) as T;
 const report = () => control<RecoveryReport>('recovery-list');
 const show = async (kind: string, id: string) =>

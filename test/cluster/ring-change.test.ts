@@ -64,8 +64,10 @@ const ring = async <T>(...args: string[]): Promise<T> =>
   JSON.parse(await cloud.pileus(['ring', ...args, '--json'])) as T;
 
 /** At once: a change may be over before another program has started. */
-const control = async <T>(name: string, args: Record<string, unknown> = {}): Promise<T> =>
-  (await call(dataFolder(cloud.data), `ring-${name}`, args)) as T;
+const control = async <T>(
+  name: 'apply' | 'status' | 'pause' | 'resume' | 'undo',
+  args: Record<string, unknown> = {},
+): Promise<T> => (await call(dataFolder(cloud.data), `ring-${name}`, args)) as T;
 
 async function until(what: string, there: (now: Progress) => boolean): Promise<Progress> {
   const giveUpAt = Date.now() + 240_000;

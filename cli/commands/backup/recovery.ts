@@ -31,10 +31,10 @@ export function recoveryCommand(): Command {
     'list',
     'compare the database with the store; list held operations, differences and repairs',
   ).action(async (options: Options) => {
-    const report = (await call(folderOf(options), 'recovery-list')) as RecoveryReport;
+    const report = await call(folderOf(options), 'recovery-list');
     print(options.json === true ? report : renderReport(printable(report)));
   });
-  const decide = (name: string, about: string) =>
+  const decide = (name: 'release' | 'cancel', about: string) =>
     command(name, about)
       .argument('[operations...]', 'ids of held operations')
       .option('--all', 'every held operation')
@@ -75,9 +75,9 @@ export function recoveryCommand(): Command {
       'finish even if that deletes the guests, servers or uploads listed as at risk',
     )
     .action(async (options: Options) => {
-      const left = (await call(folderOf(options), 'recovery-finish', {
+      const left = await call(folderOf(options), 'recovery-finish', {
         force: options.force === true,
-      })) as DifferenceLine[];
+      });
       const rest =
         left.length === 0
           ? ''
@@ -103,8 +103,12 @@ function chosen(
   return all === true ? null : ids;
 }
 
-async function act(name: string, args: Record<string, unknown>, options: Options): Promise<void> {
-  const done = (await call(folderOf(options), `recovery-${name}`, args)) as ActionLine[];
+async function act(
+  name: 'repair' | 'release' | 'cancel' | 'adopt' | 'delete',
+  args: Record<string, unknown>,
+  options: Options,
+): Promise<void> {
+  const done = await call(folderOf(options), `recovery-${name}`, args);
   print(
     options.json === true ? done : printable(done).map(renderAction).join('\n') || 'Nothing to do.',
   );

@@ -1,7 +1,6 @@
 /** `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo`, `add-device`: changes of a running cluster's ring. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import type { RingProgress } from '#membership/ring-change';
 import type { RingPlan } from '#membership/ring-plan';
 import { call } from '#server/control/client';
 import {
@@ -53,9 +52,7 @@ export function ringChangeCommands(): Command[] {
     .addOption(dataOption())
     .action(async (path: string | undefined, options: DataOptions & { zone: number }) => {
       const args = { zone: options.zone, ...(path === undefined ? {} : { path }) };
-      const { device } = (await call(folderOf(options), 'ring-add-device', args)) as {
-        device: string;
-      };
+      const { device } = await call(folderOf(options), 'ring-add-device', args);
       print(device);
     });
   return [
@@ -69,13 +66,13 @@ export function ringChangeCommands(): Command[] {
   ];
 }
 
-function told(name: string, about: string): Command {
+function told(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
   return new Command(name)
     .description(about)
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: Answers) => {
-      const now = (await call(folderOf(options), `ring-${name}`)) as RingProgress;
+      const now = await call(folderOf(options), `ring-${name}`);
       print(options.json === true ? now : renderRingProgress(now));
     });
 }
@@ -111,13 +108,13 @@ function wishOf({ weight, drain, remove, replicas, rate }: WishOptions) {
   };
 }
 
-function show(options: WishOptions, plan: unknown): void {
-  print(options.json === true ? plan : renderRingPlan(plan as RingPlan));
+function show(options: WishOptions, plan: RingPlan): void {
+  print(options.json === true ? plan : renderRingPlan(plan));
 }
 
 async function untilDone(options: WishOptions): Promise<void> {
   for (;;) {
-    const now = (await call(folderOf(options), 'ring-status')) as RingProgress;
+    const now = await call(folderOf(options), 'ring-status');
     if (now.state !== 'running')
       return print(options.json === true ? now : renderRingProgress(now));
     await sleep(500);

@@ -1,7 +1,9 @@
 /** `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
+
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { VolumeLine } from '#server/control/answers';
+import type { BackupRecord } from '#block-gateway/backups';
+import type { AttachmentLine, SnapshotLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { progressLine, renderBytes } from '#server/progress';
 import {
@@ -17,29 +19,6 @@ import {
 import { printVolume } from './print-volume.ts';
 
 type Shown = DataOptions & { json?: boolean };
-
-interface SnapshotLine {
-  readonly id: string;
-  readonly name: string;
-  readonly sizeBytes: number;
-  readonly createdUs: number;
-}
-
-interface AttachmentLine {
-  readonly id: string;
-  readonly mode: string;
-  readonly exportName?: string;
-  readonly pskIdentity?: string;
-  readonly pskKey?: string;
-}
-
-interface BackupLine {
-  readonly volume: string;
-  readonly id: string;
-  readonly chain: readonly string[];
-  readonly changedBytes: number;
-  readonly shippedBytes: number;
-}
 
 export function volumePointCommands(): Command[] {
   return [
@@ -87,16 +66,16 @@ function snapshotCommand(): Command {
     .option('--name <name>', 'name of the snapshot')
     .action(async (volume: string, { data, json, ...rest }: Shown & { name?: string }) => {
       const made = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
-      printSnapshots([made as SnapshotLine], json, made);
+      printSnapshots([made], json, made);
     });
 }
 
 function snapshotsCommand(): Command {
   return shown('snapshots', 'list the snapshots of a volume').action(
     async (volume: string, { data, json }: Shown) => {
-      const list = (await call(folderOf({ data }), 'volume-snapshots', {
+      const list = await call(folderOf({ data }), 'volume-snapshots', {
         volume,
-      })) as SnapshotLine[];
+      });
       printSnapshots(list, json, list);
     },
   );
@@ -140,7 +119,7 @@ function cloneCommand(): Command {
         { data, json, ...rest }: Shown & { snapshot?: string; size?: number },
       ) => {
         const made = await call(folderOf({ data }), 'volume-clone', { volume, name, ...rest });
-        printVolume(made as VolumeLine, json);
+        printVolume(made, json);
       },
     );
 }
@@ -151,7 +130,7 @@ function branchCommand(): Command {
     .requiredOption('--at <time>', 'a date, or -90s, -10m, -2h, -1d', instantArgument)
     .action(async (volume: string, name: string, { data, json, at }: Shown & { at: number }) => {
       const made = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
-      printVolume(made as VolumeLine, json);
+      printVolume(made, json);
     });
 }
 
@@ -169,7 +148,7 @@ function revertCommand(): Command {
           command.error('error: specify either --snapshot or --at');
         const point = snapshot === undefined ? { atMs: at } : { snapshot };
         const line = await call(folderOf({ data }), 'volume-revert', { volume, ...point });
-        printVolume(line as VolumeLine, json);
+        printVolume(line, json);
       },
     );
 }
@@ -184,7 +163,7 @@ function extendCommand(): Command {
     .action(async (volume: string, size: number, options: Shown & { reconnect?: boolean }) => {
       const { data, json, ...rest } = options;
       const line = await call(folderOf({ data }), 'volume-extend', { volume, size, ...rest });
-      printVolume(line as VolumeLine, json);
+      printVolume(line, json);
     });
 }
 
@@ -231,7 +210,7 @@ function setCommand(): Command {
           ...(retention === undefined ? {} : { retentionS: retention }),
         };
         const line = await call(folderOf({ data }), 'volume-set', { volume, ...args });
-        printVolume(line as VolumeLine, json);
+        printVolume(line, json);
       },
     );
 }
@@ -246,7 +225,7 @@ function attachCommand(): Command {
         { data, json, ...rest }: Shown & { id?: string; readOnly?: boolean },
       ) => {
         const made = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
-        printAttachments([made as AttachmentLine], json, made);
+        printAttachments([made], json, made);
       },
     );
 }
@@ -255,7 +234,7 @@ function attachmentsCommand(): Command {
   return shown('attachments', 'list the attachments of a volume').action(
     async (volume: string, { data, json }: Shown) => {
       const list = await call(folderOf({ data }), 'volume-attachments', { volume });
-      printAttachments(list as AttachmentLine[], json, list);
+      printAttachments(list, json, list);
     },
   );
 }
@@ -322,7 +301,7 @@ function backupCommand(): Command {
           const onProgress = line.show;
           const made = await call(folderOf({ data }), 'volume-backup', args, { onProgress });
           line.end();
-          printBackup(made as BackupLine, json);
+          printBackup(made, json);
         } finally {
           line.end();
         }
@@ -330,7 +309,7 @@ function backupCommand(): Command {
     );
 }
 
-function printBackup(made: BackupLine, json: boolean | undefined): void {
+function printBackup(made: BackupRecord, json: boolean | undefined): void {
   if (json === true) {
     print(made);
     return;
@@ -357,7 +336,7 @@ function restoreCommand(): Command {
         const onProgress = line.show;
         const made = await call(folderOf({ data }), 'volume-restore', args, { onProgress });
         line.end();
-        printVolume(made as VolumeLine, json);
+        printVolume(made, json);
       } finally {
         line.end();
       }

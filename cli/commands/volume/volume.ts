@@ -4,8 +4,6 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import type { DataFolder } from '#membership/data-folder';
-import type { CloudInfo } from '#server/cloud-types';
-import type { VolumeLine } from '#server/control/answers';
 import { call } from '#server/control/client';
 import { ensurePackages, packagesFor } from '#server/packages';
 import { progressLine, renderBytes } from '#server/progress';
@@ -93,7 +91,7 @@ function createCommand(): Command {
           { ...args, ...source },
           { onProgress },
         );
-        printVolume(volume as VolumeLine, json);
+        printVolume(volume, json);
       } finally {
         line.end();
       }
@@ -102,7 +100,7 @@ function createCommand(): Command {
 
 /** With `--only storage` nothing is installed: raw images need no tool, and a qcow2 image is refused with the command that installs it. */
 const installsPackages = async (folder: DataFolder): Promise<boolean> =>
-  ((await call(folder, 'info')) as CloudInfo).only !== 'storage';
+  (await call(folder, 'info')).only !== 'storage';
 
 /** `image:NAME` is an image; a path that exists a file; anything else with a slash an object. */
 function sourceOf(from: string): { file: string } | { object: string } | { image: string } {
@@ -116,7 +114,7 @@ function listCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: Shown) => {
-      const volumes = (await call(folderOf(options), 'volume-list')) as VolumeLine[];
+      const volumes = await call(folderOf(options), 'volume-list');
       if (options.json === true) print(volumes);
       else
         for (const volume of volumes)
@@ -131,10 +129,7 @@ function showCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (volume: string, options: Shown) => {
-      printVolume(
-        (await call(folderOf(options), 'volume-show', { volume })) as VolumeLine,
-        options.json,
-      );
+      printVolume(await call(folderOf(options), 'volume-show', { volume }), options.json);
     });
 }
 

@@ -1,5 +1,3 @@
-/** The control calls behind `pileus container …`, and the work that they begin. */
-import { Type } from 'typebox';
 import {
   type Clock,
   Counter,
@@ -11,16 +9,7 @@ import {
   type Undo,
 } from '#common';
 import type { ObjectService } from '#objects';
-import type { ContainerState } from '../../control/answers.ts';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
-
-const Text = Type.String({ minLength: 1, maxLength: 256 });
-const Place = Type.Object({ account: Text, container: Text });
-const Change = Type.Object({
-  ...Place.properties,
-  shards: Type.Optional(Type.Integer({ minimum: 1, maximum: 256 })),
-});
+import type { Handlers } from '../../control/call-table.ts';
 
 const splitBy = 4;
 
@@ -30,18 +19,16 @@ export function containerCalls({
 }: {
   readonly containers: Pick<ObjectService['containers'], 'open' | 'usage'>;
   readonly shards: Pick<ObjectService['shards'], 'show' | 'spread'>;
-}): Readonly<Record<string, ControlHandler>> {
+}): Handlers<'container-'> {
   const change =
-    (pick: (present: number, asked: number | undefined) => number): ControlHandler =>
-    async (args) => {
-      const { account, container: name, shards: asked } = parseArguments(Change, args);
+    (pick: (present: number, asked: number | undefined) => number): Handlers['container-split'] =>
+    async ({ account, container: name, shards: asked }) => {
       const container = await containers.open(account, name);
       const { shards: present } = await shards.show(container);
       return await shards.spread(container, pick(present, asked));
     };
   return {
-    'container-show': async (args): Promise<ContainerState> => {
-      const { account, container: name } = parseArguments(Place, args);
+    'container-show': async ({ account, container: name }) => {
       const container = await containers.open(account, name);
       const { objects, bytes } = await containers.usage(container);
       return { ...(await shards.show(container)), objects, bytes };

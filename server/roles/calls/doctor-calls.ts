@@ -1,7 +1,7 @@
 /** The control call with which `pileus doctor` collects doubtful documents from the services. */
 import { type Clock, type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
 import type { DoubtfulDocuments } from '../../control/answers.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
 
 /** Of each source. */
 export const doubtfulDocumentsMax = 100;
@@ -11,7 +11,7 @@ export const scanMsMax = 60_000;
 export function doctorCalls(
   sources: Readonly<Record<string, DoubtfulSource>>,
   clock: Clock,
-): Readonly<Record<string, ControlHandler>> {
+): Handlers<'doubtful-'> {
   return {
     'doubtful-documents': (): Promise<readonly DoubtfulDocuments[]> =>
       Promise.all(Object.entries(sources).map(([kind, source]) => scan(kind, source, clock))),

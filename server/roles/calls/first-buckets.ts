@@ -1,20 +1,15 @@
-/** The buckets of `PILEUS_BUCKETS`. They belong to the administrator's project, as the first S3 key does. */
-import { Type } from 'typebox';
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import { unlessMissing } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
 import { accountOf } from '#proxy/authenticator';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlCalls } from '../plane-interfaces.ts';
+import type { Handlers } from '../../control/call-table.ts';
 
 export interface FirstBucketParts {
   readonly identity: Pick<Identity, 'projectId'>;
   readonly admin: Pick<AdminCredentials, 'project'>;
   readonly objects: { readonly containers: Pick<ObjectService['containers'], 'create' | 'open'> };
 }
-
-const Names = Type.Object({ names: Type.Array(Type.String({ maxLength: 63 })) });
 
 const accountIn = async ({ identity, admin }: FirstBucketParts) =>
   accountOf((await identity.projectId(admin.project)) ?? '');
@@ -31,11 +26,11 @@ export async function createBuckets(parts: FirstBucketParts, names: readonly str
   }
 }
 
-export const firstBucketCalls = (parts: FirstBucketParts): ControlCalls => ({
+export const firstBucketCalls = (parts: FirstBucketParts): Handlers<'missing-buckets'> => ({
   'missing-buckets': async (args) => {
     const account = await accountIn(parts);
     const missing: string[] = [];
-    for (const name of parseArguments(Names, args).names)
+    for (const name of args.names)
       if ((await unlessMissing(parts.objects.containers.open(account, name))) === undefined)
         missing.push(name);
     return missing;

@@ -1,40 +1,27 @@
 /** The control calls behind `pileus image …`. */
 import * as fs from 'node:fs';
-import { Type } from 'typebox';
 import type { Identity } from '#cloud/identity';
 import type { LocalImage, LocalImages } from '#cloud/image';
 import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
 import type { ImageLine } from '../../control/answers.ts';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
+import type { Progress } from '../../control/protocol.ts';
 import { guestName } from '../images/guest-image.ts';
-
-const CreateImage = Type.Object({
-  name: Type.String({ minLength: 1, maxLength: 255 }),
-  file: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
-  url: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
-  format: Type.Optional(Type.String({ minLength: 1, maxLength: 32 })),
-  public: Type.Optional(Type.Boolean()),
-});
 
 export interface ImageCallParts {
   readonly identity: Identity;
   readonly operations: Operations;
 }
 
-export function imageCalls(
-  images: LocalImages,
-  parts: ImageCallParts,
-): Readonly<Record<string, ControlHandler>> {
+export function imageCalls(images: LocalImages, parts: ImageCallParts): Handlers<'image-'> {
   return {
     'image-list': async () => {
       const lines = (await images.list()).map(lineOf);
       const guest = await unregistered(images, parts.operations);
       return guest === undefined ? lines : [...lines, guest];
     },
-    'image-create': async (args, report) => {
-      const { name, file, url, format, ...wanted } = parseArguments(CreateImage, args);
+    'image-create': async ({ name, file, url, format, ...wanted }, report) => {
       const owner = (await parts.identity.projectId('admin')) ?? null;
       const visibility = wanted.public === true ? ('public' as const) : ('shared' as const);
       const image = { name, owner, visibility };
@@ -62,7 +49,7 @@ export function imageCalls(
 async function* counted(
   file: string,
   total: number,
-  report: Parameters<ControlHandler>[1],
+  report: (progress: Progress) => void,
 ): AsyncGenerator<Buffer> {
   let done = 0;
   for await (const chunk of fs.createReadStream(file, { highWaterMark: 1024 * 1024 })) {

@@ -2,7 +2,7 @@
 import type { Networks } from '#cloud/network';
 import { Counter, Gauge, type Metrics } from '#common';
 import type { NetworkStatus } from '../../cloud-types.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
 import { comingPackages } from '../../packages.ts';
 import type { Settings } from '../../settings.ts';
 import { networkBar } from '../hosts/network-host.ts';
@@ -10,7 +10,7 @@ import { networkBar } from '../hosts/network-host.ts';
 export function networkCalls(
   networks: Networks,
   { backend }: Settings['network'],
-): Readonly<Record<string, ControlHandler>> {
+): Handlers<'network-'> {
   const bar = backend === 'auto' ? networkBar() : undefined;
   return { 'network-status': async () => networkStatus(networks, bar) };
 }

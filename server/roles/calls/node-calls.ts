@@ -1,4 +1,5 @@
 /** The control calls behind `pileus node …`, and the machine that comes with a token. */
+
 import type { TLSSocket } from 'node:tls';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -16,8 +17,8 @@ import { unwellOf } from '#membership/unwell';
 import { version, worksWith } from '#membership/version';
 import type { Replicator } from '#replicator';
 import { Asking, issueCertificate } from '#wire';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { NodeLine } from '../../control/answers.ts';
+import type { Handlers } from '../../control/call-table.ts';
 import { newDevice, withDevices } from './ring-calls.ts';
 
 export interface NodeCallsParts {
@@ -33,24 +34,6 @@ export interface NodeCallsParts {
   readonly address: { readonly host: string; readonly port: number };
 }
 
-export interface NodeLine {
-  readonly name: string;
-  readonly host: string;
-  readonly port: number;
-  readonly devices: readonly string[];
-  readonly joined: boolean;
-  readonly since: string | null;
-  readonly version: string | null;
-  readonly epoch: number | null;
-  readonly refused: string | null;
-}
-
-const Name = Type.Object({ name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) });
-const Added = Type.Object({
-  ...Name.properties,
-  zone: Type.Integer({ minimum: 0, maximum: 65_535 }),
-});
-
 /** What a machine says that joins. */
 const Joining = Type.Object({
   secret: Type.String({ maxLength: 100 }),
@@ -60,7 +43,7 @@ const Joining = Type.Object({
   devices: Type.Integer({ minimum: 1, maximum: 64 }),
 });
 
-export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, ControlHandler>> {
+export function nodeCalls(parts: NodeCallsParts): Handlers<'node-'> {
   const { folder, membership, links, random, clusterId, address } = parts;
   const tokens = new JoinTokens(folder, { clock: systemClock, random });
   const nodeCalled = (name: string): ClusterNode => {
@@ -73,8 +56,7 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
     );
   };
   return {
-    'node-add': async (args) => {
-      const { name, zone } = parseArguments(Added, args);
+    'node-add': async ({ name, zone }) => {
       membership.mustLead();
       if (membership.map.nodes.some((one) => one.name === name))
         throw new Failure(
@@ -87,7 +69,7 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
     },
     'node-list': async () => membership.map.nodes.map((node) => lineOf(node, parts)),
     'node-remove': async (args) => {
-      const node = nodeCalled(parseArguments(Name, args).name);
+      const node = nodeCalled(args.name);
       const { devices } = membership.map.ring;
       const held = node.devices.filter((id) => devices[id] !== undefined);
       if (held.length > 0 || parts.change.isRunning)
@@ -104,7 +86,7 @@ export function nodeCalls(parts: NodeCallsParts): Readonly<Record<string, Contro
       return {};
     },
     'node-may-stop': async (args) => {
-      await mayStop(nodeCalled(parseArguments(Name, args).name), parts);
+      await mayStop(nodeCalled(args.name), parts);
       return {};
     },
   };

@@ -1,35 +1,16 @@
-/** The control calls behind `pileus operation …`, `pileus events` and `pileus audit`. */
-import { Type } from 'typebox';
 import { auditView, eventView, operationView, timeOf } from '#cloud/control';
 import { Failure } from '#common';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
 import type { Controller } from '../controller.ts';
-
-const Text = Type.Optional(Type.String({ minLength: 1, maxLength: 255 }));
-const Limit = Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 }));
-const List = Type.Object({ state: Text, workflow: Text, resource: Text, limit: Limit });
-const One = Type.Object({ id: Type.String({ minLength: 1, maxLength: 64 }) });
-const Follow = Type.Object({ after: Text, type: Text, limit: Limit });
-const Audit = Type.Object({
-  user: Text,
-  project: Text,
-  service: Text,
-  action: Text,
-  since: Text,
-  failed: Type.Optional(Type.Boolean()),
-  limit: Limit,
-});
 
 const usual = 100;
 
 export function operationCalls(
   controller: Pick<Controller, 'operations' | 'events' | 'audit'>,
-): Readonly<Record<string, ControlHandler>> {
+): Handlers<'operation-' | 'event-' | 'audit-'> {
   const { operations, events, audit } = controller;
   return {
-    'operation-list': async (args) => {
-      const { state, workflow, resource, limit = usual } = parseArguments(List, args);
+    'operation-list': async ({ state, workflow, resource, limit = usual }) => {
       const query = new URLSearchParams({ limit: String(limit) });
       if (state !== undefined) query.set('state', state);
       if (workflow !== undefined) query.set('workflow', workflow);
@@ -37,8 +18,7 @@ export function operationCalls(
       const page = await operations.list(query, { projectId: undefined });
       return page.rows.map(operationView);
     },
-    'operation-show': async (args) => {
-      const { id } = parseArguments(One, args);
+    'operation-show': async ({ id }) => {
       const operation = await operations.find(id);
       if (operation === undefined)
         throw new Failure(
@@ -59,17 +39,14 @@ export function operationCalls(
         })),
       };
     },
-    'operation-cancel': async (args) =>
-      operationView(await operations.cancel(parseArguments(One, args).id)),
-    'event-list': async (args) => {
-      const { after, type, limit = usual } = parseArguments(Follow, args);
+    'operation-cancel': async (args) => operationView(await operations.cancel(args.id)),
+    'event-list': async ({ after, type, limit = usual }) => {
       const found = await events.list({ after, type, limit });
       const cursor = found.at(-1)?.cursor ?? after ?? (await events.end());
       return { events: found.map(eventView), cursor };
     },
     'event-end': async () => ({ cursor: await events.end() }),
-    'audit-list': async (args) => {
-      const wanted = parseArguments(Audit, args);
+    'audit-list': async (wanted) => {
       const records = await audit.list({
         userId: wanted.user,
         projectId: wanted.project,

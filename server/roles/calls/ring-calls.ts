@@ -1,5 +1,3 @@
-/** The control calls behind `pileus ring plan`, `apply`, `status`, `pause`, `resume`, `undo` and `add-device`. */
-import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import { checkShrink, policiesLost, weightedDevices } from '#membership/code-width';
 import type { DataFolder } from '#membership/data-folder';
@@ -8,14 +6,13 @@ import { deviceName } from '#membership/device-ids';
 import { checkPlace, linkDevice } from '#membership/link-device';
 import { type Membership, nodeName } from '#membership/membership';
 import type { RingChange } from '#membership/ring-change';
-import { planRing, RingWish, targetOf } from '#membership/ring-plan';
+import { planRing, type RingWish, targetOf } from '#membership/ring-plan';
 import { unwellOf } from '#membership/unwell';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import { Ring, type RingDevice } from '#ring';
 import type { DeviceService } from '#wire';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { CallArguments, Handlers } from '../../control/call-table.ts';
 
 export interface RingCallsParts {
   readonly folder: DataFolder;
@@ -30,20 +27,13 @@ export interface RingCallsParts {
   readonly openDevice: ((id: number) => Promise<DeviceService>) | undefined;
 }
 
-const NewDevice = Type.Object({
-  path: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
-  zone: Type.Integer({ minimum: 0, maximum: 65_535 }),
-  /** Whether only a folder will do on which a disk is mounted. */
-  mounted: Type.Optional(Type.Boolean()),
-});
-
-export function ringCalls(parts: RingCallsParts): Readonly<Record<string, ControlHandler>> {
+export function ringCalls(parts: RingCallsParts): Handlers<'ring-'> {
   const { change } = parts;
   const told = () => change.progress();
   return {
-    'ring-plan': async (args) => (await planned(parts, parseArguments(RingWish, args))).plan,
+    'ring-plan': async (args) => (await planned(parts, args)).plan,
     'ring-apply': async (args) => {
-      const { plan, target } = await planned(parts, parseArguments(RingWish, args));
+      const { plan, target } = await planned(parts, args);
       change.begin(target, plan.bytes);
       return plan;
     },
@@ -61,7 +51,7 @@ export function ringCalls(parts: RingCallsParts): Readonly<Record<string, Contro
       change.undo();
       return told();
     },
-    'ring-add-device': async (args) => addDevice(parts, parseArguments(NewDevice, args)),
+    'ring-add-device': async (args) => addDevice(parts, args),
   };
 }
 
@@ -102,7 +92,7 @@ async function checkWidth(
 /** A device with no weight yet: it holds nothing until a change gives it something. */
 async function addDevice(
   { folder, membership, deviceIds, openDevice, change }: RingCallsParts,
-  { path, zone, mounted = false }: Static<typeof NewDevice>,
+  { path, zone, mounted = false }: CallArguments<'ring-add-device'>,
 ): Promise<{ readonly device: string }> {
   if (openDevice === undefined)
     throw new Failure(

@@ -1,29 +1,9 @@
-/** The control calls behind `pileus stack …`. */
-import { Type } from 'typebox';
 import { harmView, type StackOperators } from '#cloud/orchestration';
-import type { StackExplanation, StackPlanLine, StackReplay } from '../../control/answers.ts';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { StackExplanation } from '../../control/answers.ts';
+import type { Handlers } from '../../control/call-table.ts';
 
-const Name = Type.String({ minLength: 1, maxLength: 255 });
-const Files = Type.Record(Type.String(), Type.String());
-const Plan = Type.Object({
-  stack: Name,
-  template: Type.Optional(Type.String()),
-  environment_files: Type.Optional(Type.Array(Type.String())),
-  files: Type.Optional(Files),
-  parameters: Type.Optional(Files),
-});
-const Replay = Type.Object({
-  ...Plan.properties,
-  group: Name,
-  days: Type.Integer({ minimum: 1, maximum: 30 }),
-});
-const Explain = Type.Object({ stack: Name });
-
-export const stackCalls = (stacks: StackOperators): Readonly<Record<string, ControlHandler>> => ({
-  'stack-plan': async (args): Promise<readonly StackPlanLine[]> => {
-    const { stack, ...wanted } = parseArguments(Plan, args);
+export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
+  'stack-plan': async ({ stack, ...wanted }) => {
     return (await stacks.plan(stack, wanted)).map(
       ({ name, type, effect, changes, reason, ...harm }) => ({
         resource: name,
@@ -41,13 +21,12 @@ export const stackCalls = (stacks: StackOperators): Readonly<Record<string, Cont
       }),
     );
   },
-  'stack-files': (args) => stacks.fileNames(parseArguments(Explain, args).stack),
-  'stack-replay': async (args): Promise<StackReplay> => {
-    const { stack, group, days, ...wanted } = parseArguments(Replay, args);
+  'stack-files': (args) => stacks.fileNames(args.stack),
+  'stack-replay': async ({ stack, group, days, ...wanted }) => {
     return await stacks.replay(stack, group, days, wanted);
   },
   'stack-explain': async (args): Promise<StackExplanation> => {
-    const { resources, ...said } = await stacks.explain(parseArguments(Explain, args).stack);
+    const { resources, ...said } = await stacks.explain(args.stack);
     return {
       ...said,
       resources: resources.map(({ waitsFor, forSeconds, reason, ...one }) => ({

@@ -1,14 +1,13 @@
 /** The control calls behind `pileus volume …`. */
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
-import { Type } from 'typebox';
-import type { StoredBytes, VolumeInfo } from '#block-gateway';
+import type { StoredBytes } from '#block-gateway';
 import type { StoredContent } from '#cloud/image';
 import { Failure, randomHex, systemRandom } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { VolumeLine } from '../../control/answers.ts';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler, Progress } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
+import type { Progress } from '../../control/protocol.ts';
 import { findOwnObject, openObject } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
 import { markBytes, refuseCompressed, refuseNoDisk } from '../volumes/disk-files.ts';
@@ -22,34 +21,13 @@ import {
 } from './find-volume.ts';
 import { volumePointCalls } from './volume-point-calls.ts';
 
-const CreateVolume = Type.Object({
-  name: Type.String({ minLength: 1, maxLength: 255 }),
-  size: Type.Optional(Type.Integer({ minimum: 1 })),
-  file: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
-  object: Type.Optional(Type.String({ minLength: 3, maxLength: 2048 })),
-  image: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
-  export: Type.Optional(Type.Boolean()),
-  encrypt: Type.Optional(Type.String({ minLength: 1, maxLength: 64 })),
-  retentionS: Type.Optional(Type.Integer({ minimum: 0 })),
-  durability: Type.Optional(Type.Union([Type.Literal('local'), Type.Literal('replicated')])),
-});
-const OneVolume = Type.Object({ volume: Type.String({ minLength: 1, maxLength: 255 }) });
-
-const DeleteVolume = Type.Object({
-  volume: Type.String(),
-  cascade: Type.Optional(Type.Boolean()),
-});
-
 const progressEveryMs = 500;
 const listPage = 1000;
 
-export function volumeCalls(parts: VolumeCallParts): Readonly<Record<string, ControlHandler>> {
+export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
   const { volumes } = parts.gateway;
-  const find = (args: unknown): Promise<VolumeInfo> =>
-    findVolume(parts, parseArguments(OneVolume, args).volume);
   return {
-    'volume-create': async (args, report) => {
-      const wanted = parseArguments(CreateVolume, args);
+    'volume-create': async (wanted, report) => {
       const project = await projectOf(parts);
       await checkNameFree(parts, wanted.name);
       const { size, encrypt, retentionS, durability } = wanted;
@@ -81,10 +59,9 @@ export function volumeCalls(parts: VolumeCallParts): Readonly<Record<string, Con
         if (page.entries.length < listPage || marker === undefined) return lines;
       }
     },
-    'volume-show': async (args) => lineOf(parts, await find(args)),
-    'volume-delete': async (args) => {
-      const { cascade = false } = parseArguments(DeleteVolume, args);
-      await volumes.delete((await find(args)).id, { cascade });
+    'volume-show': async (args) => lineOf(parts, await findVolume(parts, args.volume)),
+    'volume-delete': async ({ volume, cascade = false }) => {
+      await volumes.delete((await findVolume(parts, volume)).id, { cascade });
     },
     ...volumePointCalls(parts),
   };

@@ -1,5 +1,5 @@
 /** The control calls behind `pileus volume snapshot|clone|branch|revert|extend|set|attach|backup|restore …`. */
-import { type Static, type TSchema, Type } from 'typebox';
+
 import type { VolumeInfo } from '#block-gateway';
 import {
   type BackupRecord,
@@ -9,8 +9,9 @@ import {
 } from '#block-gateway/backups';
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
-import { parseArguments } from '../../control/arguments.ts';
-import type { ControlHandler, Progress } from '../../control/protocol.ts';
+import type { VolumeLine } from '../../control/answers.ts';
+import type { CallArguments, Handlers } from '../../control/call-table.ts';
+import type { Progress } from '../../control/protocol.ts';
 import { containerBackups, folderBackups } from '../volumes/backup-stores.ts';
 import {
   checkNameFree,
@@ -20,79 +21,25 @@ import {
   type VolumeCallParts,
 } from './find-volume.ts';
 
-const name = Type.String({ minLength: 1, maxLength: 255 });
-const volume = name;
-const atMs = Type.Number({ minimum: 0 });
-const limit = Type.Optional(Type.Number({ exclusiveMinimum: 0 }));
-
-const Snapshot = Type.Object({ volume, name: Type.Optional(name) });
-const OneSnapshot = Type.Object({ volume, snapshot: name });
-const Clone = Type.Object({
-  volume,
-  name,
-  snapshot: Type.Optional(name),
-  atMs: Type.Optional(atMs),
-  size: Type.Optional(Type.Integer({ minimum: 1 })),
-});
-const Revert = Type.Object({ volume, snapshot: Type.Optional(name), atMs: Type.Optional(atMs) });
-const Extend = Type.Object({
-  volume,
-  size: Type.Integer({ minimum: 1 }),
-  reconnect: Type.Optional(Type.Boolean()),
-});
-const Change = Type.Object({
-  volume,
-  name: Type.Optional(name),
-  retentionS: Type.Optional(Type.Integer({ minimum: 0 })),
-  durability: Type.Optional(Type.Union([Type.Literal('local'), Type.Literal('replicated')])),
-  iops: limit,
-  bytesPerS: limit,
-  burstS: limit,
-  unlimited: Type.Optional(Type.Boolean()),
-});
-const Attach = Type.Object({
-  volume,
-  id: Type.Optional(name),
-  readOnly: Type.Optional(Type.Boolean()),
-});
-const Detach = Type.Object({
-  volume,
-  attachment: name,
-  force: Type.Optional(Type.Boolean()),
-});
-/** `folder`: an absolute path on the cloud's machine; `container`: of the admin project. */
-const Target = {
-  folder: Type.Optional(Type.String({ minLength: 1, maxLength: 4096 })),
-  container: Type.Optional(name),
-};
-const Backup = Type.Object({ volume, full: Type.Optional(Type.Boolean()), ...Target });
-const Restore = Type.Object({ backup: name, name, ...Target });
-
-export function volumePointCalls(parts: VolumeCallParts): Readonly<Record<string, ControlHandler>> {
+export function volumePointCalls(
+  parts: VolumeCallParts,
+): Omit<Handlers<'volume-'>, `volume-${'create' | 'list' | 'show' | 'delete'}`> {
   const { volumes } = parts.gateway;
   const on =
-    <S extends TSchema>(
-      schema: S,
-      work: (
-        info: VolumeInfo,
-        wanted: Static<S>,
-        report: (progress: Progress) => void,
-      ) => Promise<unknown>,
-    ): ControlHandler =>
-    async (args, report) => {
-      const wanted = parseArguments(schema, args);
-      const { volume: named } = parseArguments(Type.Object({ volume }), args);
-      return await work(await findVolume(parts, named), wanted, report);
-    };
+    <Args extends { volume: string }, Result>(
+      work: (info: VolumeInfo, args: Args, report: (progress: Progress) => void) => Promise<Result>,
+    ) =>
+    async (args: Args, report: (progress: Progress) => void): Promise<Result> =>
+      await work(await findVolume(parts, args.volume), args, report);
   return {
-    'volume-snapshot': on(Snapshot, ({ id }, wanted) =>
+    'volume-snapshot': on(({ id }, wanted) =>
       volumes.snapshot(id, wanted.name === undefined ? {} : { name: wanted.name }),
     ),
-    'volume-snapshots': on(Type.Object({ volume }), ({ id }) => volumes.listSnapshots(id)),
-    'volume-snapshot-delete': on(OneSnapshot, async ({ id }, { snapshot }) =>
+    'volume-snapshots': on(({ id }) => volumes.listSnapshots(id)),
+    'volume-snapshot-delete': on(async ({ id }, { snapshot }) =>
       volumes.deleteSnapshot(id, await snapshotId(parts, id, snapshot)),
     ),
-    'volume-clone': on(Clone, async ({ id, project }, wanted) => {
+    'volume-clone': on(async ({ id, project }, wanted) => {
       const { snapshot, size } = wanted;
       await checkNameFree(parts, wanted.name);
       const point =
@@ -109,7 +56,7 @@ export function volumePointCalls(parts: VolumeCallParts): Readonly<Record<string
       });
       return lineOf(parts, made);
     }),
-    'volume-revert': on(Revert, async ({ id }, wanted) => {
+    'volume-revert': on(async ({ id }, wanted) => {
       const { snapshot } = wanted;
       if (snapshot !== undefined)
         return lineOf(
@@ -118,12 +65,12 @@ export function volumePointCalls(parts: VolumeCallParts): Readonly<Record<string
         );
       return lineOf(parts, await volumes.revert(id, { atMs: wanted.atMs ?? 0 }));
     }),
-    'volume-extend': on(Extend, async ({ id }, { size, reconnect }) => {
+    'volume-extend': on(async ({ id }, { size, reconnect }) => {
       const larger = await volumes.extend(id, size);
       if (reconnect === true) volumes.reconnect(id);
       return await lineOf(parts, larger);
     }),
-    'volume-set': on(Change, async ({ id, qos }, wanted) => {
+    'volume-set': on(async ({ id, qos }, wanted) => {
       const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = wanted;
       const limits = {
         ...(unlimited === true ? {} : qos),
@@ -131,20 +78,19 @@ export function volumePointCalls(parts: VolumeCallParts): Readonly<Record<string
       };
       return lineOf(parts, await volumes.change(id, { ...change, qos: limits }));
     }),
-    'volume-attach': on(Attach, ({ id }, wanted) =>
+    'volume-attach': on(({ id }, wanted) =>
       volumes.attach({
         volume: id,
         mode: wanted.readOnly === true ? 'ro' : 'rw',
         ...(wanted.id === undefined ? {} : { id: wanted.id }),
       }),
     ),
-    'volume-attachments': on(Type.Object({ volume }), ({ id }) => volumes.listAttachments(id)),
-    'volume-detach': on(Detach, ({ id }, { attachment, force = false }) =>
+    'volume-attachments': on(({ id }) => volumes.listAttachments(id)),
+    'volume-detach': on(({ id }, { attachment, force = false }) =>
       volumes.detach(id, attachment, { force }),
     ),
-    'volume-backup': on(Backup, (info, wanted, report) => backUp(parts, info, wanted, report)),
-    'volume-restore': async (args, report) =>
-      await restore(parts, parseArguments(Restore, args), report),
+    'volume-backup': on((info, wanted, report) => backUp(parts, info, wanted, report)),
+    'volume-restore': async (args, report) => await restore(parts, args, report),
   };
 }
 
@@ -187,7 +133,7 @@ const recordOf = (prefix: string) => `${prefix}/record`;
 async function backUp(
   parts: VolumeCallParts,
   info: VolumeInfo,
-  wanted: Static<typeof Backup>,
+  wanted: CallArguments<'volume-backup'>,
   report: (progress: Progress) => void,
 ): Promise<BackupRecord> {
   const { volumes } = parts.gateway;
@@ -232,9 +178,9 @@ async function latest(
 /** `backup`: VOLUME-ID/BACKUP-ID, or VOLUME-ID for its latest. */
 async function restore(
   parts: VolumeCallParts,
-  wanted: Static<typeof Restore>,
+  wanted: CallArguments<'volume-restore'>,
   report: (progress: Progress) => void,
-): Promise<unknown> {
+): Promise<VolumeLine> {
   await checkNameFree(parts, wanted.name);
   const store = await storeOf(parts, wanted);
   const place = wanted.backup.includes('/') ? recordOf(wanted.backup) : `${wanted.backup}/latest`;

@@ -1,6 +1,6 @@
 /** Shuts down the guests of this machine for `pileus down --all`. */
 import type { Hypervisor } from '#compute-hooks';
-import type { ControlHandler } from '../../control/protocol.ts';
+import type { Handlers } from '../../control/call-table.ts';
 
 /** Presses each guest's power button, and powers it off after `graceMs`. */
 export async function stopGuests(hypervisor: Hypervisor, graceMs: number): Promise<void> {
@@ -8,9 +8,9 @@ export async function stopGuests(hypervisor: Hypervisor, graceMs: number): Promi
   await Promise.all(running.map(({ id }) => hypervisor.stop(id, { graceMs })));
 }
 
-export const guestCalls = (hypervisors: readonly Hypervisor[]): Record<string, ControlHandler> => ({
+export const guestCalls = (hypervisors: readonly Hypervisor[]): Handlers<'stop-guests'> => ({
   'stop-guests': async ({ graceMs }) => {
-    await Promise.all(hypervisors.map((hypervisor) => stopGuests(hypervisor, Number(graceMs))));
+    await Promise.all(hypervisors.map((hypervisor) => stopGuests(hypervisor, graceMs)));
     return {};
   },
 });

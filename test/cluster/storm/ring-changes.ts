@@ -2,6 +2,7 @@
  * The ring changes while everything else happens: a machine joins and is filled, another device is drained and filled again, the new one is removed, its
  * machine goes, and all begins anew. The controller may be killed at any moment of it.
  */
+
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,8 +10,9 @@ import type { Random } from '#common';
 import { loadMap } from '#membership/cluster-map';
 import { joinCluster } from '#membership/join';
 import type { RingProgress } from '#membership/ring-change';
+import type { NodeLine } from '#server/control/answers';
+import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
-import type { NodeLine } from '#server/roles/calls/node-calls';
 import { dataOf, type Machine, stopMachine } from '../../../cli/test-cluster/test-cluster.ts';
 import { addMachine } from './second-front.ts';
 import type { StormMachines } from './storm-machines.ts';
@@ -123,7 +125,7 @@ export class RingChanges {
     );
   }
 
-  private ask(what: string, args = {}): Promise<unknown> {
+  private ask(what: CallName, args = {}): Promise<unknown> {
     return call(dataOf(this.machines.folder, this.machines.front), what, args);
   }
 

@@ -1,0 +1,194 @@
+/** Every operator call, with the schema of its arguments and the type of its result. Commands and the control API use the same calls. */
+import { type Static, type TObject, type TProperties, Type } from 'typebox';
+import type { BackupRecord } from '#block-gateway/backups';
+import type { RingProgress } from '#membership/ring-change';
+import { type RingPlan, RingWish } from '#membership/ring-plan';
+import type { ShardState } from '#objects';
+import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
+import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
+import type * as answers from './answers.ts';
+import type { Progress } from './protocol.ts';
+
+export type CallName = keyof typeof callTable;
+export type CallArguments<Name extends CallName> = Static<(typeof callTable)[Name]['schema']>;
+export type CallResult<Name extends CallName> = ReturnType<
+  NonNullable<(typeof callTable)[Name]['result']>
+>;
+
+/** The handlers of all calls whose names start with `Prefix`. */
+export type Handlers<Prefix extends string = ''> = {
+  readonly [Name in Extract<CallName, `${Prefix}${string}`>]: (
+    args: CallArguments<Name>,
+    report: (progress: Progress) => void,
+  ) => Promise<CallResult<Name>>;
+};
+
+interface Call<Properties extends TProperties, Result> {
+  readonly schema: TObject<Properties>;
+  /** Never set: it carries the type. */
+  readonly result?: () => Result;
+}
+
+function takes<Properties extends TProperties>(
+  properties: Properties,
+): { returns<Result>(): Call<Properties, Result> } {
+  return { returns: () => ({ schema: Type.Object(properties) }) };
+}
+
+const { Optional: optional } = Type;
+const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
+const integer = (minimum: number, maximum: number) => Type.Integer({ minimum, maximum });
+const [name, path, password] = [text(255), text(4_096), text(4_096)];
+const [flag, filter, limit] = [
+  optional(Type.Boolean()),
+  optional(name),
+  optional(integer(1, 1_000)),
+];
+const machine = { name: Type.String({ pattern: '^[a-z0-9-]{1,63}$' }) };
+const zone = integer(0, 65_535);
+const container = { account: text(256), container: text(256) };
+const shards = optional(integer(1, 256));
+const ids = Type.Array(name, { minItems: 1, maxItems: 10_000 });
+const idsOrAll = { ids: Type.Union([ids, Type.Null()]) };
+const textMap = optional(Type.Record(Type.String(), Type.String()));
+const stackUpdate = {
+  stack: name,
+  template: optional(Type.String()),
+  environment_files: optional(Type.Array(Type.String())),
+  files: textMap,
+  parameters: textMap,
+};
+const volume = name;
+const size = Type.Integer({ minimum: 1 });
+const rate = optional(Type.Number({ exclusiveMinimum: 0 }));
+const point = { volume, snapshot: optional(name), atMs: optional(Type.Number({ minimum: 0 })) };
+const volumeSettings = {
+  retentionS: optional(Type.Integer({ minimum: 0 })),
+  durability: optional(Type.Enum(['local', 'replicated'])),
+};
+/** An absolute path on the cloud's machine, or a container of the admin project. */
+const backupTarget = { folder: optional(path), container: optional(name) };
+const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
+
+export const callTable = {
+  info: takes({}).returns<CloudInfo>(),
+  status: takes({}).returns<CloudStatus>(),
+  'doubtful-documents': takes({}).returns<readonly answers.DoubtfulDocuments[]>(),
+  'missing-buckets': takes({ names: Type.Array(text(63)) }).returns<string[]>(),
+  'stop-guests': takes({ graceMs: Type.Number({ minimum: 0 }) }).returns<object>(),
+  'network-status': takes({}).returns<NetworkStatus>(),
+
+  'container-show': takes(container).returns<answers.ContainerState>(),
+  'container-split': takes({ ...container, shards }).returns<ShardState>(),
+  'container-merge': takes({ ...container, shards }).returns<ShardState>(),
+  'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+  'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
+
+  'ring-plan': takes(RingWish.properties).returns<RingPlan>(),
+  'ring-apply': takes(RingWish.properties).returns<RingPlan>(),
+  'ring-status': takes({}).returns<RingProgress>(),
+  'ring-pause': takes({}).returns<RingProgress>(),
+  'ring-resume': takes({}).returns<RingProgress>(),
+  'ring-undo': takes({}).returns<RingProgress>(),
+  // `mounted` requires the path to be a mount point.
+  'ring-add-device': takes({ path: optional(path), zone, mounted: flag }).returns<{
+    device: string;
+  }>(),
+  'node-add': takes({ ...machine, zone }).returns<{ token: string }>(),
+  'node-list': takes({}).returns<answers.NodeLine[]>(),
+  'node-remove': takes(machine).returns<object>(),
+  'node-may-stop': takes(machine).returns<object>(),
+  'host-add': takes(machine).returns<HostAdded>(),
+  'host-list': takes({}).returns<HostLine[]>(),
+  'host-remove': takes(machine).returns<object>(),
+
+  'user-create': takes({
+    project: name,
+    name,
+    password,
+    role,
+    s3: flag,
+  }).returns<answers.CreatedUser>(),
+  'user-list': takes({}).returns<answers.UserLine[]>(),
+  'user-password': takes({ name, password }).returns<void>(),
+  'image-list': takes({}).returns<answers.ImageLine[]>(),
+  'image-create': takes({
+    name,
+    file: optional(path),
+    url: optional(path),
+    format: optional(text(32)),
+    public: flag,
+  }).returns<answers.ImageLine>(),
+
+  'operation-list': takes({ state: filter, workflow: filter, resource: filter, limit }).returns<
+    answers.OperationLine[]
+  >(),
+  'operation-show': takes({ id: text(64) }).returns<answers.OperationDetail>(),
+  'operation-cancel': takes({ id: text(64) }).returns<answers.OperationLine>(),
+  'event-list': takes({ after: filter, type: filter, limit }).returns<answers.EventPage>(),
+  'event-end': takes({}).returns<{ cursor: string }>(),
+  'audit-list': takes({
+    user: filter,
+    project: filter,
+    service: filter,
+    action: filter,
+    since: filter,
+    failed: flag,
+    limit,
+  }).returns<answers.AuditLine[]>(),
+
+  'recovery-list': takes({}).returns<RecoveryReport>(),
+  'recovery-repair': takes({}).returns<readonly ActionLine[]>(),
+  'recovery-release': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-cancel': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-adopt': takes({ ids, project: optional(name) }).returns<readonly ActionLine[]>(),
+  'recovery-delete': takes(idsOrAll).returns<readonly ActionLine[]>(),
+  'recovery-finish': takes({ force: Type.Boolean() }).returns<readonly DifferenceLine[]>(),
+
+  'stack-plan': takes(stackUpdate).returns<readonly answers.StackPlanLine[]>(),
+  'stack-files': takes({ stack: name }).returns<readonly string[]>(),
+  'stack-replay': takes({
+    ...stackUpdate,
+    group: name,
+    days: integer(1, 30),
+  }).returns<answers.StackReplay>(),
+  'stack-explain': takes({ stack: name }).returns<answers.StackExplanation>(),
+
+  'volume-create': takes({
+    name,
+    size: optional(size),
+    file: optional(path),
+    object: optional(text(2_048)),
+    image: optional(name),
+    export: flag,
+    encrypt: optional(text(64)),
+    ...volumeSettings,
+  }).returns<answers.VolumeLine>(),
+  'volume-list': takes({}).returns<answers.VolumeLine[]>(),
+  'volume-show': takes({ volume }).returns<answers.VolumeLine>(),
+  'volume-delete': takes({ volume, cascade: flag }).returns<void>(),
+  'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotLine>(),
+  'volume-snapshots': takes({ volume }).returns<readonly answers.SnapshotLine[]>(),
+  'volume-snapshot-delete': takes({ volume, snapshot: name }).returns<void>(),
+  'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeLine>(),
+  'volume-revert': takes(point).returns<answers.VolumeLine>(),
+  'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeLine>(),
+  'volume-set': takes({
+    volume,
+    name: optional(name),
+    ...volumeSettings,
+    iops: rate,
+    bytesPerS: rate,
+    burstS: rate,
+    unlimited: flag,
+  }).returns<answers.VolumeLine>(),
+  'volume-attach': takes({
+    volume,
+    id: optional(name),
+    readOnly: flag,
+  }).returns<answers.AttachmentLine>(),
+  'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentLine[]>(),
+  'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
+  'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<BackupRecord>(),
+  'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeLine>(),
+};

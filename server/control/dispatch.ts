@@ -1,0 +1,27 @@
+/** Runs an operator call by its name. The arguments come from outside the process, so they are checked against the call's schema. */
+import type { TSchema } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure } from '#common';
+import { type CallName, callTable, type Handlers } from './call-table.ts';
+import type { Progress } from './protocol.ts';
+
+const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);
+
+export async function dispatch(
+  handlers: Partial<Handlers>,
+  name: string,
+  args: unknown = {},
+  report: (progress: Progress) => void = () => {},
+): Promise<unknown> {
+  if (!isCallName(name) || handlers[name] === undefined)
+    throw new Failure(
+      'missing',
+      'no-such-call',
+      `The running cloud has no call ${name}. If you upgraded Pileus, restart the cloud`,
+    );
+  const schema: TSchema = callTable[name].schema;
+  const [error] = Value.Errors(schema, args);
+  if (error === undefined) return await handlers[name](args as never, report);
+  const argument = error.instancePath.slice(1) || 'the request';
+  throw new Failure('invalid', 'bad-arguments', `Invalid ${name}: ${argument} ${error.message}`);
+}
