@@ -11,7 +11,7 @@ export function alarmRows(routes: readonly Route<AlarmCaller>[]): string[][] {
     [
       'Types `prometheus`, `loadbalancer_member_health`',
       'refused',
-      '501: neither service is there',
+      '501: Pileus has neither service',
     ],
     ['Filters by regular expression (`=~`)', 'refused', '501'],
     ['Actions `trust+zaqar`, `test`', 'refused', '400'],

@@ -10,7 +10,7 @@ export function billingRows(routes: readonly Route<BillingCaller>[]): string[][]
     .map(({ method, path, policy }) => {
       const operation = `${method} ${path}`;
       if (refused.test(operation))
-        return [`\`${operation}\``, 'refused', '501: prices stand in price books'];
+        return [`\`${operation}\``, 'refused', '501: prices are defined in price books'];
       return [
         `\`${operation}\``,
         'works',

@@ -7,7 +7,7 @@ export function renderCommands(program: Command): string {
     '# Commands',
     '',
     'Generated from the help texts by `node test/coverage/write.ts`; `pileus COMMAND --help` prints the same. In a clone the program is `./pileus`.',
-    'Commands that speak to a cloud find it in `./data`; `--data DIR` names another data folder.',
+    'Commands that act on a cloud find it in `./data`; `--data DIR` names another data folder.',
     '',
     ...sections,
   ].join('\n');

@@ -5,8 +5,8 @@ import { serverActions } from '../../compute-hooks/resources/actions/index.ts';
 import { absent } from '../../compute-hooks/resources/older/absent.ts';
 
 const notes: Readonly<Record<string, string>> = {
-  'os-resetState': 'active looks again: a status is computed; error sticks until then',
-  createImage: 'of a server that boots from a volume: of that volume',
+  'os-resetState': '`active` recomputes the status; `error` persists until then',
+  createImage: 'for a server that boots from a volume, captures that volume',
   changePassword: 'by the guest agent; 409 where none runs',
   'os-migrateLive': 'disks are shared: `block_migration` is refused (400)',
   rebuild: '`preserve_ephemeral` (400) and `trusted_image_certificates` (501) are refused',
@@ -20,9 +20,9 @@ const refusals: readonly (readonly [operation: string, state: string, note: stri
   [
     '/os-fixed-ips, /os-floating-ips-bulk, /os-floating-ip-dns',
     'missing',
-    'gone upstream since 2.36',
+    'removed upstream since 2.36',
   ],
-  ['/os-agents, /os-cells', 'missing', 'gone upstream since 2.83 and 2.54'],
+  ['/os-agents, /os-cells', 'missing', 'removed upstream since 2.83 and 2.54'],
 ];
 
 export function computeRows(routes: readonly Route<ComputeCaller>[]): string[][] {

@@ -84,7 +84,7 @@ export const imageOperations: readonly ImageOperation[] = [
   ...list(
     'refused',
     ['GET /v2/cache', 'DELETE /v2/cache', 'PUT /v2/cache/:image_id', 'DELETE /v2/cache/:image_id'],
-    '404 “not supported at this site”: image bytes lie in the cloud’s own store, so there is no cache to manage',
+    '404 “not supported at this site”: image data is stored in the cloud’s own store, so there is no cache to manage',
   ),
   ...list('works', [
     'GET /v2/schemas/image',

@@ -4,8 +4,9 @@ import type { MeteringCaller } from '../../cloud/metering/caller.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /v1/aggregates': '501 for `use_history`',
-  'POST /v1/archive_policy': '`back_window` is kept and not needed: late measures always count',
-  'GET /v1/status': 'nothing ever waits: measures count as soon as they are taken',
+  'POST /v1/archive_policy':
+    '`back_window` is stored but not needed: late measures are always accepted',
+  'GET /v1/status': 'the backlog is always empty: measures are processed when received',
 };
 
 const refused = new Set(['POST /v1/search/metric', 'POST /v1/influxdb/write']);

@@ -6,7 +6,7 @@ import { refusedRules } from '../../cloud/network/resources/qos.ts';
 const notes: Readonly<Record<string, string>> = {
   'POST /networks': 'flat, vlan, geneve, vxlan, gre; one segment (`segments` is refused)',
   'PUT /networks/:id':
-    '`provider:segmentation_id` while no port is in use; the other provider attributes stay',
+    '`provider:segmentation_id` while no port is in use; the other provider attributes are immutable',
   'POST /routers': 'ha=True, distributed=True and enable_ndp_proxy=True answer 501',
   'PUT /routers/:id': 'ha=True, distributed=True and enable_ndp_proxy=True answer 501',
   'POST /floatingips/:floatingip_id/port_forwardings': 'tcp and udp, ranges up to 100 ports',
@@ -14,12 +14,12 @@ const notes: Readonly<Record<string, string>> = {
     'extra DHCP options that OVN does not know are kept and not sent, as by Neutron’s own driver',
   'POST /rbac-policies': '`access_as_external` is for administrators only',
   'GET /networks/:id/dhcp-agents': 'always empty: OVN answers DHCP on each host',
-  'GET /service-providers': 'always empty: OVN is the only one',
+  'GET /service-providers': 'always empty: OVN is the only provider',
 };
 
 const refused: Readonly<Record<string, string>> = {
-  'PUT /agents/:id': '400: agents are what OVN’s chassis say',
-  'DELETE /agents/:id': '400: agents are what OVN’s chassis say',
+  'PUT /agents/:id': '400: agents reflect OVN chassis and are read-only',
+  'DELETE /agents/:id': '400: agents reflect OVN chassis and are read-only',
 };
 
 /** Routes of the reference that are not there at all, and answer 404. */

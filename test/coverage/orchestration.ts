@@ -6,12 +6,12 @@ import { resourceTypes } from '../../cloud/orchestration/types/all.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /stacks':
-    '`template_url` of the object store, and of hosts that `orchestration.templateHosts` names; templates of CloudFormation without what only Amazon has, such as `Fn::Sub`; `event_sinks`, and YAQL’s dates and `random`, are refused (400)',
+    '`template_url` of the object store, and of hosts that `orchestration.templateHosts` names; CloudFormation templates without Amazon-only features such as `Fn::Sub`; `event_sinks`, and YAQL’s dates and `random`, are refused (400)',
   'POST /stacks/:stack_name/:stack_id/snapshots':
-    'images of servers that boot from one, backups of volumes; those of stacks within, too',
+    'images of image-backed servers and backups of volumes, including nested stacks',
   'GET /template':
-    'not upstream’s: a template of what the project has and no stack looks after, in the form that `openstack stack adopt` takes',
-  'GET /services': 'none: any controller goes on with a stack',
+    'Pileus extension: a template of the project’s unmanaged resources, in the form that `openstack stack adopt` takes',
+  'GET /services': 'always empty: any API node can continue a stack operation',
   'GET /resource_types':
     'those below; `name` is a pattern, or a part of the name; no type has a `version`',
 };
@@ -36,14 +36,14 @@ const typeNotes: Readonly<Record<string, string>> = {
   'OS::Nova::Quota':
     'as in Nova, the limits on IP addresses and security groups are only stored: use `OS::Neutron::Quota`',
   'AWS::EC2::Instance': 'images with cloud-init call their user `ec2-user`',
-  'AWS::IAM::AccessKey': 'opens nothing: what guests ask at the metadata address needs no key',
+  'AWS::IAM::AccessKey': 'grants no access: guests use the metadata service without a key',
   'OS::Heat::SoftwareDeployment':
-    'agents ask and answer at the metadata address, whatever `signal_transport` says',
+    'agents poll and signal through the metadata service, regardless of `signal_transport`',
   'OS::Heat::Stack': 'in this region of this cloud',
   'OS::Heat::WaitConditionHandle':
-    '`curl_cli` for guests, at the metadata address; `endpoint` and `token` for whoever reaches the API',
+    '`curl_cli` for guests, at the metadata address; `endpoint` and `token` for API clients',
   'OS::Nova::Server':
-    '`user_data` goes to the guest as it is, beside where deployments are with `SOFTWARE_CONFIG`, and what `cfn-init` reads where the template has it',
+    '`user_data` is passed unchanged; the agent’s configuration is added for `SOFTWARE_CONFIG`, and the metadata for `cfn-init` if the template has any',
 };
 
 export function stackRows(routes: readonly Route<StackCaller>[]): string[][] {
@@ -73,12 +73,9 @@ const absences: readonly (readonly [types: RegExp, reason: string])[] = [
   ],
   [
     /^OS::Neutron::(Firewall|FlowClassifier|IKE|IPsec|VPN|L2Gateway|Metering|NetworkGateway|PortChain|PortPair|QoSMinimumPacket|Segment|TaaS)/,
-    'the network API lacks their extensions',
+    'their Neutron extensions are not implemented',
   ],
-  [
-    /^OS::Heat::AccessPolicy/,
-    'it limits what an `AWS::IAM::AccessKey` opens, and here that opens nothing',
-  ],
+  [/^OS::Heat::AccessPolicy/, 'it restricts an `AWS::IAM::AccessKey`, which grants no access here'],
   [
     /^OS::Heat::DeployedServer/,
     'agents get deployments at the metadata address, which only this cloud’s servers reach',

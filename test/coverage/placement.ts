@@ -3,10 +3,10 @@ import type { Route } from '#cloud/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 
 const notes: Readonly<Record<string, string>> = {
-  'PUT /resource_providers/:uuid': 'a host keeps its name and place: 409',
-  'DELETE /resource_providers/:uuid': 'a host goes with its compute service: 409',
+  'PUT /resource_providers/:uuid': '409 for renaming or reparenting a compute host',
+  'DELETE /resource_providers/:uuid': '409 for a compute host: delete its compute service instead',
   'PUT /resource_providers/:uuid/inventories':
-    'of what a host reports: `reserved`, `allocation_ratio`',
+    'for inventory that a host reports, only `reserved` and `allocation_ratio` can change',
 };
 
 /** Several declarations of one operation serve different versions. */

@@ -7,9 +7,14 @@ import { meteringApiRoutes } from '../../cloud/metering/service.ts';
 import { networkRoutes } from '../../cloud/network/service.ts';
 import { stackApiRoutes } from '../../cloud/orchestration/service.ts';
 import { secretApiRoutes } from '../../cloud/secret/service.ts';
+import * as barbican from '../../cloud/secret/versions.ts';
 import { volumeApiRoutes } from '../../cloud/volume/service.ts';
+import * as cinder from '../../cloud/volume/versions.ts';
 import { placementRoutes } from '../../compute-hooks/placement/routes.ts';
+import { placementMax, placementMin } from '../../compute-hooks/placement/versions.ts';
 import { computeApiRoutes } from '../../compute-hooks/service.ts';
+import * as nova from '../../compute-hooks/versions.ts';
+import { serviceTable } from '../../server/services/service-table.ts';
 import { reasons } from '../conformance/client-options/reasons.ts';
 import { alarmRows } from './alarms.ts';
 import { billingRows } from './billing.ts';
@@ -23,7 +28,7 @@ import { placementRows } from './placement.ts';
 import { s3Rows, s3Sections } from './s3.ts';
 import { secretRows } from './secret.ts';
 import { swiftEntries } from './swift.ts';
-import { servicesMissing } from './upstream.ts';
+import { upstreamServices } from './upstream.ts';
 import { volumeRows } from './volume.ts';
 
 /** Route tables close over services they only use when called: something that answers anything stands in for those. */
@@ -62,7 +67,7 @@ function identitySection(): string[] {
   return [
     `## Identity (Keystone v3): ${works} of ${operations.length} operations`,
     'Log-in methods: password, token, totp, application_credential, and those of OpenID Connect providers; refused: external, oauth1, saml2, kerberos. OAuth 1.0a consumers can be registered, its delegation is refused.',
-    table(['Operation', 'State', 'Who may (policy rule)'], rows),
+    table(['Operation', 'State', 'Policy rule'], rows),
   ];
 }
 
@@ -73,15 +78,16 @@ function controlSection(): string[] {
   ]);
   return [
     '## Control (Pileus’s own)',
-    'Each under `/control`; [control-api.md](operator/control-api.md) has bodies and answers.',
+    'Paths are under `/control`; [control-api.md](operator/control-api.md) describes the requests and responses.',
     table(['Operation', 'Rule'], rows),
   ];
 }
 
 export function renderCoverage(): string {
+  const absent = Object.entries(upstreamServices).filter(([type]) => !(type in serviceTable));
   return [
-    '# What of each API is there',
-    'Generated from the route tables by `node test/coverage/write.ts`. What is not there answers with its API’s own error.',
+    '# API coverage',
+    'Generated from the route tables by `node test/coverage/write.ts`. An unsupported operation returns its API’s own error.',
     '## Swift',
     table(
       ['Operation or middleware', 'Parameters, headers, kinds', 'State', 'Note'],
@@ -96,46 +102,46 @@ export function renderCoverage(): string {
     ...identitySection(),
     '## Image (Glance v2)',
     table(['Operation', 'Parameters', 'State', 'Note'], imageRows(imageApiRoutes(hollow()))),
-    '## Volume (Cinder v3, microversions 3.0 to 3.70)',
-    'Each under `/v3/{project_id}` and, since 3.67, under `/v3`.',
+    `## Volume (Cinder v3, microversions ${cinder.versionMin} to ${cinder.versionMax})`,
+    'Paths are under `/v3/{project_id}` and, since 3.67, under `/v3`.',
     table(['Operation', 'State', 'Rule or note'], volumeRows(volumeApiRoutes(hollow()))),
-    '## Compute (Nova 2.1, microversions 2.1 to 2.93)',
-    'Each under `/v2.1`; actions are the only key of the body.',
+    `## Compute (Nova 2.1, microversions ${nova.versionMin} to ${nova.versionMax})`,
+    'Paths are under `/v2.1`; an action is named by the only key of the request body.',
     table(['Operation', 'State', 'Rule or note'], computeRows(computeApiRoutes(hollow()))),
-    '## Placement (microversions 1.0 to 1.28)',
+    `## Placement (microversions ${placementMin} to ${placementMax})`,
     table(['Operation', 'State', 'Rule or note'], placementRows(placementRoutes(hollow()))),
     '## Network (Neutron 2.0)',
-    'Each under `/v2.0`; `GET /v2.0/extensions` lists what of Neutron’s extensions is there.',
+    'Paths are under `/v2.0`; `GET /v2.0/extensions` lists the supported extensions.',
     table(['Operation', 'State', 'Note'], networkRows(networkRoutes(hollow()))),
-    '## Key manager (Barbican v1, microversions 1.0 to 1.1)',
+    `## Key manager (Barbican v1, microversions ${barbican.versionMin} to ${barbican.versionMax})`,
     table(['Operation', 'State', 'Rule or note'], secretRows(secretApiRoutes(hollow()))),
     '## Orchestration (Heat v1)',
-    'Each under `/v1/{project_id}`; [stacks.md](user/stacks.md) tells how templates are written.',
+    'Paths are under `/v1/{project_id}`; [stacks.md](user/stacks.md) describes templates.',
     table(['Operation', 'State', 'Rule or note'], stackRows(stackApiRoutes(hollow()))),
     '### Types of resources',
     table(['Type', 'Note'], typeRows()),
     'As in Heat’s default environment, `OS::Quantum*` stands for `OS::Neutron*`, and `OS::Ceilometer::Gnocchi*` for `OS::Aodh::Gnocchi*`.',
     '### Missing types of resources',
-    'A template that names one is refused. So are the other names in Heat’s default environment: `OS::Metering::Alarm`, `OS::Ceilometer::Alarm`, `OS::Ceilometer::CombinationAlarm` and `AWS::CloudWatch::Alarm`, which need retired alarm types, and `AWS::RDS::DBInstance`, a template that installs MySQL in a Fedora guest.',
+    'A template that uses one of these types is refused. So are the other names in Heat’s default environment: `OS::Metering::Alarm`, `OS::Ceilometer::Alarm`, `OS::Ceilometer::CombinationAlarm` and `AWS::CloudWatch::Alarm`, which need retired alarm types, and `AWS::RDS::DBInstance`, a template that installs MySQL in a Fedora guest.',
     table(['Types', 'Reason'], absentTypeRows()),
     '## Measures (Gnocchi v1)',
-    '[metering.md](user/metering.md) tells how measures are kept and read.',
+    '[metering.md](user/metering.md) describes how measures are stored and queried.',
     table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(hollow()))),
     '## Rating (CloudKitty v1 and v2)',
-    '[billing.md](operator/billing.md) tells about prices and invoices.',
+    '[billing.md](operator/billing.md) describes prices and invoices.',
     table(['Operation', 'State', 'Rule or note'], billingRows(billingApiRoutes(hollow()))),
     '## Alarms (Aodh v2)',
-    '[alarms.md](user/alarms.md) tells what alarms watch and whom they tell.',
+    '[alarms.md](user/alarms.md) describes alarm rules and actions.',
     table(['Operation', 'State', 'Rule or note'], alarmRows(alarmApiRoutes(hollow()))),
     ...controlSection(),
     '## Options of the `openstack` client',
-    'Each option that the installed client has is tried on a cloud by `./pileus test --kind release client-options`; what a service cannot do it refuses. Not tried, as `node test/coverage/client-options.ts` lists them one by one:',
+    'Each option of the installed client is tested against a cloud by `./pileus test --kind release client-options`. A service refuses the options that it does not support. These options are not tested; `node test/coverage/client-options.ts` lists them individually:',
     table(
       ['Options', 'Why'],
       reasons.map(({ what, why }) => [what, why]),
     ),
     '## Other services',
-    `Not there yet: ${servicesMissing.join(' · ')}.`,
+    `Not implemented: ${absent.map(([, name]) => name).join(', ')}.`,
     '',
   ]
     .join('\n\n')

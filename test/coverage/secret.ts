@@ -7,16 +7,16 @@ const notes: Readonly<Record<string, string>> = {
   'POST /v1/orders':
     'types `key` and `asymmetric` (RSA, DSA); 501 for `certificate` and for a passphrase',
   'GET /v1/quotas': '`cas` is always -1',
-  'PUT /v1/project-quotas/:project_id': '`cas` must be -1: there are none',
+  'PUT /v1/project-quotas/:project_id': '`cas` must be -1: CAs are not supported',
   'GET /v1/secret-stores': 'one: the cloud’s key store',
-  'GET /v1/transport_keys': 'there are none',
+  'GET /v1/transport_keys': 'always empty',
 };
 
 /** What upstream's table has beside the routes that are declared. */
 const refusals: readonly (readonly [operation: string, note: string])[] = [
-  ['POST /v1/transport_keys', '501: secrets travel by TLS'],
+  ['POST /v1/transport_keys', '501: use TLS to protect secrets in transit'],
   ['PUT /v1/orders', '405, as upstream'],
-  ['GET, POST, DELETE /v1/cas', '404: certificate authorities were taken out upstream'],
+  ['GET, POST, DELETE /v1/cas', '404: the CA API was removed upstream'],
 ];
 
 export function secretRows(routes: readonly Route<SecretCaller>[]): string[][] {

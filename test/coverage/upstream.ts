@@ -3,5 +3,15 @@
 /** Whether something is there. `refused` answers the API's own error. */
 export type State = 'works' | 'partly' | 'refused' | 'missing';
 
-/** Services of the plan that are not there at all. */
-export const servicesMissing: readonly string[] = ['Alarms (Aodh)'];
+/** OpenStack's services by their catalog types. Those that Pileus does not run are listed as not implemented. */
+export const upstreamServices: Readonly<Record<string, string>> = {
+  alarming: 'alarms (Aodh)',
+  baremetal: 'bare metal (Ironic)',
+  'container-infra': 'Kubernetes clusters (Magnum)',
+  database: 'databases (Trove)',
+  dns: 'DNS (Designate)',
+  'load-balancer': 'load balancers (Octavia)',
+  message: 'message queues (Zaqar)',
+  'shared-file-system': 'shared file systems (Manila)',
+  workflow: 'workflows (Mistral)',
+};

@@ -44,12 +44,12 @@ const actions: Readonly<Record<string, readonly string[]>> = {
 };
 
 const notes: Readonly<Record<string, string>> = {
-  'os-reset_status': 'sets errors; otherwise looks again: a status is computed',
+  'os-reset_status': 'sets an error status; any other value recomputes the status',
   'pileus:rotate-key':
-    'not upstream’s: another key for an encrypted volume, without writing its data again',
-  'os-migrate_volume': '400: there is one pool to be in',
-  'os-update_snapshot_status': '400: no hypervisor makes snapshots',
-  reset_status: 'forgets the last failure',
+    'Pileus extension: rotates the key of an encrypted volume without rewriting its data',
+  'os-migrate_volume': '400: there is only one pool',
+  'os-update_snapshot_status': '400: hypervisor-assisted snapshots are not used',
+  reset_status: 'clears the last failure',
 };
 
 /** What other actions and routes of the reference answer. */
