@@ -8,8 +8,10 @@ import {
   type Method,
   type PolicyTarget,
   type Route,
+  type RouteOptions,
   readFlag,
   routesFor,
+  shorthandsOf,
   type VersionRange,
 } from '#cloud/api';
 import { computeFailure, refused } from './failures.ts';
@@ -72,9 +74,17 @@ const declarer =
     }) as Route<ComputeCaller>;
   };
 
-export const compute = declarer('/v2.1');
+type Declare = <const S extends TSchema | undefined = undefined>(
+  path: string,
+  options: RouteOptions<Declaration<S>>,
+) => Route<ComputeCaller>;
+
+const under = (prefix: string) =>
+  Object.assign(declarer(prefix), shorthandsOf<Declare>(declarer(prefix)));
+
+export const compute = under('/v2.1');
 export const collection = collectionsFor<Request, Route<ComputeCaller>>();
-export const placement = declarer('');
+export const placement = under('');
 
 const ownTarget = (request: Request): PolicyTarget => ({
   project_id: request.caller?.projectId ?? '',

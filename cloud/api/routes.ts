@@ -116,9 +116,32 @@ function queueOf({
   return method === 'GET' ? 'reads' : 'changes';
 }
 
-/** Returns the declarer of routes for one kind of caller. */
+/** A declaration whose method and path are given by `route.get(path, …)` and the like. */
+export type RouteOptions<Declaration> = Omit<Declaration, 'method' | 'path'>;
+export type Shorthands<Declare> = Readonly<Record<Lowercase<Method>, Declare>>;
+
+/** `get`, `post` and so on for a declarer of routes, as in Fastify. Each has the type `Declare`. */
+export function shorthandsOf<Declare>(
+  declare: (declaration: never) => unknown,
+): Shorthands<Declare> {
+  const of = (method: Method) =>
+    ((path: string, options: object) => declare({ ...options, method, path } as never)) as Declare;
+  return {
+    get: of('GET'),
+    post: of('POST'),
+    put: of('PUT'),
+    patch: of('PATCH'),
+    delete: of('DELETE'),
+  };
+}
+
+/** Returns the declarer of routes for one kind of caller: `route.get(path, options)`, or `route(declaration)` if the method is computed. */
 export function routesFor<C extends Caller>() {
-  return <const S extends BodyDeclaration = undefined>(
+  type Declare = <const S extends BodyDeclaration = undefined>(
+    path: string,
+    options: RouteOptions<RouteDeclaration<C, S>>,
+  ) => Route<C>;
+  const declare = <const S extends BodyDeclaration = undefined>(
     declaration: RouteDeclaration<C, S>,
   ): Route<C> => {
     const { target, body } = declaration;
@@ -139,4 +162,5 @@ export function routesFor<C extends Caller>() {
       handle: (request) => declaration.handle(typed(request)),
     };
   };
+  return Object.assign(declare, shorthandsOf<Declare>(declare));
 }

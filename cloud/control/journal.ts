@@ -46,9 +46,7 @@ export function auditView(record: Listed<AuditTrail>) {
 
 export function journalRoutes(events: Events, audit: AuditTrail): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/events',
+    route.get('/v1/events', {
       policy: 'event:list',
       handle: async ({ query, ...request }) => {
         const found = await events.list({
@@ -63,9 +61,7 @@ export function journalRoutes(events: Events, audit: AuditTrail): Route<Caller>[
         return { body: { events: found.map(eventView), cursor } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/audit',
+    route.get('/v1/audit', {
       policy: 'audit:list',
       handle: async ({ query }) => {
         const text = (name: string) => query.get(name) ?? undefined;

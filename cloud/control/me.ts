@@ -21,9 +21,7 @@ export interface MeParts {
 
 export function meRoutes(parts: MeParts): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/me',
+    route.get('/v1/me', {
       policy: 'any-token',
       handle: async (request) => ({ body: { me: await meOf(parts, request) } }),
     }),

@@ -52,9 +52,7 @@ export function operationRoutes(operations: Operations): Route<Caller>[] {
     throw new Failure('missing', 'no-such-operation', 'There is no such operation. Check its id');
   }
   return [
-    route({
-      method: 'GET',
-      path: '/v1/operations',
+    route.get('/v1/operations', {
       policy: 'operation:list',
       handle: async (request) => {
         const projectId = scopeOf(request, 'operation:list_all');
@@ -67,9 +65,7 @@ export function operationRoutes(operations: Operations): Route<Caller>[] {
         };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/operations/:id',
+    route.get('/v1/operations/:id', {
       policy: 'any-token',
       handle: async (request) => {
         const operation = await visible(request, 'operation:get');
@@ -91,9 +87,7 @@ export function operationRoutes(operations: Operations): Route<Caller>[] {
         };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/operations/:id/cancel',
+    route.post('/v1/operations/:id/cancel', {
       policy: 'any-token',
       handle: async (request) => {
         const { id } = await visible(request, 'operation:cancel');

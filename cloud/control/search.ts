@@ -109,9 +109,7 @@ const people: Readonly<Record<string, Place>> = {
 
 export function searchRoutes(parts: SearchParts): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/search',
+    route.get('/v1/search', {
       policy: 'search:own',
       handle: async (request) => ({ body: await search(parts, request) }),
     }),

@@ -39,9 +39,7 @@ export interface ControlParts {
 
 const route = routesFor<Caller>();
 
-const discovery = route({
-  method: 'GET',
-  path: '/',
+const discovery = route.get('/', {
   policy: 'public',
   handle: (request) => {
     const links = [{ rel: 'self', href: `${request.baseUrl}/v1/` }];

@@ -23,9 +23,7 @@ const pageMax = 1_000;
 
 export function usageRoutes(list: ListUsage): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/usage',
+    route.get('/v1/usage', {
       policy: 'usage:list',
       handle: async (request) => {
         const { query } = request;

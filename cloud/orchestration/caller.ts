@@ -7,7 +7,9 @@ import {
   type Caller,
   type Method,
   type Route,
+  type RouteOptions,
   routesFor,
+  shorthandsOf,
 } from '#cloud/api';
 import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
@@ -40,7 +42,7 @@ interface Declaration<S extends BodyDeclaration> {
 /** Templates come with the files that they need. */
 const bodyBytesMax = 2 * 2 ** 20;
 
-export function route<const S extends TSchema | undefined = undefined>(
+function inProject<const S extends TSchema | undefined = undefined>(
   declaration: Declaration<S>,
 ): Route<StackCaller> {
   const { path, body, ...rest } = declaration;
@@ -53,6 +55,13 @@ export function route<const S extends TSchema | undefined = undefined>(
     handle: (request) => withBudget(async () => await declaration.handle(request as never)),
   });
 }
+
+type Declare = <const S extends TSchema | undefined = undefined>(
+  path: string,
+  options: RouteOptions<Declaration<S>>,
+) => Route<StackCaller>;
+
+export const route = Object.assign(inProject, shorthandsOf<Declare>(inProject));
 
 const words: Readonly<Record<string, boolean>> = {
   true: true,

@@ -9,8 +9,10 @@ import {
   type Method,
   type PolicyTarget,
   type Route,
+  type RouteOptions,
   readFlag,
   routesFor,
+  shorthandsOf,
 } from '#cloud/api';
 import { volumeFailure } from './failures.ts';
 
@@ -52,7 +54,7 @@ interface Declaration<S extends TSchema | undefined> {
  * An operation under both of its paths: `/v3/{project_id}/volumes`, where the project must be the token's own, and since 3.67
  * `/v3/volumes`. Without a `target` the rule is asked about the caller's own project.
  */
-export function scoped<const S extends TSchema | undefined = undefined>(
+function declare<const S extends TSchema | undefined = undefined>(
   declaration: Declaration<S>,
 ): Route<VolumeCaller>[] {
   const target =
@@ -84,6 +86,12 @@ function withVersion(request: ApiRequest<VolumeCaller, unknown>): Request {
   return { ...request, version: { major, minor } };
 }
 
+type Declare = <const S extends TSchema | undefined = undefined>(
+  path: string,
+  options: RouteOptions<Declaration<S>>,
+) => Route<VolumeCaller>[];
+
+export const scoped = Object.assign(declare, shorthandsOf<Declare>(declare));
 export const unscoped = route;
 export const collection = collectionsFor<Request, Route<VolumeCaller>[]>();
 

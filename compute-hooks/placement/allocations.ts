@@ -18,16 +18,12 @@ const path = '/allocations/:uuid';
 
 export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    placement({
-      method: 'GET',
-      path,
+    placement.get(path, {
       policy: 'placement:allocations:list',
       handle: async (request) => fresh(core, request, await consumerView(core, request)),
     }),
     ...putRoutes(core),
-    placement({
-      method: 'DELETE',
-      path,
+    placement.delete(path, {
       policy: 'placement:allocations:delete',
       handle: async (request) => {
         const id = idOf(parameter(request, 'uuid'));
@@ -51,9 +47,7 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     until: number | undefined,
     body: (typeof consumers)[0 | 8 | 12 | 28 | 34 | 38],
   ) =>
-    placement({
-      method: 'PUT',
-      path,
+    placement.put(path, {
       policy: 'placement:allocations:update',
       body,
       versions: { from: `1.${from}`, ...(until === undefined ? {} : { until: `1.${until}` }) },
@@ -86,9 +80,7 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const range = (first: number) => ({
       versions: { from: `1.${first}`, ...(until === undefined ? {} : { until: `1.${until}` }) },
     });
-    const manage = placement({
-      method: 'POST',
-      path: '/allocations',
+    const manage = placement.post('/allocations', {
       policy: 'placement:allocations:manage',
       ...range(from),
       body: many(consumer),
@@ -100,9 +92,7 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
     });
     if (from < 28) return [manage];
-    const reshape = placement({
-      method: 'POST',
-      path: '/reshaper',
+    const reshape = placement.post('/reshaper', {
       policy: 'placement:reshaper:reshape',
       ...range(Math.max(from, 30)),
       body: reshaped(consumer),

@@ -26,9 +26,7 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const rule = (name: string) => `placement:resource_classes:${name}`;
   const named = (request: Request) => parameter(request, 'name');
   return [
-    placement({
-      method: 'GET',
-      path,
+    placement.get(path, {
       policy: rule('list'),
       versions: { from: '1.2' },
       handle: async (request) => {
@@ -36,9 +34,7 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return fresh(core, request, { resource_classes: [...classes].map(classView) });
       },
     }),
-    placement({
-      method: 'GET',
-      path: `${path}/:name`,
+    placement.get(`${path}/:name`, {
       policy: rule('show'),
       versions: { from: '1.2' },
       handle: async (request) => {
@@ -46,9 +42,7 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return fresh(core, request, classView(named(request)));
       },
     }),
-    placement({
-      method: 'POST',
-      path,
+    placement.post(path, {
       policy: rule('create'),
       versions: { from: '1.2' },
       body: schemas.customClass,
@@ -59,9 +53,7 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         throw conflicting(`Conflicting resource class already exists: ${name}`);
       },
     }),
-    placement({
-      method: 'PUT',
-      path: `${path}/:name`,
+    placement.put(`${path}/:name`, {
       policy: rule('update'),
       versions: { from: '1.2', until: '1.6' },
       body: schemas.customClass,
@@ -71,16 +63,12 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: classView(name) };
       },
     }),
-    placement({
-      method: 'PUT',
-      path: `${path}/:name`,
+    placement.put(`${path}/:name`, {
       policy: rule('update'),
       versions: { from: '1.7' },
       handle: (request) => put(core, request, 'class'),
     }),
-    placement({
-      method: 'DELETE',
-      path: `${path}/:name`,
+    placement.delete(`${path}/:name`, {
       policy: rule('delete'),
       versions: { from: '1.2' },
       handle: (request) => remove(core, request, 'class'),
@@ -92,9 +80,7 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const { path } = words.trait;
   const versions = { from: '1.6' };
   return [
-    placement({
-      method: 'GET',
-      path,
+    placement.get(path, {
       policy: 'placement:traits:list',
       versions,
       handle: async (request) => {
@@ -109,9 +95,7 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return fresh(core, request, { traits: found });
       },
     }),
-    placement({
-      method: 'GET',
-      path: `${path}/:name`,
+    placement.get(`${path}/:name`, {
       policy: 'placement:traits:show',
       versions,
       handle: async (request) => {
@@ -119,16 +103,12 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return done;
       },
     }),
-    placement({
-      method: 'PUT',
-      path: `${path}/:name`,
+    placement.put(`${path}/:name`, {
       policy: 'placement:traits:update',
       versions,
       handle: (request) => put(core, request, 'trait'),
     }),
-    placement({
-      method: 'DELETE',
-      path: `${path}/:name`,
+    placement.delete(`${path}/:name`, {
       policy: 'placement:traits:delete',
       versions,
       handle: (request) => remove(core, request, 'trait'),

@@ -13,9 +13,7 @@ import { placementMax, placementMin } from './versions.ts';
 
 export function placementRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    placement({
-      method: 'GET',
-      path: '/',
+    placement.get('/', {
       policy: 'public',
       handle: () => ({
         body: {

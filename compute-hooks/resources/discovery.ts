@@ -20,15 +20,11 @@ export function discoveryRoutes(): Route<ComputeCaller>[] {
     (render: (one: object) => object) =>
     (request: ApiRequest<ComputeCaller, unknown>): ApiReply => ({ body: render(version(request)) });
   return [
-    unscoped({
-      method: 'GET',
-      path: '/',
+    unscoped.get('/', {
       policy: 'public',
       handle: reply((one) => ({ versions: [one] })),
     }),
-    unscoped({
-      method: 'GET',
-      path: '/v2.1',
+    unscoped.get('/v2.1', {
       policy: 'public',
       handle: reply((one) => ({ version: one })),
     }),

@@ -121,15 +121,11 @@ const extensions = new Map<string, View>(
 
 export function extensionRoutes(): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'GET',
-      path: '/extensions',
+    compute.get('/extensions', {
       policy: 'os_compute_api:extensions',
       handle: () => ({ body: { extensions: [...extensions.values()] } }),
     }),
-    compute({
-      method: 'GET',
-      path: '/extensions/:alias',
+    compute.get('/extensions/:alias', {
       policy: 'os_compute_api:extensions',
       handle: (request) => {
         const extension = extensions.get(parameter(request, 'alias'));

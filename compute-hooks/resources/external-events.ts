@@ -36,9 +36,7 @@ type Event = Type.Static<typeof event>;
 
 export function externalEventRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'POST',
-      path: '/os-server-external-events',
+    compute.post('/os-server-external-events', {
       policy: 'os_compute_api:os-server-external-events:create',
       body: fields.object({ events: Type.Array(event, { minItems: 1, maxItems: eventsMax }) }),
       handle: async (request) => {

@@ -47,9 +47,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     });
   };
   return [
-    compute({
-      method: 'GET',
-      path: '/os-keypairs',
+    compute.get('/os-keypairs', {
       policy: 'os_compute_api:os-keypairs:index',
       target,
       handle: async (request) => {
@@ -58,9 +56,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { keypairs, ...links } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-keypairs/:name',
+    compute.get('/os-keypairs/:name', {
       policy: 'os_compute_api:os-keypairs:show',
       target,
       handle: async (request) => {
@@ -80,9 +76,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         };
       },
     }),
-    compute({
-      method: 'POST',
-      path: '/os-keypairs',
+    compute.post('/os-keypairs', {
       policy: 'os_compute_api:os-keypairs:create',
       body: createBody,
       target: (request) => {
@@ -91,9 +85,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       },
       handle: async (request) => createKey(core, request, request.body.keypair),
     }),
-    compute({
-      method: 'DELETE',
-      path: '/os-keypairs/:name',
+    compute.delete('/os-keypairs/:name', {
       policy: 'os_compute_api:os-keypairs:delete',
       target,
       handle: async (request) => {

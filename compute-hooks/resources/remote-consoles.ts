@@ -39,9 +39,7 @@ export async function consoleUrl(
 
 export function remoteConsoleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'POST',
-      path: '/servers/:server_id/remote-consoles',
+    compute.post('/servers/:server_id/remote-consoles', {
       policy: 'os_compute_api:os-remote-consoles',
       versions: { from: '2.6' },
       target: serverTarget(core),
@@ -61,9 +59,7 @@ export function remoteConsoleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { remote_console: { protocol, type, url } } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-console-auth-tokens/:token',
+    compute.get('/os-console-auth-tokens/:token', {
       policy: 'os_compute_api:os-console-auth-tokens',
       handle: async (request) => {
         const token = parameter(request, 'token');

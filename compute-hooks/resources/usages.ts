@@ -21,9 +21,7 @@ interface Period {
 export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const policy = (name: string) => `os_compute_api:os-simple-tenant-usage:${name}`;
   return [
-    compute({
-      method: 'GET',
-      path: '/os-simple-tenant-usage',
+    compute.get('/os-simple-tenant-usage', {
       policy: policy('list'),
       handle: async (request) => {
         const period = periodIn(core, request);
@@ -36,9 +34,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { tenant_usages, ...links } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-simple-tenant-usage/:project_id',
+    compute.get('/os-simple-tenant-usage/:project_id', {
       policy: policy('show'),
       target: (request) => ({ project_id: parameter(request, 'project_id') }),
       handle: async (request) => {

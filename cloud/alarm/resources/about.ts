@@ -16,9 +16,7 @@ const able = {
 
 export function aboutRoutes(): Route<AlarmCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: ({ baseUrl }) => ({
         body: {
@@ -43,9 +41,7 @@ export function aboutRoutes(): Route<AlarmCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/capabilities',
+    route.get('/v2/capabilities', {
       policy: 'any-token',
       handle: () => ({ body: { api: able, alarm_storage: { 'storage:production_ready': true } } }),
     }),

@@ -49,16 +49,12 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
     return row === undefined ? ownProject(request) : { project_id: row.project_id };
   };
   return [
-    route({
-      method: 'GET',
-      path: '/v2/alarms',
+    route.get('/v2/alarms', {
       policy: 'telemetry:get_alarms',
       target: ownProject,
       handle: async (request) => ({ body: (await listed(core, request)).map(viewFor(request)) }),
     }),
-    route({
-      method: 'POST',
-      path: '/v2/alarms',
+    route.post('/v2/alarms', {
       policy: 'telemetry:create_alarm',
       target: ownProject,
       mediaTypes: json,
@@ -69,9 +65,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         return { status: 201, headers, body: alarmView(row) };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v2/query/alarms',
+    route.post('/v2/query/alarms', {
       isQuestion: true,
       policy: 'telemetry:query_alarm',
       target: ownProject,
@@ -81,16 +75,12 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         body: (await queried(core, request, request.body)).map(viewFor(request)),
       }),
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'telemetry:get_alarm',
       target,
       handle: async (request) => ({ body: viewFor(request)(await alarmOf(core, request)) }),
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'telemetry:change_alarm',
       target,
       mediaTypes: json,
@@ -99,9 +89,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         body: alarmView(await changeAlarm(core, request, request.body)),
       }),
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'telemetry:delete_alarm',
       target,
       handle: async (request) => {
@@ -118,16 +106,12 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/state`,
+    route.get(`${path}/state`, {
       policy: 'telemetry:get_alarm_state',
       target,
       handle: async (request) => ({ body: (await alarmOf(core, request)).state }),
     }),
-    route({
-      method: 'PUT',
-      path: `${path}/state`,
+    route.put(`${path}/state`, {
       policy: 'telemetry:change_alarm_state',
       target,
       mediaTypes: json,

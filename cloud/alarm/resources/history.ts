@@ -52,9 +52,7 @@ const view = (request: Request, row: AlarmChangeRow) => ({
 
 export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2/alarms/:alarm_id/history',
+    route.get('/v2/alarms/:alarm_id/history', {
       policy: 'telemetry:alarm_history',
       target: async (request) => ({ project_id: (await alarmOf(core, request)).project_id }),
       handle: async (request) => {
@@ -64,9 +62,7 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         return { body: await changes(core, request, [own, ...conditions], request.query) };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v2/query/alarms/history',
+    route.post('/v2/query/alarms/history', {
       isQuestion: true,
       policy: 'telemetry:query_alarm_history',
       target: ownProject,

@@ -23,17 +23,13 @@ export function quotaRoutes(core: AlarmCore): Route<AlarmCaller>[] {
   const projectIn = (request: Request) => request.params.project_id ?? askerOf(request).projectId;
   return [
     ...['/v2/quotas', '/v2/quotas/:project_id'].map((path) =>
-      route({
-        method: 'GET',
-        path,
+      route.get(path, {
         policy: 'telemetry:get_quotas',
         target: (request) => ({ project_id: projectIn(request) }),
         handle: async (request) => ({ body: await answer(projectIn(request)) }),
       }),
     ),
-    route({
-      method: 'POST',
-      path: '/v2/quotas',
+    route.post('/v2/quotas', {
       policy: 'telemetry:update_quotas',
       mediaTypes: json,
       body,
@@ -43,9 +39,7 @@ export function quotaRoutes(core: AlarmCore): Route<AlarmCaller>[] {
         return { status: 201, body: await answer(projectId) };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/quotas/:project_id',
+    route.delete('/v2/quotas/:project_id', {
       policy: 'telemetry:delete_quotas',
       handle: async (request) => {
         await core.quotas.clearLimits(parameter(request, 'project_id'), service);

@@ -48,9 +48,7 @@ function checkFacts({ kind, facts }: Type.Static<typeof Wanted>['resources'][num
 
 export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v1/rating/quote',
+    route.post('/v1/rating/quote', {
       policy: 'rating:quote',
       isQuestion: true,
       body: Quoted,
@@ -65,9 +63,7 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: Number(hour?.text(digits) ?? 0) };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/estimates',
+    route.post('/v1/estimates', {
       policy: 'rating:quote',
       isQuestion: true,
       body: Wanted,

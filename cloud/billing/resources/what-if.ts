@@ -13,9 +13,7 @@ const textMax = 100_000;
 
 export function whatIfRoutes(core: BillingCore): Route<BillingCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v1/price_books/what_if',
+    route.post('/v1/price_books/what_if', {
       policy: 'price-book:create',
       isQuestion: true,
       body: closedObject({

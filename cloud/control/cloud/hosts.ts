@@ -56,15 +56,11 @@ const Change = closedObject({
 export function hostRoutes(parts: HostParts): Route<Caller>[] {
   const { call } = parts;
   return [
-    route({
-      method: 'GET',
-      path: '/v1/cloud/hosts',
+    route.get('/v1/cloud/hosts', {
       policy: 'cloud:get',
       handle: async (request) => ({ body: { hosts: await hostsOf(parts, request) } }),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/cloud/hosts',
+    route.post('/v1/cloud/hosts', {
       policy: 'host:add',
       body: NewHost,
       handle: async ({ body }) => ({
@@ -74,9 +70,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
         headers: { 'Cache-Control': 'no-store' },
       }),
     }),
-    route({
-      method: 'PUT',
-      path: '/v1/cloud/hosts/:name',
+    route.put('/v1/cloud/hosts/:name', {
       policy: 'host:update',
       body: Change,
       handle: async (request) => {
@@ -85,18 +79,14 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
         return { body: { host: await hostCalled(parts, request) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/cloud/hosts/:name/empty',
+    route.get('/v1/cloud/hosts/:name/empty', {
       policy: 'cloud:get',
       handle: async ({ params }) => {
         const servers = await told(() => parts.emptying.plan(params.name ?? ''));
         return { body: { servers: servers.map(leavingView) } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/cloud/hosts/:name/empty',
+    route.post('/v1/cloud/hosts/:name/empty', {
       policy: 'host:empty',
       handle: async (request) => {
         const { name = '' } = request.params;
@@ -106,9 +96,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
         return { status: 202, body: { servers: servers.map(leavingView) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v1/cloud/hosts/:name',
+    route.delete('/v1/cloud/hosts/:name', {
       policy: 'host:remove',
       handle: async ({ params }) => {
         await asked(call, 'host-remove', { name: params.name });

@@ -27,9 +27,7 @@ const NewNode = closedObject({ name: Name, zone: Zone });
 
 export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/cloud/status',
+    route.get('/v1/cloud/status', {
       policy: 'cloud:get',
       handle: async () => ({ body: { status: await asked(call, 'status') } }),
     }),
@@ -41,18 +39,14 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
 
 function deviceRoutes(call: OperatorCall): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/cloud/devices',
+    route.get('/v1/cloud/devices', {
       policy: 'cloud:get',
       handle: async () => {
         const { devices } = (await asked(call, 'status')) as { readonly devices: unknown };
         return { body: { devices } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/cloud/devices',
+    route.post('/v1/cloud/devices', {
       policy: 'device:add',
       body: NewDevice,
       // Whoever asks from elsewhere sees no folders: only one with a disk of its own is certain to be meant.
@@ -64,16 +58,12 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
 
 function ringRoutes(call: OperatorCall): Route<Caller>[] {
   const told = (does: 'pause' | 'resume' | 'undo') =>
-    route({
-      method: 'POST',
-      path: `/v1/cloud/ring/${does}`,
+    route.post(`/v1/cloud/ring/${does}`, {
       policy: `ring:${does}`,
       handle: async () => ({ status: 202, body: { ring: await asked(call, `ring-${does}`) } }),
     });
   const wished = (does: 'plan' | 'apply', status: number) =>
-    route({
-      method: 'POST',
-      path: `/v1/cloud/ring/${does}`,
+    route.post(`/v1/cloud/ring/${does}`, {
       policy: `ring:${does}`,
       isQuestion: does === 'plan',
       body: Wish,
@@ -85,9 +75,7 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
       },
     });
   return [
-    route({
-      method: 'GET',
-      path: '/v1/cloud/ring',
+    route.get('/v1/cloud/ring', {
       policy: 'cloud:get',
       handle: async () => ({ body: { ring: await asked(call, 'ring-status') } }),
     }),
@@ -101,31 +89,23 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
 
 function nodeRoutes(call: OperatorCall): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/cloud/nodes',
+    route.get('/v1/cloud/nodes', {
       policy: 'cloud:get',
       handle: async () => ({ body: { nodes: await asked(call, 'node-list') } }),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/cloud/nodes',
+    route.post('/v1/cloud/nodes', {
       policy: 'node:add',
       body: NewNode,
       handle: async ({ body }) => made(await asked(call, 'node-add', body)),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v1/cloud/nodes/:name',
+    route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
       handle: async ({ params }) => {
         await asked(call, 'node-remove', { name: params.name });
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/cloud/nodes/:name/may-stop',
+    route.get('/v1/cloud/nodes/:name/may-stop', {
       policy: 'cloud:get',
       handle: async ({ params }) => ({ body: await mayStop(call, params.name) }),
     }),

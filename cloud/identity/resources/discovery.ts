@@ -17,18 +17,14 @@ function versionView(request: Request) {
 
 export function discoveryRoutes(): Route<IdentityCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: (request) => ({
         status: 300,
         body: { versions: { values: [versionView(request)] } },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v3',
+    route.get('/v3', {
       policy: 'public',
       handle: (request) => ({ body: { version: versionView(request) } }),
     }),

@@ -37,16 +37,12 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
   const all = `/v2/metadefs/namespaces/:namespace/${plural}`;
   const one = `${all}/:name`;
   return [
-    route({
-      method: 'GET',
-      path: all,
+    route.get(all, {
       policy: 'any-token',
       handle: (request) => listItems(core, request, of),
     }),
     ...(kind === 'tag' ? tagMakers(core, all, one) : [maker(core, kind, all)]),
-    route({
-      method: 'DELETE',
-      path: all,
+    route.delete(all, {
       policy: 'any-token',
       handle: async (request) => {
         await core.change(async (tx) => {
@@ -56,9 +52,7 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'any-token',
       handle: async (request) => {
         const namespace = await getNamespace(request, `get_metadef_${kind}`, core.db);
@@ -66,16 +60,12 @@ function routesOf(core: ImageCore, of: Kind): Route<ImageCaller>[] {
         return { body: itemView(row, namespace.namespace) };
       },
     }),
-    route({
-      method: 'PUT',
-      path: one,
+    route.put(one, {
       policy: 'any-token',
       body: bodies[kind],
       handle: (request) => updateItem(core, request, kind),
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'any-token',
       handle: async (request) => {
         await core.change(async (tx) => {
@@ -105,9 +95,7 @@ async function listItems(core: ImageCore, request: Request, { kind, plural }: Ki
 }
 
 function maker(core: ImageCore, kind: 'object' | 'property', path: string): Route<ImageCaller> {
-  return route({
-    method: 'POST',
-    path,
+  return route.post(path, {
     policy: 'any-token',
     body: bodies[kind],
     handle: async (request) => {
@@ -126,9 +114,7 @@ function maker(core: ImageCore, kind: 'object' | 'property', path: string): Rout
 function tagMakers(core: ImageCore, all: string, one: string): Route<ImageCaller>[] {
   const kind = 'tag' as const;
   return [
-    route({
-      method: 'POST',
-      path: all,
+    route.post(all, {
       policy: 'any-token',
       body: bodies.tags,
       handle: async (request) => {
@@ -145,9 +131,7 @@ function tagMakers(core: ImageCore, all: string, one: string): Route<ImageCaller
         return { status: 201, body: { tags: names.map((name) => ({ name })) } };
       },
     }),
-    route({
-      method: 'POST',
-      path: one,
+    route.post(one, {
       policy: 'any-token',
       handle: async (request) => {
         const body = await core.change(async (tx) => {

@@ -21,9 +21,7 @@ const path = '/v2/metadefs/namespaces/:namespace';
 
 export function namespaceRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2/metadefs/namespaces',
+    route.get('/v2/metadefs/namespaces', {
       policy: 'get_metadef_namespaces',
       target: (request) => ({ project_id: callerOf(request).projectId }),
       handle: async (request) => {
@@ -32,16 +30,12 @@ export function namespaceRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: { namespaces: rows.map((row) => namespaceView(row)), ...links } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v2/metadefs/namespaces',
+    route.post('/v2/metadefs/namespaces', {
       policy: 'add_metadef_namespace',
       body: bodies.namespace,
       handle: (request) => createNamespace(core, request),
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         const row = await getNamespace(request, 'get_metadef_namespace', core.db);
@@ -49,16 +43,12 @@ export function namespaceRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: namespaceView(row, items, request.query.get('resource_type')) };
       },
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'any-token',
       body: bodies.namespace,
       handle: (request) => updateNamespace(core, request),
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'any-token',
       handle: async (request) => {
         await core.change(async (tx) => {

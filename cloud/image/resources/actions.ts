@@ -12,9 +12,7 @@ export function actionRoutes(core: ImageCore): Route<ImageCaller>[] {
     from: 'active' | 'deactivated',
     to: 'active' | 'deactivated',
   ) =>
-    route({
-      method: 'POST',
-      path: `/v2/images/:image_id/actions/${name}`,
+    route.post(`/v2/images/:image_id/actions/${name}`, {
       policy: 'any-token',
       handle: (request) =>
         core.change(async (tx) => {
@@ -33,9 +31,7 @@ export function actionRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
     action('deactivate', 'active', 'deactivated'),
     action('reactivate', 'deactivated', 'active'),
-    route({
-      method: 'DELETE',
-      path: '/v2/stores/:store_id/:image_id',
+    route.delete('/v2/stores/:store_id/:image_id', {
       policy: 'any-token',
       handle: async (request) => {
         const store = parameter(request, 'store_id');

@@ -23,9 +23,7 @@ const memberView = (row: MemberRow) => ({
 
 export function memberRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id/members',
+    route.get('/v2/images/:image_id/members', {
       policy: 'any-token',
       handle: async (request) => {
         const image = await sharedImage(core, request, 'get_members', core.db);
@@ -33,32 +31,24 @@ export function memberRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: { members: rows.map(memberView), schema: '/v2/schemas/members' } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v2/images/:image_id/members',
+    route.post('/v2/images/:image_id/members', {
       policy: 'any-token',
       body: Type.Object({ member: Type.String({ maxLength: 255 }) }),
       handle: (request) => addMember(core, request, request.body.member),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id/members/:member_id',
+    route.get('/v2/images/:image_id/members/:member_id', {
       policy: 'any-token',
       handle: async (request) => {
         const image = await getImage(core, request, 'get_image');
         return { body: memberView(await getMember(core.db, request, image)) };
       },
     }),
-    route({
-      method: 'PUT',
-      path: '/v2/images/:image_id/members/:member_id',
+    route.put('/v2/images/:image_id/members/:member_id', {
       policy: 'any-token',
       body: Type.Object({ status: Type.String({ maxLength: 64 }) }),
       handle: (request) => answerMembership(core, request, request.body.status),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/images/:image_id/members/:member_id',
+    route.delete('/v2/images/:image_id/members/:member_id', {
       policy: 'any-token',
       handle: (request) => removeMember(core, request),
     }),

@@ -95,9 +95,7 @@ const schemas: Readonly<Record<string, unknown>> = {
 export function schemaRoutes(): Route<ImageCaller>[] {
   const all = { ...schemas, ...metadefSchemas };
   return Object.entries(all).map(([name, body]) =>
-    route({
-      method: 'GET',
-      path: `/v2/schemas/${name}`,
+    route.get(`/v2/schemas/${name}`, {
       policy: 'any-token',
       handle: () => ({ body }),
     }),

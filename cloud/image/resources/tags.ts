@@ -12,9 +12,7 @@ export function tagRoutes(core: ImageCore): Route<ImageCaller>[] {
   const touch = (tx: Tx, id: string) =>
     updateRows(tx, 'image_image', { id }, { updated_at_us: core.nowUs() });
   return [
-    route({
-      method: 'PUT',
-      path: '/v2/images/:image_id/tags/:tag_value',
+    route.put('/v2/images/:image_id/tags/:tag_value', {
       policy: 'any-token',
       handle: (request) =>
         core.change(async (tx) => {
@@ -32,9 +30,7 @@ export function tagRoutes(core: ImageCore): Route<ImageCaller>[] {
           return { status: 204 };
         }),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/images/:image_id/tags/:tag_value',
+    route.delete('/v2/images/:image_id/tags/:tag_value', {
       policy: 'any-token',
       handle: (request) =>
         core.change(async (tx) => {

@@ -56,15 +56,11 @@ const taskBody = Type.Object({
 
 export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2/tasks',
+    route.get('/v2/tasks', {
       policy: 'tasks_api_access',
       handle: (request) => listTasks(core, request),
     }),
-    route({
-      method: 'POST',
-      path: '/v2/tasks',
+    route.post('/v2/tasks', {
       policy: 'tasks_api_access',
       body: taskBody,
       handle: async (request) => {
@@ -72,9 +68,7 @@ export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 201, body: taskView(row), headers: { Location: `/v2/tasks/${row.id}` } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/tasks/:task_id',
+    route.get('/v2/tasks/:task_id', {
       policy: 'tasks_api_access',
       handle: async (request) => {
         const id = parameter(request, 'task_id');
@@ -84,9 +78,7 @@ export function taskRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: taskView(row) };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/tasks/:task_id',
+    route.delete('/v2/tasks/:task_id', {
       policy: 'tasks_api_access',
       handle: () => {
         throw imageFailure('method-not-allowed');

@@ -35,30 +35,22 @@ export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
     );
   return [
     ...(['query', 'query_range', 'series', 'labels'] as const).flatMap(asked),
-    route({
-      method: 'GET',
-      path: `${root}/label/:name/values`,
+    route.get(`${root}/label/:name/values`, {
       ...reading,
       handle: (request) => told(core, request, 'values'),
     }),
-    route({
-      method: 'GET',
-      path: `${root}/metadata`,
+    route.get(`${root}/metadata`, {
       ...reading,
       handle: (request) => told(core, request, 'metadata'),
     }),
-    route({
-      method: 'GET',
-      path: `${root}/status/buildinfo`,
+    route.get(`${root}/status/buildinfo`, {
       ...reading,
       // Clients go by the version whose API this is.
       handle: async () => ({
         body: { status: 'success', data: { version: '3.0.0', revision: 'pileus', branch: '' } },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/prometheus/metrics',
+    route.get('/prometheus/metrics', {
       ...reading,
       handle: (request) => scraped(core, request),
     }),

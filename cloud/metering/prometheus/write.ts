@@ -23,9 +23,7 @@ export function writeRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const recorder = new Recorder(core);
   return [['/v1/prometheus/write', 202] as const, ['/prometheus/api/v1/write', 204] as const].map(
     ([path, status]) =>
-      route({
-        method: 'POST',
-        path,
+      route.post(path, {
         policy: 'create metric',
         body: 'stream',
         bodyBytesMax: bytesMax,

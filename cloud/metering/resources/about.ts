@@ -12,9 +12,7 @@ const parts =
 
 export function aboutRoutes(): Route<MeteringCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: ({ baseUrl }) => ({
         body: {
@@ -30,9 +28,7 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1',
+    route.get('/v1', {
       policy: 'public',
       handle: ({ baseUrl }) => ({
         body: {
@@ -44,15 +40,11 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/capabilities',
+    route.get('/v1/capabilities', {
       policy: 'any-token',
       handle: () => ({ body: { aggregation_methods: [...methods].sort() } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/status',
+    route.get('/v1/status', {
       policy: 'get status',
       // Measures count as soon as they are taken: none ever wait.
       handle: ({ query }) => ({
@@ -68,9 +60,7 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
       }),
     }),
     ...missingParts.map(([path, what]) =>
-      route({
-        method: 'POST',
-        path,
+      route.post(path, {
         policy: 'any-token',
         body: 'stream',
         handle: () => {

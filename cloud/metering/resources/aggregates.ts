@@ -38,9 +38,7 @@ import { filterIn } from './resources.ts';
 
 export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v1/aggregates',
+    route.post('/v1/aggregates', {
       isQuestion: true,
       policy: 'any-token',
       mediaTypes: json,
@@ -79,9 +77,7 @@ export function aggregateRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         },
       }),
     ),
-    route({
-      method: 'POST',
-      path: '/v1/aggregation/resource/:resource_type/metric/:metric_name',
+    route.post('/v1/aggregation/resource/:resource_type/metric/:metric_name', {
       isQuestion: true,
       policy: 'any-token',
       body: Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]),

@@ -46,42 +46,32 @@ const noRule = (rule: string) => missing(`Archive policy rule ${rule} does not e
 
 export function archivePolicyRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/archive_policy',
+    route.get('/v1/archive_policy', {
       policy: 'list archive policy',
       handle: async () => ({
         body: [...(await archivePolicies(core.db)).values()].map(policyView),
       }),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/archive_policy',
+    route.post('/v1/archive_policy', {
       policy: 'create archive policy',
       mediaTypes: json,
       body: newPolicy,
       handle: (request) => createPolicy(core, request, request.body),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/archive_policy/:archive_policy',
+    route.get('/v1/archive_policy/:archive_policy', {
       policy: 'get archive policy',
       handle: async (request) => ({ body: policyView(await policyOf(core, request)) }),
     }),
     // Gnocchi's own client puts two slashes there, which its server takes for one.
     ...['/v1/archive_policy/:archive_policy', '/v1/archive_policy//:archive_policy'].map((path) =>
-      route({
-        method: 'PATCH',
-        path,
+      route.patch(path, {
         policy: 'update archive policy',
         mediaTypes: json,
         body: changedPolicy,
         handle: (request) => changePolicy(core, request, request.body),
       }),
     ),
-    route({
-      method: 'DELETE',
-      path: '/v1/archive_policy/:archive_policy',
+    route.delete('/v1/archive_policy/:archive_policy', {
       policy: 'delete archive policy',
       handle: (request) => deletePolicy(core, request),
     }),
@@ -190,15 +180,11 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
     return found;
   };
   return [
-    route({
-      method: 'GET',
-      path: '/v1/archive_policy_rule',
+    route.get('/v1/archive_policy_rule', {
       policy: 'list archive policy rule',
       handle: async () => ({ body: await rules().orderBy('metric_pattern', 'desc').execute() }),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/archive_policy_rule',
+    route.post('/v1/archive_policy_rule', {
       policy: 'create archive policy rule',
       mediaTypes: json,
       body: closedObject({ name, metric_pattern: name, archive_policy_name: name }),
@@ -222,15 +208,11 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return { status: 201, headers: { Location: location }, body: rule };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'get archive policy rule',
       handle: async (request) => ({ body: await ruleOf(request) }),
     }),
-    route({
-      method: 'PATCH',
-      path: one,
+    route.patch(one, {
       policy: 'update archive policy rule',
       mediaTypes: json,
       body: closedObject({ name }),
@@ -254,9 +236,7 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return { body: changed };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'delete archive policy rule',
       handle: async (request) => {
         const { name: rule } = await ruleOf(request);

@@ -59,9 +59,7 @@ export function measureRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const target = targetOfMetric(core);
   return [
     ...ofMetric.flatMap((path) => [
-      route({
-        method: 'POST',
-        path: `${path}/measures`,
+      route.post(`${path}/measures`, {
         policy: 'post measures',
         target,
         mediaTypes: json,
@@ -73,9 +71,7 @@ export function measureRoutes(core: MeteringCore): Route<MeteringCaller>[] {
           return { status: 202 };
         },
       }),
-      route({
-        method: 'GET',
-        path: `${path}/measures`,
+      route.get(`${path}/measures`, {
         policy: 'get measures',
         target,
         handle: async (request) => {
@@ -84,18 +80,14 @@ export function measureRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         },
       }),
     ]),
-    route({
-      method: 'POST',
-      path: '/v1/batch/metrics/measures',
+    route.post('/v1/batch/metrics/measures', {
       policy: 'any-token',
       mediaTypes: json,
       bodyBytesMax: measuresBytesMax,
       body: Type.Record(Type.String(), measures),
       handle: (request) => addToMetrics(core, request, request.body),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/batch/resources/metrics/measures',
+    route.post('/v1/batch/resources/metrics/measures', {
       policy: 'any-token',
       mediaTypes: json,
       bodyBytesMax: measuresBytesMax,

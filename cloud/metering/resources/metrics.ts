@@ -55,16 +55,12 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const target = targetOfMetric(core);
   const ofResource = targetOfResource(core);
   const single = ['/v1/metric/:metric_id', `${named}/:metric_name`].flatMap((path) => [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'get metric',
       target,
       handle: async (request) => ({ body: await shown(core, await metricOf(core, request)) }),
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'delete metric',
       target,
       handle: async (request) => {
@@ -76,23 +72,17 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   ]);
   return [
     ...single,
-    route({
-      method: 'GET',
-      path: '/v1/metric',
+    route.get('/v1/metric', {
       policy: 'any-token',
       handle: (request) => listMetrics(core, request),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/metric',
+    route.post('/v1/metric', {
       policy: 'create metric',
       mediaTypes: json,
       body: newMetric,
       handle: (request) => createMetric(core, request, request.body),
     }),
-    route({
-      method: 'GET',
-      path: named,
+    route.get(named, {
       policy: 'get resource',
       target: ofResource,
       handle: async (request) => {
@@ -100,9 +90,7 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return { body: await metricsBelow(core, id) };
       },
     }),
-    route({
-      method: 'POST',
-      path: named,
+    route.post(named, {
       policy: 'update resource',
       target: ofResource,
       mediaTypes: json,

@@ -39,9 +39,7 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
     resourceTypeOf(core.db, parameter(request, 'resource_type'));
   const names = () => core.db.selectFrom('metering_resource_type').selectAll().orderBy('name');
   return [
-    route({
-      method: 'GET',
-      path: '/v1/resource',
+    route.get('/v1/resource', {
       policy: 'any-token',
       handle: async ({ baseUrl }) => ({
         body: Object.fromEntries(
@@ -49,9 +47,7 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
         ),
       }),
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'list resource type',
       handle: async () => ({
         body: (await names().execute()).map(({ name, attributes }) =>
@@ -59,9 +55,7 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
         ),
       }),
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'create resource type',
       mediaTypes: json,
       body: closedObject({
@@ -82,15 +76,11 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
         return { status: 201, headers: { Location: location }, body: view(type) };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'get resource type',
       handle: async (request) => ({ body: view(await present(request)) }),
     }),
-    route({
-      method: 'PATCH',
-      path: one,
+    route.patch(one, {
       policy: 'update resource type',
       mediaTypes: ['application/json-patch+json'],
       body: Type.Array(
@@ -103,9 +93,7 @@ export function resourceTypeRoutes(core: MeteringCore): Route<MeteringCaller>[] 
       ),
       handle: (request) => patched(core, request, request.body),
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'delete resource type',
       handle: async (request) => {
         const { name } = await present(request);

@@ -57,15 +57,11 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   const target = targetOfResource(core);
   const one = `${path}/:resource_id`;
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: (request) => listed(core, request, 'list resource'),
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'create resource',
       mediaTypes: json,
       body: Type.Object({ id: Type.String({ minLength: 1, maxLength: 300 }), ...fields }),
@@ -78,16 +74,12 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return { ...reply, status: 201, headers: { ...reply.headers, Location: location } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'any-token',
       body: Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]),
       handle: (request) => deleteMany(core, request, request.body),
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'get resource',
       target,
       handle: async (request) => {
@@ -96,9 +88,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return await shown(core, row);
       },
     }),
-    route({
-      method: 'PATCH',
-      path: one,
+    route.patch(one, {
       policy: 'update resource',
       target,
       mediaTypes: json,
@@ -114,9 +104,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return await shown(core, row);
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'delete resource',
       target,
       handle: async (request) => {
@@ -125,9 +113,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${one}/history`,
+    route.get(`${one}/history`, {
       policy: 'get resource',
       target,
       handle: async (request) => {
@@ -136,9 +122,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         return await listed(core, request, 'get resource', { history: true, only });
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/search/resource/:resource_type',
+    route.post('/v1/search/resource/:resource_type', {
       isQuestion: true,
       policy: 'any-token',
       body: Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]),

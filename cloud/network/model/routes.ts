@@ -26,9 +26,7 @@ export function resourceRoutes<K extends Kind>(
   const { path, member, collection } = resource;
   const one = `${path}/:id`;
   const routes = [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         const { views, links } = await listResources(core, resource, request, askerOf(request));
@@ -40,9 +38,7 @@ export function resourceRoutes<K extends Kind>(
         };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'any-token',
       handle: async (request) => {
         const asker = askerOf(request);
@@ -61,9 +57,7 @@ export function resourceRoutes<K extends Kind>(
   ];
   if (resource.create !== undefined)
     routes.push(
-      route({
-        method: 'POST',
-        path,
+      route.post(path, {
         policy: 'any-token',
         body: AnyBody,
         bodyBytesMax: 1024 * 1024,
@@ -72,9 +66,7 @@ export function resourceRoutes<K extends Kind>(
     );
   if (resource.update !== undefined)
     routes.push(
-      route({
-        method: 'PUT',
-        path: one,
+      route.put(one, {
         policy: 'any-token',
         body: AnyBody,
         handle: (request) => updateResource(core, resource, request),
@@ -82,9 +74,7 @@ export function resourceRoutes<K extends Kind>(
     );
   if (resource.remove !== undefined)
     routes.push(
-      route({
-        method: 'DELETE',
-        path: one,
+      route.delete(one, {
         policy: 'any-token',
         handle: (request) => removeResource(core, resource, request),
       }),

@@ -23,15 +23,11 @@ export function tagRoutes<K extends Kind>(
   const set = (request: Request, next: (tags: readonly string[]) => readonly string[]) =>
     changeTags(core, resource, request, next);
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => ({ body: { tags: tagsOf((await see(request)).document) } }),
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'any-token',
       handle: async (request) => {
         if (tagsOf((await see(request)).document).includes(param(request, 'tag')))
@@ -39,9 +35,7 @@ export function tagRoutes<K extends Kind>(
         throw tagMissing(param(request, 'tag'));
       },
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'any-token',
       body: Type.Object({
         tags: Type.Array(Type.String({ maxLength: tagLengthMax }), { maxItems: tagsMax }),
@@ -51,9 +45,7 @@ export function tagRoutes<K extends Kind>(
         return { body: { tags } };
       },
     }),
-    route({
-      method: 'PUT',
-      path: one,
+    route.put(one, {
       policy: 'any-token',
       handle: async (request) => {
         const tag = param(request, 'tag');
@@ -66,18 +58,14 @@ export function tagRoutes<K extends Kind>(
         return { status: 201 };
       },
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'any-token',
       handle: async (request) => {
         await set(request, () => []);
         return { status: 204 };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'any-token',
       handle: async (request) => {
         const tag = param(request, 'tag');

@@ -78,9 +78,7 @@ export function addressGroupActions(core: NetworkCore): Route<Caller>[] {
     verb: string,
     next: (held: readonly string[], given: readonly string[]) => string[],
   ) =>
-    route({
-      method: 'PUT',
-      path: `/v2.0/address-groups/:id/${verb}`,
+    route.put(`/v2.0/address-groups/:id/${verb}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {

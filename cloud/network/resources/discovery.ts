@@ -18,15 +18,11 @@ const collections = [
 
 export function discoveryRoutes(): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: (request) => ({ body: { versions: [version(request)] } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0',
+    route.get('/v2.0', {
       policy: 'public',
       handle: (request) => ({
         body: {
@@ -41,15 +37,11 @@ export function discoveryRoutes(): Route<Caller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/extensions',
+    route.get('/v2.0/extensions', {
       policy: 'any-token',
       handle: () => ({ body: { extensions } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/extensions/:alias',
+    route.get('/v2.0/extensions/:alias', {
       policy: 'any-token',
       handle: (request) => {
         const alias = param(request, 'alias');

@@ -39,9 +39,7 @@ async function limitsOf(core: NetworkCore, project: string): Promise<Record<stri
 
 export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
   const read = (path: string, body: (project: string) => Promise<unknown>) =>
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         const project = param(request, 'project_id');
@@ -50,9 +48,7 @@ export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
       },
     });
   return [
-    route({
-      method: 'GET',
-      path: '/v2.0/quotas',
+    route.get('/v2.0/quotas', {
       policy: 'get_quota',
       handle: () => listQuotas(core),
     }),
@@ -60,16 +56,12 @@ export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
     read('/v2.0/quotas/:project_id/default', async () => defaultsOf(core)),
     read('/v2.0/quotas/:project_id/details.json', (project) => detailsOf(core, project)),
     read('/v2.0/quotas/:project_id/details', (project) => detailsOf(core, project)),
-    route({
-      method: 'PUT',
-      path: '/v2.0/quotas/:project_id',
+    route.put('/v2.0/quotas/:project_id', {
       policy: 'update_quota',
       body: AnyBody,
       handle: (request) => setQuotas(core, request),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2.0/quotas/:project_id',
+    route.delete('/v2.0/quotas/:project_id', {
       policy: 'delete_quota',
       handle: async (request) => {
         await core.quotas.clearLimits(param(request, 'project_id'), 'network');

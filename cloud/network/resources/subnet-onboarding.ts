@@ -14,9 +14,7 @@ import { visibleNetwork } from './subnets.ts';
 export function onboardRoute(core: NetworkCore): Route<Caller> {
   const verb = 'onboard_network_subnets';
   const pools = subnetPools(core);
-  return route({
-    method: 'PUT',
-    path: `/v2.0/subnetpools/:id/${verb}`,
+  return route.put(`/v2.0/subnetpools/:id/${verb}`, {
     policy: 'any-token',
     body: AnyBody,
     handle: async (request: Request) => {

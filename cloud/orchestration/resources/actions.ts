@@ -17,9 +17,7 @@ const cancels = ['cancel_update', 'cancel_without_rollback'];
 
 export function actionRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/stacks/:stack_name/:stack_id/actions',
+    route.post('/stacks/:stack_name/:stack_id/actions', {
       policy: 'actions:action',
       body: Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]),
       handle: async (request) => {

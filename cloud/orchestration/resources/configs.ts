@@ -34,15 +34,11 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
     return row;
   };
   return [
-    route({
-      method: 'GET',
-      path: '/software_configs',
+    route.get('/software_configs', {
       policy: 'software_configs:index',
       handle: async (request) => ({ body: { software_configs: await listed(core, request) } }),
     }),
-    route({
-      method: 'POST',
-      path: '/software_configs',
+    route.post('/software_configs', {
       policy: 'software_configs:create',
       body: Body,
       handle: async (request) => {
@@ -62,18 +58,14 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { software_config: configView(core, row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/software_configs/:config_id',
+    route.get('/software_configs/:config_id', {
       policy: 'software_configs:show',
       handle: async (request) => {
         const view = configView(core, await find(request));
         return { body: { software_config: seesSecrets(request) ? view : configForReader(view) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/software_configs/:config_id',
+    route.delete('/software_configs/:config_id', {
       policy: 'software_configs:delete',
       handle: async (request) => {
         const { id } = await find(request);

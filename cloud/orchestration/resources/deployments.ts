@@ -87,9 +87,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
     };
   };
   return [
-    route({
-      method: 'GET',
-      path: all,
+    route.get(all, {
       policy,
       handle: async (request) => {
         const server = request.query.get('server_id') ?? undefined;
@@ -97,9 +95,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { software_deployments: rows.map(view) } };
       },
     }),
-    route({
-      method: 'POST',
-      path: all,
+    route.post(all, {
       policy,
       body: Create,
       handle: async (request) => {
@@ -124,9 +120,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { software_deployment: view(row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${all}/metadata/:server_id`,
+    route.get(`${all}/metadata/:server_id`, {
       policy,
       handle: async (request) => {
         const guest = { serverId: parameter(request, 'server_id'), projectId: projectOf(request) };
@@ -134,15 +128,11 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { metadata: configs.map((config) => config.view) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy,
       handle: async (request) => ({ body: { software_deployment: view(await find(request)) } }),
     }),
-    route({
-      method: 'PUT',
-      path: one,
+    route.put(one, {
       policy,
       body: Change,
       handle: async (request) => {
@@ -152,9 +142,7 @@ export function deploymentRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { software_deployment: view({ id, ...rest }) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy,
       handle: async (request) => {
         const { id } = await find(request);

@@ -18,16 +18,12 @@ export function discoveryRoutes(): Route<StackCaller>[] {
       policy: 'public',
       handle: (request) => ({ status: 300, body: { versions: [version(request)] } }),
     }),
-    route({
-      method: 'GET',
-      path: '/build_info',
+    route.get('/build_info', {
       policy: 'build_info:build_info',
       handle: () => ({ body: { api: { revision: 'pileus' }, engine: { revision: 'pileus' } } }),
     }),
     // Whichever controller has time goes on with a stack: there is no engine to be listed.
-    route({
-      method: 'GET',
-      path: '/services',
+    route.get('/services', {
       policy: 'service:index',
       handle: () => ({ body: { services: [] } }),
     }),

@@ -29,15 +29,11 @@ const parameters = ['limit', 'marker', 'sort_keys', 'sort_key', 'sort_dir', 'nes
 
 export function eventRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: `${own}/events`,
+    route.get(`${own}/events`, {
       policy: 'events:index',
       handle: async (request) => ({ body: { events: await list(core, request, undefined) } }),
     }),
-    route({
-      method: 'GET',
-      path: `${own}/resources/:resource_name/events`,
+    route.get(`${own}/resources/:resource_name/events`, {
       policy: 'events:index',
       handle: async (request) => {
         const name = parameter(request, 'resource_name');
@@ -47,9 +43,7 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { events } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${own}/resources/:resource_name/events/:event_id`,
+    route.get(`${own}/resources/:resource_name/events/:event_id`, {
       policy: 'events:show',
       handle: async (request) => {
         const stack = await stackOf(core, request);

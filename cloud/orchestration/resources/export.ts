@@ -17,23 +17,17 @@ const own = '/stacks/:stack_name/:stack_id';
 
 export function exportRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/template',
+    route.get('/template', {
       policy: 'stacks:export',
       handle: async (request) => ({
         body: await writeTemplate(core, projectOf(request), callerOf(request).token),
       }),
     }),
-    route({
-      method: 'GET',
-      path: `${own}/export`,
+    route.get(`${own}/export`, {
       policy: 'stacks:export',
       handle: async (request) => ({ body: await exported(await viewFor(core, request)) }),
     }),
-    route({
-      method: 'DELETE',
-      path: `${own}/abandon`,
+    route.delete(`${own}/abandon`, {
       policy: 'stacks:abandon',
       handle: (request) => abandon(core, request),
     }),

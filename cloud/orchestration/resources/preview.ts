@@ -15,9 +15,7 @@ import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { stackDetail } from '../views.ts';
 
 export const previewRoute = (core: StackCore): Route<StackCaller> =>
-  route({
-    method: 'POST',
-    path: '/stacks/preview',
+  route.post('/stacks/preview', {
     policy: 'stacks:preview',
     body: StackBody,
     isQuestion: true,

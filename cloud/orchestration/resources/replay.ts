@@ -21,9 +21,7 @@ const Body = Type.Object({
 });
 
 export const replayRoute = (core: StackCore): Route<StackCaller> =>
-  route({
-    method: 'POST',
-    path: '/stacks/:stack_name/:stack_id/resources/:resource_name/replay',
+  route.post('/stacks/:stack_name/:stack_id/resources/:resource_name/replay', {
     policy: 'stacks:preview_update_patch',
     isQuestion: true,
     body: Body,

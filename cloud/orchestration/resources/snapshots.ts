@@ -42,9 +42,7 @@ const Body = Type.Union([
 
 export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: own,
+    route.get(own, {
       policy: 'stacks:list_snapshots',
       handle: async (request) => {
         const stack = await stackOf(core, request);
@@ -55,9 +53,7 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { snapshots } };
       },
     }),
-    route({
-      method: 'POST',
-      path: own,
+    route.post(own, {
       policy: 'stacks:snapshot',
       body: Body,
       handle: async (request) => {
@@ -67,18 +63,14 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: await viewOf(core, request, stack, row) };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'stacks:show_snapshot',
       handle: async (request) => {
         const { stack, row } = await find(core, request);
         return { body: { snapshot: await viewOf(core, request, stack, row) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'stacks:delete_snapshot',
       handle: async (request) => {
         const { stack, row } = await find(core, request);
@@ -88,9 +80,7 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'POST',
-      path: `${one}/restore`,
+    route.post(`${one}/restore`, {
       policy: 'stacks:restore_snapshot',
       handle: async (request) => {
         await restore(core, request);

@@ -51,9 +51,7 @@ interface Asker {
 
 export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: own,
+    route.get(own, {
       policy: 'resource:index',
       handle: async (request) => {
         const view = await viewFor(core, request);
@@ -65,9 +63,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { resources: await screen.rows(found, withValues) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${own}/:resource_name`,
+    route.get(`${own}/:resource_name`, {
       policy: 'resource:show',
       handle: async (request) => {
         const view = await viewFor(core, request);
@@ -80,22 +76,16 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { resource } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${own}/:resource_name/metadata`,
+    route.get(`${own}/:resource_name/metadata`, {
       policy: 'resource:metadata',
       handle: async (request) => ({ body: { metadata: await metadataFor(core, request) } }),
     }),
-    route({
-      method: 'POST',
-      path: `${own}/:resource_name/signal`,
+    route.post(`${own}/:resource_name/signal`, {
       policy: 'resource:signal',
       body: details,
       handle: (request) => signal(core, request),
     }),
-    route({
-      method: 'PATCH',
-      path: `${own}/:resource_name`,
+    route.patch(`${own}/:resource_name`, {
       policy: 'resource:mark_unhealthy',
       body: Type.Record(Type.String(), Type.Unknown()),
       handle: (request) => mark(core, request),

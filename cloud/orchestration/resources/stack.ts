@@ -52,17 +52,13 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
       },
     });
   return [
-    route({
-      method: 'GET',
-      path: own,
+    route.get(own, {
       policy: 'stacks:show',
       handle: (request) => show(core, request),
     }),
     change('PUT', 'stacks:update'),
     change('PATCH', 'stacks:update_patch'),
-    route({
-      method: 'DELETE',
-      path: own,
+    route.delete(own, {
       policy: 'stacks:delete',
       handle: (request) => remove(core, request),
     }),
@@ -203,9 +199,7 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 
 function partRoutes(core: StackCore): Route<StackCaller>[] {
   const part = (name: string, read: (screen: Screen, wanted: WantedStack) => Promise<unknown>) =>
-    route({
-      method: 'GET',
-      path: `${own}/${name}`,
+    route.get(`${own}/${name}`, {
       policy: `stacks:${name}`,
       handle: async (request) => {
         const wanted = await wantedFor(core, request);
@@ -223,9 +217,7 @@ function partRoutes(core: StackCore): Route<StackCaller>[] {
 
 function outputRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: `${own}/outputs`,
+    route.get(`${own}/outputs`, {
       policy: 'stacks:list_outputs',
       handle: async (request) => {
         const { definition } = await wantedFor(core, request);
@@ -236,9 +228,7 @@ function outputRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { outputs } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${own}/outputs/:output_key`,
+    route.get(`${own}/outputs/:output_key`, {
       policy: 'stacks:show_output',
       handle: async (request) => {
         const view = await viewFor(core, request);

@@ -42,15 +42,11 @@ const pageMax = 1_000;
 
 export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/stacks',
+    route.get('/stacks', {
       policy: 'stacks:index',
       handle: (request) => list(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/stacks/detail',
+    route.get('/stacks/detail', {
       policy: 'stacks:detail',
       handle: async (request) => {
         const { rows } = await select(core, request, { limit: 100, marker: null });
@@ -62,9 +58,7 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
         return { body: { stacks } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/stacks',
+    route.post('/stacks', {
       policy: 'stacks:create',
       body: StackBody,
       handle: (request) => create(core, request),

@@ -23,27 +23,19 @@ const cfnVersions = Object.entries(cfnFormats).map(([name, date]) => `${name}.${
 
 export function typeRoutes(core: StackCore): Route<StackCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/resource_types',
+    route.get('/resource_types', {
       policy: 'stacks:list_resource_types',
       handle: (request) => listTypes(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/resource_types/:type_name',
+    route.get('/resource_types/:type_name', {
       policy: 'stacks:resource_schema',
       handle: (request) => ({ body: schemaOf(typeNamed(request)) }),
     }),
-    route({
-      method: 'GET',
-      path: '/resource_types/:type_name/template',
+    route.get('/resource_types/:type_name/template', {
       policy: 'stacks:generate_template',
       handle: (request) => ({ body: templateOf(typeNamed(request)) }),
     }),
-    route({
-      method: 'GET',
-      path: '/template_versions',
+    route.get('/template_versions', {
       policy: 'stacks:list_template_versions',
       handle: () => ({
         body: {
@@ -58,15 +50,11 @@ export function typeRoutes(core: StackCore): Route<StackCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/template_versions/:template_version/functions',
+    route.get('/template_versions/:template_version/functions', {
       policy: 'stacks:list_template_functions',
       handle: functions,
     }),
-    route({
-      method: 'POST',
-      path: '/validate',
+    route.post('/validate', {
       policy: 'stacks:validate_template',
       body: StackBody,
       isQuestion: true,

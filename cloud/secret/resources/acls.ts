@@ -50,9 +50,7 @@ function routesOf(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
   const write = (replace: boolean) => (request: Request<Given>) =>
     writeAcl(core, owner, request, replace);
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: `${rules}:get`,
       target,
       handle: async (request) => {
@@ -71,9 +69,7 @@ function routesOf(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
         handle: write(method === 'PUT'),
       }),
     ),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: `${rules}:delete`,
       target,
       handle: async (request) => {

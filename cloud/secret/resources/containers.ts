@@ -29,15 +29,11 @@ const body = Type.Object({
 export function containerRoutes(core: SecretCore): Route<SecretCaller>[] {
   const target = containerTarget(core);
   return [
-    route({
-      method: 'GET',
-      path: '/v1/containers',
+    route.get('/v1/containers', {
       policy: 'containers:get',
       handle: (request) => listContainers(core, request),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/containers',
+    route.post('/v1/containers', {
       policy: 'containers:post',
       mediaTypes: json,
       body,
@@ -47,18 +43,14 @@ export function containerRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 201, headers: { Location: ref }, body: { container_ref: ref } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/containers/:container_id',
+    route.get('/v1/containers/:container_id', {
       policy: 'container:get',
       target,
       handle: async (request) => ({
         body: await viewOf(core, request, await containerOf(core, request)),
       }),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v1/containers/:container_id',
+    route.delete('/v1/containers/:container_id', {
       policy: 'container:delete',
       target,
       handle: async (request) => {

@@ -5,9 +5,7 @@ import { versionMax, versionMin } from '../versions.ts';
 
 export function discoveryRoutes(): Route<SecretCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: (request) => {
         const entry = versionEntry(request);
@@ -15,9 +13,7 @@ export function discoveryRoutes(): Route<SecretCaller>[] {
         return { status: 300, body: { versions } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1',
+    route.get('/v1', {
       policy: 'public',
       handle: (request) => ({ body: { version: versionEntry(request) } }),
     }),

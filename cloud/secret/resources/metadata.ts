@@ -20,9 +20,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
   const one = `${path}/:key`;
   const refTo = (request: Request, id: string) => `${refOf(request, 'secrets', id)}/metadata`;
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'secret_meta:get',
       target,
       handle: async (request) => {
@@ -30,9 +28,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: { metadata: await metadataOf(core.db, id) } };
       },
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'secret_meta:put',
       target,
       mediaTypes: json,
@@ -48,9 +44,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 201, body: { metadata_ref: refTo(request, id) } };
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'secret_meta:post',
       target,
       mediaTypes: json,
@@ -70,9 +64,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 201, headers, body: { key, value } };
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'secret_meta:get',
       target,
       handle: async (request) => {
@@ -83,9 +75,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: { key, value: present[key] } };
       },
     }),
-    route({
-      method: 'PUT',
-      path: one,
+    route.put(one, {
       policy: 'secret_meta:put',
       target,
       mediaTypes: json,
@@ -104,9 +94,7 @@ export function metadataRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: { key, value } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: one,
+    route.delete(one, {
       policy: 'secret_meta:delete',
       target,
       handle: async (request) => {

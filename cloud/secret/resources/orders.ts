@@ -31,15 +31,11 @@ export function orderRoutes(core: SecretCore): Route<SecretCaller>[] {
   const target = orderTarget(core);
   const path = '/v1/orders/:order_id';
   return [
-    route({
-      method: 'GET',
-      path: '/v1/orders',
+    route.get('/v1/orders', {
       policy: 'orders:get',
       handle: (request) => listOrders(core, request),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/orders',
+    route.post('/v1/orders', {
       policy: 'orders:post',
       mediaTypes: json,
       body,
@@ -49,16 +45,12 @@ export function orderRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 202, headers: { Location: ref }, body: { order_ref: ref } };
       },
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'order:get',
       target,
       handle: async (request) => ({ body: orderView(request, await orderOf(core, request)) }),
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'order:delete',
       target,
       handle: async (request) => {

@@ -25,9 +25,7 @@ const body = closedObject({
 export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
   const path = '/v1/project-quotas/:project_id';
   return [
-    route({
-      method: 'GET',
-      path: '/v1/quotas',
+    route.get('/v1/quotas', {
       policy: 'quotas:get',
       handle: async (request) => {
         const usage = await core.quotas.usage(projectOf(request), quotaService);
@@ -35,15 +33,11 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: { quotas: { ...Object.fromEntries(limits), cas: -1 } } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/project-quotas',
+    route.get('/v1/project-quotas', {
       policy: 'project_quotas:get',
       handle: (request) => listQuotas(core, request),
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'project_quotas:get',
       handle: async (request) => {
         const found = await quotasOf(core, parameter(request, 'project_id'));
@@ -51,9 +45,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: { project_quotas: found } };
       },
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'project_quotas:put',
       mediaTypes: json,
       body,
@@ -71,9 +63,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'project_quotas:delete',
       handle: async (request) => {
         const projectId = parameter(request, 'project_id');

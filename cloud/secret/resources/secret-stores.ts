@@ -12,35 +12,25 @@ const storeName = 'Pileus key store';
 export function secretStoreRoutes(core: SecretCore): Route<SecretCaller>[] {
   const preferred = '/v1/secret-stores/:store_id/preferred';
   return [
-    route({
-      method: 'GET',
-      path: '/v1/secret-stores',
+    route.get('/v1/secret-stores', {
       policy: 'secretstores:get',
       handle: async (request) => ({
         body: { secret_stores: [storeView(request, await theStore(core))] },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/secret-stores/global-default',
+    route.get('/v1/secret-stores/global-default', {
       policy: 'secretstores:get_global_default',
       handle: async (request) => ({ body: storeView(request, await theStore(core)) }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/secret-stores/preferred',
+    route.get('/v1/secret-stores/preferred', {
       policy: 'secretstores:get_preferred',
       handle: (request) => readPreferred(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/secret-stores/:store_id',
+    route.get('/v1/secret-stores/:store_id', {
       policy: 'secretstore:get',
       handle: async (request) => ({ body: storeView(request, await namedStore(core, request)) }),
     }),
-    route({
-      method: 'POST',
-      path: preferred,
+    route.post(preferred, {
       policy: 'secretstore_preferred:post',
       handle: async (request) => {
         const { id } = await namedStore(core, request);
@@ -52,9 +42,7 @@ export function secretStoreRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: preferred,
+    route.delete(preferred, {
       policy: 'secretstore_preferred:delete',
       handle: async (request) => {
         const { id } = await namedStore(core, request);
@@ -115,23 +103,17 @@ const storeView = (request: Request, row: StoreRow) => ({
 /** Keys that wrap secrets on their way: no store here has any. */
 export function transportKeyRoutes(): Route<SecretCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v1/transport_keys',
+    route.get('/v1/transport_keys', {
       policy: 'transport_keys:get',
       handle: () => ({ body: { transport_keys: [], total: 0 } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/transport_keys/:key_id',
+    route.get('/v1/transport_keys/:key_id', {
       policy: 'transport_keys:get',
       handle: () => {
         throw missing('Not Found. Transport Key not found.');
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v1/transport_keys',
+    route.post('/v1/transport_keys', {
       policy: 'transport_keys:post',
       handle: () => {
         throw secretFailure('not-implemented', {

@@ -41,15 +41,11 @@ const newSecret = Type.Object({
 export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
   const target = secretTarget(core);
   return [
-    route({
-      method: 'GET',
-      path: '/v1/secrets',
+    route.get('/v1/secrets', {
       policy: 'secrets:get',
       handle: (request) => listSecrets(core, request),
     }),
-    route({
-      method: 'POST',
-      path: '/v1/secrets',
+    route.post('/v1/secrets', {
       policy: 'secrets:post',
       mediaTypes: json,
       bodyBytesMax,
@@ -60,9 +56,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { status: 201, headers: { Location: ref }, body: { secret_ref: ref } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/secrets/:secret_id',
+    route.get('/v1/secrets/:secret_id', {
       policy: 'secret:get',
       target,
       handle: async (request) => {
@@ -75,16 +69,12 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
         return { body: secretView(request, row, versioned(request, consumers)) };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/secrets/:secret_id/payload',
+    route.get('/v1/secrets/:secret_id/payload', {
       policy: 'secret:decrypt',
       target,
       handle: async (request) => payloadReply(core, request, await secretOf(core, request)),
     }),
-    route({
-      method: 'PUT',
-      path: '/v1/secrets/:secret_id',
+    route.put('/v1/secrets/:secret_id', {
       policy: 'secret:put',
       target,
       body: 'stream',
@@ -92,9 +82,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
       bodyBytesMax,
       handle: (request) => putPayload(core, request),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v1/secrets/:secret_id',
+    route.delete('/v1/secrets/:secret_id', {
       policy: 'secret:delete',
       target,
       handle: async (request) => {

@@ -30,17 +30,13 @@ export function discoveryRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       body: { versions: [version(request)] },
     });
   return [
-    unscoped({ method: 'GET', path: '/', policy: 'public', handle: reply(300) }),
-    unscoped({ method: 'GET', path: '/v3', policy: 'public', handle: reply(200) }),
-    ...scoped({
-      method: 'GET',
-      path: '/extensions',
+    unscoped.get('/', { policy: 'public', handle: reply(300) }),
+    unscoped.get('/v3', { policy: 'public', handle: reply(200) }),
+    ...scoped.get('/extensions', {
       policy: 'any-token',
       handle: () => ({ body: { extensions: extensions.map(extensionView) } }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/os-availability-zone',
+    ...scoped.get('/os-availability-zone', {
       policy: 'volume_extension:availability_zone_list',
       handle: () => ({
         body: {
@@ -48,9 +44,7 @@ export function discoveryRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         },
       }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/resource_filters',
+    ...scoped.get('/resource_filters', {
       versions: { from: '3.33' },
       policy: 'any-token',
       handle: (request) => {

@@ -23,15 +23,11 @@ export function hostRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     }));
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/os-hosts',
+    ...scoped.get('/os-hosts', {
       policy,
       handle: (request) => ({ body: { hosts: hosts(request) } }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/os-hosts/:host',
+    ...scoped.get('/os-hosts/:host', {
       policy,
       handle: async (request) => {
         const host = parameter(request, 'host');

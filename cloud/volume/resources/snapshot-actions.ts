@@ -24,9 +24,7 @@ const rules: Readonly<Record<string, string>> = {
 
 export function snapshotActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(core.db, 'volume_snapshot', 'snapshot_id');
-  return scoped({
-    method: 'POST',
-    path: '/snapshots/:snapshot_id/action',
+  return scoped.post('/snapshots/:snapshot_id/action', {
     // Each action has a rule of its own, asked below.
     policy: 'volume:get_snapshot',
     target,

@@ -24,9 +24,7 @@ export const volumeActions = (core: VolumeCore): readonly Action[] => [
 export function volumeActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(core.db, 'volume', 'volume_id');
   const actions = new Map(volumeActions(core).map((action) => [action.name, action]));
-  return scoped({
-    method: 'POST',
-    path: '/volumes/:volume_id/action',
+  return scoped.post('/volumes/:volume_id/action', {
     // Each action has a rule of its own, asked below; whoever may see the volume gets to that question.
     policy: 'volume:get',
     target,

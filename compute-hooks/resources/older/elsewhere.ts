@@ -108,21 +108,17 @@ export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<Compute
     return { body: { [names[1]]: await elsewhere.views(core, request, rows, brief) } };
   };
   return [
-    compute({ method: 'GET', path, policy, versions: until, handle: list(hasDetail === true) }),
+    compute.get(path, { policy, versions: until, handle: list(hasDetail === true) }),
     ...(hasDetail === true
       ? [
-          compute({
-            method: 'GET',
-            path: `${path}/detail`,
+          compute.get(`${path}/detail`, {
             policy,
             versions: until,
             handle: list(false),
           }),
         ]
       : []),
-    compute({
-      method: 'GET',
-      path: `${path}/:id`,
+    compute.get(`${path}/:id`, {
       policy,
       versions: until,
       handle: async (request) => {
@@ -134,9 +130,7 @@ export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<Compute
     ...(deleted === undefined
       ? []
       : [
-          compute({
-            method: 'DELETE',
-            path: `${path}/:id`,
+          compute.delete(`${path}/:id`, {
             policy,
             versions: until,
             handle: async (request) => {

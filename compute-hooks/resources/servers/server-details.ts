@@ -93,17 +93,13 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const missing = (row: ServerRow, name: string) =>
     computeFailure('missing', { why: `Server ${row.id} has no tag '${name}'` });
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: policy('index'),
       versions,
       target,
       handle: async (request) => ({ body: { tags: tagsOf(await theServer(core, request)) } }),
     }),
-    compute({
-      method: 'PUT',
-      path,
+    compute.put(path, {
       policy: policy('update_all'),
       versions,
       target,
@@ -115,9 +111,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { tags } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path,
+    compute.delete(path, {
       policy: policy('delete_all'),
       versions,
       target,
@@ -126,9 +120,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { status: 204 };
       },
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:tag`,
+    compute.get(`${path}/:tag`, {
       policy: policy('show'),
       versions,
       target,
@@ -139,9 +131,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { status: 204 };
       },
     }),
-    compute({
-      method: 'PUT',
-      path: `${path}/:tag`,
+    compute.put(`${path}/:tag`, {
       policy: policy('update'),
       versions,
       target,
@@ -162,9 +152,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: `${path}/:tag`,
+    compute.delete(`${path}/:tag`, {
       policy: policy('delete'),
       versions,
       target,
@@ -194,16 +182,12 @@ function addressRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     );
   };
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: 'os_compute_api:ips:index',
       target,
       handle: async (request) => ({ body: { addresses: await plain(request) } }),
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:network`,
+    compute.get(`${path}/:network`, {
       policy: 'os_compute_api:ips:show',
       target,
       handle: async (request) => {
@@ -243,9 +227,7 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       : {}),
   });
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: 'os_compute_api:os-instance-actions:list',
       target,
       handle: async (request) => {
@@ -266,9 +248,7 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { instanceActions: rows.map((row) => view(request, row)), ...links } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:request_id`,
+    compute.get(`${path}/:request_id`, {
       policy: 'os_compute_api:os-instance-actions:show',
       target,
       handle: async (request) => {
@@ -300,9 +280,7 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
   return [
-    compute({
-      method: 'GET',
-      path: '/servers/:server_id/diagnostics',
+    compute.get('/servers/:server_id/diagnostics', {
       policy: 'os_compute_api:os-server-diagnostics',
       target,
       handle: async (request) => {
@@ -313,9 +291,7 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: request.minor >= 48 ? standard(row, found, type) : raw(found) };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/servers/:server_id/topology',
+    compute.get('/servers/:server_id/topology', {
       policy: 'os_compute_api:compute:server:topology:index',
       versions: { from: '2.78' },
       target,
@@ -324,9 +300,7 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { nodes: [], pagesize_kb: null } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/servers/:server_id/os-security-groups',
+    compute.get('/servers/:server_id/os-security-groups', {
       policy: 'os_compute_api:servers:show',
       target,
       handle: async (request) => {

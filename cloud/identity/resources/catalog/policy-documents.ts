@@ -71,9 +71,7 @@ export function policyRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       }),
     }),
     ...kinds.flatMap((kind) => associationRoutes(core, kind)),
-    route({
-      method: 'GET',
-      path: '/v3/policies/:policy_id/OS-ENDPOINT-POLICY/endpoints',
+    route.get('/v3/policies/:policy_id/OS-ENDPOINT-POLICY/endpoints', {
       policy: 'identity:list_endpoints_for_policy',
       handle: async (request) => {
         const policy = await policies.get(db, parameter(request, 'policy_id'));
@@ -86,9 +84,7 @@ export function policyRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'endpoints', views);
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/endpoints/:endpoint_id/OS-ENDPOINT-POLICY/policy',
+    route.get('/v3/endpoints/:endpoint_id/OS-ENDPOINT-POLICY/policy', {
       policy: 'identity:get_policy_for_endpoint',
       handle: async (request) => {
         const row = await endpoints.get(db, parameter(request, 'endpoint_id'));

@@ -75,9 +75,7 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         );
       },
     }),
-    route({
-      method: 'PUT',
-      path: '/v3/regions/:region_id',
+    route.put('/v3/regions/:region_id', {
       policy: 'identity:create_region',
       body: Type.Object({ region: create }),
       handle: async (request) => {

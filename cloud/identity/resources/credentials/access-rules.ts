@@ -90,9 +90,7 @@ export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const show = (request: ApiRequest<Caller & IdentityCaller, unknown>, row: AccessRuleRow) =>
     linked(request, `users/${row.user_id}/access_rules`, ruleView(row));
   return [
-    route({
-      method: 'GET',
-      path: collection,
+    route.get(collection, {
       policy: 'identity:list_access_rules',
       target,
       handle: async (request) => {
@@ -111,9 +109,7 @@ export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'access_rules', views);
       },
     }),
-    route({
-      method: 'GET',
-      path: `${collection}/:access_rule_id`,
+    route.get(`${collection}/:access_rule_id`, {
       policy: 'identity:get_access_rule',
       target,
       handle: async (request) => {
@@ -121,9 +117,7 @@ export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { access_rule: show(request, await theRule(request)) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${collection}/:access_rule_id`,
+    route.delete(`${collection}/:access_rule_id`, {
       policy: 'identity:delete_access_rule',
       target,
       handle: async (request) => {

@@ -50,9 +50,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
     return found(own, 'credential', access);
   };
   return [
-    route({
-      method: 'GET',
-      path: '/v3/users/:user_id/credentials/OS-EC2',
+    route.get('/v3/users/:user_id/credentials/OS-EC2', {
       policy: 'identity:ec2_list_credentials',
       target,
       handle: async (request) => {
@@ -70,9 +68,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'credentials', views);
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v3/users/:user_id/credentials/OS-EC2',
+    route.post('/v3/users/:user_id/credentials/OS-EC2', {
       policy: 'identity:ec2_create_credential',
       body: Type.Object({ tenant_id: fields.id }),
       target,
@@ -93,9 +89,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, body: { credential: ec2View(core, request, row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/users/:user_id/credentials/OS-EC2/:access',
+    route.get('/v3/users/:user_id/credentials/OS-EC2/:access', {
       policy: 'identity:ec2_get_credential',
       target,
       handle: async (request) => {
@@ -103,9 +97,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { credential: ec2View(core, request, await theKey(request, db)) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/users/:user_id/credentials/OS-EC2/:access',
+    route.delete('/v3/users/:user_id/credentials/OS-EC2/:access', {
       policy: 'identity:ec2_delete_credential',
       target,
       handle: async (request) => {

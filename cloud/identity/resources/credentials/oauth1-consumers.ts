@@ -49,9 +49,7 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v3/OS-OAUTH1/consumers',
+    route.post('/v3/OS-OAUTH1/consumers', {
       policy: 'identity:create_consumer',
       body: Type.Object({ consumer: Type.Object(shared) }),
       handle: async (request) => {

@@ -53,9 +53,7 @@ export function signatureTokenRoutes(
     return { ...issued, view: await tokenView(core, issued.info, true) };
   };
   return [
-    route({
-      method: 'POST',
-      path: '/v3/s3tokens',
+    route.post('/v3/s3tokens', {
       policy: 'identity:s3tokens_validate',
       body: Type.Object({ credentials: s3Credentials }),
       handle: async (request) => {
@@ -68,9 +66,7 @@ export function signatureTokenRoutes(
         return { body: { token: (await issueFor(key, genuine)).view } };
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v3/ec2tokens',
+    route.post('/v3/ec2tokens', {
       policy: 'identity:ec2tokens_validate',
       body: Type.Object({
         credentials: Type.Optional(ec2Credentials),

@@ -43,9 +43,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     return { ...row, links };
   };
   return [
-    route({
-      method: 'GET',
-      path: collection,
+    route.get(collection, {
       policy: 'identity:list_protocols',
       handle: async (request) => {
         const { id } = await theProvider(request, db);
@@ -54,9 +52,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'protocols', views);
       },
     }),
-    route({
-      method: 'PUT',
-      path: member,
+    route.put(member, {
       policy: 'identity:create_protocol',
       body: Type.Object({ protocol: newProtocol }),
       handle: async (request) => {
@@ -77,17 +73,13 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, body: { protocol: show(request, row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: member,
+    route.get(member, {
       policy: 'identity:get_protocol',
       handle: async (request) => ({
         body: { protocol: show(request, await theProtocol(request, db)) },
       }),
     }),
-    route({
-      method: 'PATCH',
-      path: member,
+    route.patch(member, {
       policy: 'identity:update_protocol',
       body: Type.Object({
         protocol: Type.Object(
@@ -121,9 +113,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { protocol: show(request, row) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: member,
+    route.delete(member, {
       policy: 'identity:delete_protocol',
       handle: async (request) => {
         await core.change(async (transaction) => {

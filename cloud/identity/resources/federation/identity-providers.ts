@@ -87,9 +87,7 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       check: (row, _before, transaction) => refuseSharedIssuers(row, transaction),
       removing: removeFederated,
     }),
-    route({
-      method: 'PUT',
-      path: `${base}/identity_providers/:idp_id`,
+    route.put(`${base}/identity_providers/:idp_id`, {
       policy: 'identity:create_identity_provider',
       body: Type.Object({ identity_provider: newProvider }),
       handle: async (request) => {

@@ -71,9 +71,7 @@ export function serviceProviderRoutes(core: IdentityCore): Route<IdentityCaller>
         enabled: fields.changedFlag(given.enabled, before.enabled),
       }),
     }),
-    route({
-      method: 'PUT',
-      path: '/v3/OS-FEDERATION/service_providers/:sp_id',
+    route.put('/v3/OS-FEDERATION/service_providers/:sp_id', {
       policy: 'identity:create_service_provider',
       body: Type.Object({ service_provider: create }),
       handle: async (request: Request<{ service_provider: Type.Static<typeof create> }>) => {

@@ -51,9 +51,7 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
     return row;
   };
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'identity:list_registered_limits',
       handle: async (request) => {
         const page = await listRows<RegisteredLimitRow>(request, db, {
@@ -67,9 +65,7 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
         return listReply(request, 'registered_limits', views, page.next);
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'identity:create_registered_limits',
       body: Type.Object({
         registered_limits: Type.Array(newOne, { minItems: 1, maxItems: 1000 }),
@@ -86,17 +82,13 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
         return { status: 201, body: { registered_limits: views } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:registered_limit_id`,
+    route.get(`${path}/:registered_limit_id`, {
       policy: 'identity:get_registered_limit',
       handle: async (request) => ({
         body: { registered_limit: show(request, await theRow(request)) },
       }),
     }),
-    route({
-      method: 'PATCH',
-      path: `${path}/:registered_limit_id`,
+    route.patch(`${path}/:registered_limit_id`, {
       policy: 'identity:update_registered_limit',
       body: Type.Object({ registered_limit: change }),
       handle: async (request) => {
@@ -120,9 +112,7 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
         return { body: { registered_limit: show(request, row) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${path}/:registered_limit_id`,
+    route.delete(`${path}/:registered_limit_id`, {
       policy: 'identity:delete_registered_limit',
       handle: async (request) => {
         await core.change(async (transaction) => {

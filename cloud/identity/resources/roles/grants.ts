@@ -62,9 +62,7 @@ function routesOfKind(core: IdentityCore, kind: GrantKind): Route<IdentityCaller
       },
     });
   return [
-    route({
-      method: 'GET',
-      path: collection + suffix,
+    route.get(collection + suffix, {
       policy: rule('list', true),
       target,
       handle: async (request) => {

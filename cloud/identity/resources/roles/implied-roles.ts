@@ -66,9 +66,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
   const path = '/v3/roles/:role_id/implies/:implied_id';
   return [
-    route({
-      method: 'GET',
-      path: '/v3/roles/:role_id/implies',
+    route.get('/v3/roles/:role_id/implies', {
       policy: 'identity:list_implied_roles',
       handle: async (request) => {
         const prior = await roles.get(db, parameter(request, 'role_id'));
@@ -81,9 +79,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         };
       },
     }),
-    route({
-      method: 'PUT',
-      path,
+    route.put(path, {
       policy: 'identity:create_implied_role',
       handle: async (request) => {
         const pair = await core.change(async (transaction) => {
@@ -99,9 +95,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, ...inference(request, pair) };
       },
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'identity:get_implied_role',
       handle: async (request) => {
         const pair = await thePair(request, db);
@@ -109,9 +103,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return request.method === 'HEAD' ? { status: 204 } : inference(request, pair);
       },
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'identity:delete_implied_role',
       handle: async (request) => {
         await core.change(async (transaction) => {
@@ -124,9 +116,7 @@ export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/role_inferences',
+    route.get('/v3/role_inferences', {
       policy: 'identity:list_role_inference_rules',
       handle: async (request) => {
         const priors = await db

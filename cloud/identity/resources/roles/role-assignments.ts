@@ -21,9 +21,7 @@ interface Effect extends AssignmentRow {
 
 export function roleAssignmentRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v3/role_assignments',
+    route.get('/v3/role_assignments', {
       policy: 'any-token',
       handle: async (request) => {
         await authorize(core, request);

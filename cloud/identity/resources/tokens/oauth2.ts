@@ -23,9 +23,7 @@ export function oauth2Routes(
   authenticator: Authenticator,
 ): Route<IdentityCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v3/OS-OAUTH2/token',
+    route.post('/v3/OS-OAUTH2/token', {
       // The client's secret is the proof.
       policy: 'public',
       body: 'stream',

@@ -41,9 +41,7 @@ export function tokenRoutes(
   const withCatalog = (request: Request) => !request.query.has('nocatalog');
 
   return [
-    route({
-      method: 'POST',
-      path: '/v3/auth/tokens',
+    route.post('/v3/auth/tokens', {
       policy: 'public',
       hasOwnQueue: true,
       body: authBody,
@@ -69,9 +67,7 @@ export function tokenRoutes(
         };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/auth/tokens',
+    route.get('/v3/auth/tokens', {
       policy: 'identity:validate_token',
       target,
       handle: async (request) => {
@@ -79,9 +75,7 @@ export function tokenRoutes(
         return { body: { token: view }, headers: { 'X-Subject-Token': subjectToken(request) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/auth/tokens',
+    route.delete('/v3/auth/tokens', {
       policy: 'identity:revoke_token',
       target,
       handle: async (request) => {
@@ -90,9 +84,7 @@ export function tokenRoutes(
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/auth/catalog',
+    route.get('/v3/auth/catalog', {
       policy: 'any-token',
       handle: async (request) => {
         const { info } = callerOf(request);
@@ -105,24 +97,18 @@ export function tokenRoutes(
       },
     }),
     ...['/v3/auth/projects', '/v3/OS-FEDERATION/projects'].map((path) =>
-      route({
-        method: 'GET',
-        path,
+      route.get(path, {
         policy: 'any-token',
         handle: (request) => listTargets(core, request, 'project'),
       }),
     ),
     ...['/v3/auth/domains', '/v3/OS-FEDERATION/domains'].map((path) =>
-      route({
-        method: 'GET',
-        path,
+      route.get(path, {
         policy: 'any-token',
         handle: (request) => listTargets(core, request, 'domain'),
       }),
     ),
-    route({
-      method: 'GET',
-      path: '/v3/auth/system',
+    route.get('/v3/auth/system', {
       policy: 'any-token',
       handle: async (request) => {
         const { userId } = callerOf(request);

@@ -47,21 +47,15 @@ export function consistencySnapshotRoutes(core: VolumeCore): Route<VolumeCaller>
     );
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: 'group:get_all_group_snapshots',
       handle: list(false),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/detail`,
+    ...scoped.get(`${path}/detail`, {
       policy: 'group:get_all_group_snapshots',
       handle: list(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: 'group:create_group_snapshot',
       body: createBody,
       handle: async (request) => {
@@ -71,9 +65,7 @@ export function consistencySnapshotRoutes(core: VolumeCore): Route<VolumeCaller>
         return { status: 202, body: { cgsnapshot: summary(row) } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:snapshot_id`,
+    ...scoped.get(`${path}/:snapshot_id`, {
       policy: 'group:get_group_snapshot',
       target,
       handle: async (request) => {
@@ -81,9 +73,7 @@ export function consistencySnapshotRoutes(core: VolumeCore): Route<VolumeCaller>
         return { body: { cgsnapshot: detail(row, await statusOf(core, row)) } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:snapshot_id`,
+    ...scoped.delete(`${path}/:snapshot_id`, {
       policy: 'group:delete_group_snapshot',
       target,
       handle: async (request) => {

@@ -35,23 +35,17 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     );
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: 'group:get_all_group_snapshots',
       versions,
       handle: list(false),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/detail`,
+    ...scoped.get(`${path}/detail`, {
       policy: 'group:get_all_group_snapshots',
       versions,
       handle: list(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: 'group:create_group_snapshot',
       versions,
       body: closedObject({
@@ -66,9 +60,7 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         },
       }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:group_snapshot_id`,
+    ...scoped.get(`${path}/:group_snapshot_id`, {
       policy: 'group:get_group_snapshot',
       versions,
       target,
@@ -77,9 +69,7 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { group_snapshot: detail(request, row, await statusOf(core, row)) } };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:group_snapshot_id`,
+    ...scoped.put(`${path}/:group_snapshot_id`, {
       policy: 'group:update_group_snapshot',
       versions,
       target,
@@ -100,9 +90,7 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:group_snapshot_id`,
+    ...scoped.delete(`${path}/:group_snapshot_id`, {
       policy: 'group:delete_group_snapshot',
       versions,
       target,
@@ -118,9 +106,7 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: `${path}/:group_snapshot_id/action`,
+    ...scoped.post(`${path}/:group_snapshot_id/action`, {
       policy: 'group:reset_group_snapshot_status',
       versions: { from: '3.19' },
       target,

@@ -60,23 +60,17 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     return pageReply(request, 'groups', page, (row) => views.get(row.id) ?? {});
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/groups',
+    ...scoped.get('/groups', {
       policy: 'group:get_all',
       versions,
       handle: list(false),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/groups/detail',
+    ...scoped.get('/groups/detail', {
       policy: 'group:get_all',
       versions,
       handle: list(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/groups',
+    ...scoped.post('/groups', {
       policy: 'group:create',
       versions,
       body: createBody,
@@ -85,9 +79,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         body: { group: summary(await createGroup(core, request, request.body.group)) },
       }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/groups/:group_id',
+    ...scoped.get('/groups/:group_id', {
       policy: 'group:get',
       versions,
       target,
@@ -95,9 +87,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         body: { group: await detail(core, request, await theGroup(request)) },
       }),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/groups/:group_id',
+    ...scoped.put('/groups/:group_id', {
       policy: 'group:update',
       versions,
       target,
@@ -114,9 +104,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/groups/action',
+    ...scoped.post('/groups/action', {
       policy: 'group:create',
       versions: { from: '3.14' },
       body: closedObject({
@@ -132,9 +120,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         body: { group: summary(await copyVolumes(core, request, request.body['create-from-src'])) },
       }),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/groups/:group_id/action',
+    ...scoped.post('/groups/:group_id/action', {
       policy: 'group:get',
       versions,
       target,

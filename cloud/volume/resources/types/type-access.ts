@@ -22,9 +22,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
   const theType = (request: Request) => visibleType(db, request, parameter(request, 'type_id'));
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/types/:type_id/os-volume-type-access',
+    ...scoped.get('/types/:type_id/os-volume-type-access', {
       policy: 'volume_extension:volume_type_access:get_all_for_type',
       handle: async (request) => {
         const type = await theType(request);
@@ -40,9 +38,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { volume_type_access: access } };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/types/:type_id/action',
+    ...scoped.post('/types/:type_id/action', {
       policy: 'volume_extension:volume_type_access:addProjectAccess',
       body: actionBody,
       handle: async (request) => {
@@ -57,9 +53,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/default-types',
+    ...scoped.get('/default-types', {
       versions: { from: '3.62' },
       policy: 'volume_extension:default_get_all',
       handle: async () => {
@@ -71,9 +65,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { default_types: views } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/default-types/:target_id',
+    ...scoped.get('/default-types/:target_id', {
       versions: { from: '3.62' },
       policy: 'volume_extension:default_get_all',
       handle: async (request) => {
@@ -85,9 +77,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/default-types/:target_id',
+    ...scoped.put('/default-types/:target_id', {
       versions: { from: '3.62' },
       policy: 'volume_extension:default_set_or_update',
       body: closedObject({ default_type: Type.Object({ volume_type: fields.requiredName }) }),
@@ -106,9 +96,7 @@ export function typeAccessRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/default-types/:target_id',
+    ...scoped.delete('/default-types/:target_id', {
       versions: { from: '3.62' },
       policy: 'volume_extension:default_unset',
       handle: async (request) => {
