@@ -96,10 +96,10 @@ export interface Operations {
 const inputCharactersMax = 65_536;
 
 export function createOperations(options: OperationsOptions): Operations {
-  return new OperationRoom(options);
+  return new StoredOperations(options);
 }
 
-class OperationRoom implements Operations {
+class StoredOperations implements Operations {
   readonly restore: RestoreState;
   private readonly options: OperationsOptions;
   private readonly store: OperationStore;

@@ -80,10 +80,10 @@ type Reservation = QuotaTables['quota_reservation'];
 const asidePrefix = 'aside:';
 
 export function createQuotas(state: State): Quotas {
-  return new QuotaRoom(state);
+  return new StoredQuotas(state);
 }
 
-class QuotaRoom implements Quotas {
+class StoredQuotas implements Quotas {
   private readonly state: State;
   private readonly defaults = new Map<string, number>();
 

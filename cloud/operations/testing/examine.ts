@@ -6,7 +6,7 @@
 import { Failure } from '#common';
 import type { Operation, Operations } from '../index.ts';
 
-export interface ExamRoom {
+export interface ExamSubject {
   readonly operations: Operations;
   close(): Promise<void>;
 }
@@ -14,7 +14,7 @@ export interface ExamRoom {
 /** Everything one run of the workflow stands on, fresh each time. */
 export interface ExamWorld {
   /** Opens operations with the workflow under examination, always as the same owner; `reached` must be handed on. */
-  open(reached: (point: string) => void): Promise<ExamRoom>;
+  open(reached: (point: string) => void): Promise<ExamSubject>;
   /** Begins the operation; returns its id. */
   start(operations: Operations): Promise<string>;
   /** What must hold at the end, whatever happened on the way. */
