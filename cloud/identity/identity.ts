@@ -1,5 +1,5 @@
 /** Identity as the rest of the program sees it. */
-import type { MountableService, PolicyRules } from '../api/index.ts';
+import type { MountableService, PolicyRules } from '#cloud/api';
 import {
   type Account,
   type AccountSummary,

@@ -4,7 +4,7 @@ export {
   type ApiServerOptions,
   type MountableService,
   startApiServer,
-} from '../api/index.ts';
+} from '#cloud/api';
 export type { Account, AccountSummary, NewAccount } from './accounts.ts';
 export type { Issued } from './authenticate/authenticator.ts';
 export {

@@ -1,5 +1,5 @@
 /** The hosts as rows: what each has to give, and when it was last heard of. And what guests do by themselves, brought to their servers. */
-import type { State } from '#cloud/state';
+import { findRow, type State } from '#cloud/state';
 import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestState } from '../drivers/driver.ts';
@@ -206,11 +206,7 @@ async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
     }),
     seen_at_us: now,
   };
-  const before = await core.db
-    .selectFrom('compute_host')
-    .selectAll()
-    .where('name', '=', host.name)
-    .executeTakeFirst();
+  const before = await findRow(core.db, 'compute_host', { name: host.name });
   const same = (Object.keys(row) as (keyof typeof row)[]).every(
     (column) => column === 'seen_at_us' || before?.[column] === row[column],
   );

@@ -44,16 +44,12 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       });
     });
   return [
-    placement({ method: 'GET', path, policy: rule('list'), handle: showAll }),
-    placement({
-      method: 'GET',
-      path: one,
+    placement.get(path, { policy: rule('list'), handle: showAll }),
+    placement.get(one, {
       policy: rule('show'),
       handle: (request) => showOne(request, parameter(request, 'name')),
     }),
-    placement({
-      method: 'POST',
-      path,
+    placement.post(path, {
       policy: rule('create'),
       body: schemas.newInventory,
       handle: async (request): Promise<ApiReply> => {
@@ -71,9 +67,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { ...shown, headers: { ...shown.headers, Location } };
       },
     }),
-    placement({
-      method: 'PUT',
-      path,
+    placement.put(path, {
       policy: rule('update'),
       body: schemas.allInventories,
       handle: async (request) => {
@@ -86,9 +80,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return showAll(request);
       },
     }),
-    placement({
-      method: 'PUT',
-      path: one,
+    placement.put(one, {
       policy: rule('update'),
       body: schemas.inventory,
       handle: async (request) => {
@@ -106,9 +98,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return showOne(request, name);
       },
     }),
-    placement({
-      method: 'DELETE',
-      path,
+    placement.delete(path, {
       policy: rule('delete'),
       versions: { from: '1.5' },
       handle: async (request) => {
@@ -116,9 +106,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return done;
       },
     }),
-    placement({
-      method: 'DELETE',
-      path: one,
+    placement.delete(one, {
       policy: rule('delete'),
       handle: async (request) => {
         const name = parameter(request, 'name');

@@ -31,16 +31,12 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const traits = '/resource_providers/:uuid/traits';
   const aggregates = '/resource_providers/:uuid/aggregates';
   return [
-    placement({
-      method: 'GET',
-      path: traits,
+    placement.get(traits, {
       policy: rule('traits:list'),
       versions: { from: '1.6' },
       handle: traitsOf,
     }),
-    placement({
-      method: 'PUT',
-      path: traits,
+    placement.put(traits, {
       policy: rule('traits:update'),
       versions: { from: '1.6' },
       body: schemas.traits,
@@ -51,9 +47,7 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return traitsOf(request);
       },
     }),
-    placement({
-      method: 'DELETE',
-      path: traits,
+    placement.delete(traits, {
       policy: rule('traits:delete'),
       versions: { from: '1.6' },
       handle: async (request) => {
@@ -61,16 +55,12 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return done;
       },
     }),
-    placement({
-      method: 'GET',
-      path: aggregates,
+    placement.get(aggregates, {
       policy: rule('aggregates:list'),
       versions: { from: '1.1' },
       handle: aggregatesOf,
     }),
-    placement({
-      method: 'PUT',
-      path: aggregates,
+    placement.put(aggregates, {
       policy: rule('aggregates:update'),
       versions: { from: '1.1', until: '1.18' },
       body: schemas.oldAggregates,
@@ -79,9 +69,7 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return aggregatesOf(request);
       },
     }),
-    placement({
-      method: 'PUT',
-      path: aggregates,
+    placement.put(aggregates, {
       policy: rule('aggregates:update'),
       versions: { from: '1.19' },
       body: schemas.aggregates,

@@ -37,9 +37,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     return show(request, id);
   };
   return [
-    placement({
-      method: 'GET',
-      path,
+    placement.get(path, {
       policy: rule('list'),
       handle: async (request) => {
         refuseUnknown(request, filters);
@@ -48,47 +46,35 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return fresh(core, request, { resource_providers: found });
       },
     }),
-    placement({
-      method: 'GET',
-      path: one,
+    placement.get(one, {
       policy: rule('show'),
       handle: (request) => show(request, parameter(request, 'uuid')),
     }),
-    placement({
-      method: 'POST',
-      path,
+    placement.post(path, {
       policy: rule('create'),
       versions: { until: '1.13' },
       body: schemas.newProvider,
       handle: (request) => create(request, request.body),
     }),
-    placement({
-      method: 'POST',
-      path,
+    placement.post(path, {
       policy: rule('create'),
       versions: { from: '1.14' },
       body: schemas.newChild,
       handle: (request) => create(request, request.body),
     }),
-    placement({
-      method: 'PUT',
-      path: one,
+    placement.put(one, {
       policy: rule('update'),
       versions: { until: '1.13' },
       body: schemas.renamedProvider,
       handle: (request) => change(request, request.body),
     }),
-    placement({
-      method: 'PUT',
-      path: one,
+    placement.put(one, {
       policy: rule('update'),
       versions: { from: '1.14' },
       body: schemas.changedProvider,
       handle: (request) => change(request, request.body),
     }),
-    placement({
-      method: 'DELETE',
-      path: one,
+    placement.delete(one, {
       policy: rule('delete'),
       handle: async (request) => {
         await core.change((transaction) => remove(core, transaction, parameter(request, 'uuid')));

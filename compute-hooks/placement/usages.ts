@@ -14,9 +14,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const provider = async (request: Request) =>
     providerIn(await readWorld(core, core.db), parameter(request, 'uuid'));
   return [
-    placement({
-      method: 'GET',
-      path: '/resource_providers/:uuid/usages',
+    placement.get('/resource_providers/:uuid/usages', {
       policy: 'placement:resource_providers:usages',
       handle: async (request) => {
         const { inventories, used, generation } = await provider(request);
@@ -27,9 +25,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         });
       },
     }),
-    placement({
-      method: 'GET',
-      path: '/resource_providers/:uuid/allocations',
+    placement.get('/resource_providers/:uuid/allocations', {
       policy: 'placement:resource_providers:allocations:list',
       handle: async (request) => {
         const { id, generation } = await provider(request);
@@ -40,9 +36,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         });
       },
     }),
-    placement({
-      method: 'GET',
-      path: '/usages',
+    placement.get('/usages', {
       policy: 'placement:usages',
       versions: { from: '1.9' },
       target: ({ query }) => ({ project_id: query.get('project_id') ?? '' }),

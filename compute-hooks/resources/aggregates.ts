@@ -77,9 +77,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         },
       },
     }),
-    compute({
-      method: 'POST',
-      path: '/os-aggregates/:aggregate_id/action',
+    compute.post('/os-aggregates/:aggregate_id/action', {
       policy: policy('index'),
       body: Type.Object(
         {
@@ -105,9 +103,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return reply(await write(row, metadataAfter(row, set?.metadata ?? {})));
       },
     }),
-    compute({
-      method: 'POST',
-      path: '/os-aggregates/:aggregate_id/images',
+    compute.post('/os-aggregates/:aggregate_id/images', {
       policy: policy('update'),
       versions: { from: '2.81' },
       handle: async () => {

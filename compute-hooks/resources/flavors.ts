@@ -147,9 +147,7 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     return { body: { flavors: rows.map((row) => view(request, row)), ...links } };
   };
   return [
-    compute({
-      method: 'GET',
-      path: '/flavors',
+    compute.get('/flavors', {
       policy: 'os_compute_api:flavors',
       handle: list((request, row) => ({
         id: row.id,
@@ -158,32 +156,24 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         ...(request.minor >= 55 ? { description: row.description } : {}),
       })),
     }),
-    compute({
-      method: 'GET',
-      path: '/flavors/detail',
+    compute.get('/flavors/detail', {
       policy: 'os_compute_api:flavors',
       handle: list(flavorView),
     }),
-    compute({
-      method: 'GET',
-      path: '/flavors/:flavor_id',
+    compute.get('/flavors/:flavor_id', {
       policy: 'os_compute_api:flavors',
       handle: async (request) => ({
         body: { flavor: flavorView(request, await theFlavor(request)) },
       }),
     }),
-    compute({
-      method: 'POST',
-      path: '/flavors',
+    compute.post('/flavors', {
       policy: 'os_compute_api:os-flavor-manage:create',
       body: createBody,
       handle: async (request) => ({
         body: { flavor: flavorView(request, await createFlavor(core, request.body.flavor)) },
       }),
     }),
-    compute({
-      method: 'PUT',
-      path: '/flavors/:flavor_id',
+    compute.put('/flavors/:flavor_id', {
       policy: 'os_compute_api:os-flavor-manage:update',
       versions: { from: '2.55' },
       body: fields.object({
@@ -196,9 +186,7 @@ export function flavorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { flavor: flavorView(request, { ...row, description }) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: '/flavors/:flavor_id',
+    compute.delete('/flavors/:flavor_id', {
       policy: 'os_compute_api:os-flavor-manage:delete',
       handle: async (request) => {
         const { id } = await theFlavor(request);
@@ -349,9 +337,7 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
   };
   const tenant = fields.object({ tenant: Type.String({ minLength: 1, maxLength: 255 }) });
   return [
-    compute({
-      method: 'GET',
-      path: '/flavors/:flavor_id/os-flavor-access',
+    compute.get('/flavors/:flavor_id/os-flavor-access', {
       policy: 'os_compute_api:os-flavor-access',
       handle: async (request) => {
         const row = await theFlavor(request);
@@ -362,9 +348,7 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
         return list(row.id);
       },
     }),
-    compute({
-      method: 'POST',
-      path: '/flavors/:flavor_id/action',
+    compute.post('/flavors/:flavor_id/action', {
       policy: 'os_compute_api:os-flavor-access:add_tenant_access',
       body: Type.Object(
         { addTenantAccess: Type.Optional(tenant), removeTenantAccess: Type.Optional(tenant) },

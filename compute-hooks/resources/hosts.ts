@@ -73,21 +73,15 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     return view;
   };
   return [
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors',
+    compute.get('/os-hypervisors', {
       policy: policy('list'),
       handle: (request) => answer(request, ({ row }) => summary(core, request, row)),
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/detail',
+    compute.get('/os-hypervisors/detail', {
       policy: policy('list'),
       handle: (request) => answer(request, (view) => detail(core, request, view)),
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/statistics',
+    compute.get('/os-hypervisors/statistics', {
       policy: policy('list'),
       versions: { until: '2.87' },
       handle: async () => {
@@ -100,9 +94,7 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { hypervisor_statistics: total } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/:hypervisor_id',
+    compute.get('/os-hypervisors/:hypervisor_id', {
       policy: policy('show'),
       handle: async (request) => {
         const view = await show(request);
@@ -116,9 +108,7 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/:hypervisor_id/uptime',
+    compute.get('/os-hypervisors/:hypervisor_id/uptime', {
       policy: policy('show'),
       versions: { until: '2.87' },
       handle: async (request) => {
@@ -269,9 +259,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     forced_down: Type.Optional(fields.flag),
   });
   return [
-    compute({
-      method: 'GET',
-      path: '/os-services',
+    compute.get('/os-services', {
       policy: 'os_compute_api:os-services:list',
       handle: async (request) => {
         const { query } = request;
@@ -284,9 +272,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { services } };
       },
     }),
-    compute({
-      method: 'PUT',
-      path: '/os-services/:service_id',
+    compute.put('/os-services/:service_id', {
       policy: 'os_compute_api:os-services:update',
       body: Type.Union([
         older,
@@ -315,9 +301,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { service: view(request, await byId(request)) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: '/os-services/:service_id',
+    compute.delete('/os-services/:service_id', {
       policy: 'os_compute_api:os-services:delete',
       handle: async (request) => {
         const { row } = await byId(request);
@@ -391,9 +375,7 @@ function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     };
   };
   return [
-    compute({
-      method: 'GET',
-      path: '/os-availability-zone',
+    compute.get('/os-availability-zone', {
       policy: 'os_compute_api:os-availability-zone:list',
       handle: async () => ({
         body: {
@@ -405,9 +387,7 @@ function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         },
       }),
     }),
-    compute({
-      method: 'GET',
-      path: '/os-availability-zone/detail',
+    compute.get('/os-availability-zone/detail', {
       policy: 'os_compute_api:os-availability-zone:detail',
       handle: async () => {
         const own = (await zones()).map(([zoneName, hosts]) => ({

@@ -50,9 +50,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     return { row, port };
   };
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: policy('list'),
       target,
       handle: async (request) => ({
@@ -61,18 +59,14 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         },
       }),
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:port_id`,
+    compute.get(`${path}/:port_id`, {
       policy: policy('show'),
       target,
       handle: async (request) => ({
         body: { interfaceAttachment: viewOf(request, (await thePort(request)).port) },
       }),
     }),
-    compute({
-      method: 'POST',
-      path,
+    compute.post(path, {
       policy: policy('create'),
       target,
       body: fields.nullable(attachBody),
@@ -83,9 +77,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { interfaceAttachment: viewOf(request, port) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: `${path}/:port_id`,
+    compute.delete(`${path}/:port_id`, {
       policy: policy('delete'),
       target,
       handle: async (request) => {

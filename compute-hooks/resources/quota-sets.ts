@@ -90,9 +90,7 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     return id;
   };
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: 'os_compute_api:os-quota-sets:show',
       target,
       handle: async (request) => {
@@ -100,17 +98,13 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { quota_set: { id, ...(await set(request, id)) } } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/defaults`,
+    compute.get(`${path}/defaults`, {
       policy: 'os_compute_api:os-quota-sets:defaults',
       handle: async (request) => ({
         body: { quota_set: { id: parameter(request, 'project_id'), ...(await set(request, '')) } },
       }),
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/detail`,
+    compute.get(`${path}/detail`, {
       policy: 'os_compute_api:os-quota-sets:show',
       target,
       handle: async (request) => {
@@ -125,9 +119,7 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { quota_set: { id, ...detail } } };
       },
     }),
-    compute({
-      method: 'PUT',
-      path,
+    compute.put(path, {
       policy: 'os_compute_api:os-quota-sets:update',
       body: fields.object({
         quota_set: fields.object({ ...amounts, force: Type.Optional(fields.flag) }),
@@ -139,18 +131,14 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { quota_set: await set(request, id) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path,
+    compute.delete(path, {
       policy: 'os_compute_api:os-quota-sets:delete',
       handle: async (request) => {
         await core.quotas.clearLimits(parameter(request, 'project_id'), 'compute');
         return { status: 202 };
       },
     }),
-    compute({
-      method: 'PUT',
-      path: '/os-quota-class-sets/:class_id',
+    compute.put('/os-quota-class-sets/:class_id', {
       policy: 'os_compute_api:os-quota-class-sets:update',
       body: fields.object({ quota_class_set: fields.object(amounts) }),
       handle: async (request) => {
@@ -161,9 +149,7 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { quota_class_set: await set(request, '') } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-quota-class-sets/:class_id',
+    compute.get('/os-quota-class-sets/:class_id', {
       policy: 'os_compute_api:os-quota-class-sets:show',
       handle: async (request) => ({
         body: {
@@ -176,9 +162,7 @@ function quotaSetRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 function limitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'GET',
-      path: '/limits',
+    compute.get('/limits', {
       policy: 'os_compute_api:limits',
       handle: async (request) => {
         const asked = request.query.get('tenant_id');

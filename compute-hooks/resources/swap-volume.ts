@@ -30,9 +30,7 @@ type Wanted = Static<typeof newerBody>;
 
 export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
   const target = serverTarget(core);
-  return compute({
-    method: 'PUT',
-    path: '/servers/:server_id/os-volume_attachments/:volume_id',
+  return compute.put('/servers/:server_id/os-volume_attachments/:volume_id', {
     policy: 'any-token',
     body: fields.object({ volumeAttachment: Type.Unknown() }),
     handle: async (request) => {

@@ -37,9 +37,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
   const path = '/servers/:server_id/os-volume_attachments';
   const policy = (name: string) => `os_compute_api:os-volumes-attachments:${name}`;
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: policy('index'),
       target,
       handle: async (request) => {
@@ -48,9 +46,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
         return { body: { volumeAttachments: disks.map((disk) => viewOf(request, row, disk)) } };
       },
     }),
-    compute({
-      method: 'POST',
-      path,
+    compute.post(path, {
       policy: policy('create'),
       target,
       body: attachBody,
@@ -61,9 +57,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
         return { body: { volumeAttachment: answerOf(request, row, disk) } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:volume_id`,
+    compute.get(`${path}/:volume_id`, {
       policy: policy('show'),
       target,
       handle: async (request) => {
@@ -74,9 +68,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       },
     }),
     swapVolumeRoute(core),
-    compute({
-      method: 'DELETE',
-      path: `${path}/:volume_id`,
+    compute.delete(`${path}/:volume_id`, {
       policy: policy('delete'),
       target,
       handle: async (request) => {

@@ -24,9 +24,7 @@ const priceModule = {
 
 export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/',
+    route.get('/', {
       policy: 'public',
       handle: ({ baseUrl }) => ({
         body: {
@@ -38,21 +36,15 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/info/config',
+    route.get('/v1/info/config', {
       policy: 'info:get_config',
       handle: () => ({ body: { collect: { scope_key: 'project_id' }, period: 'exact' } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/info/metrics',
+    route.get('/v1/info/metrics', {
       policy: 'info:list_metrics_info',
       handle: () => ({ body: { metrics: chargedKinds.map(metric) } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/info/metrics/:metric_name',
+    route.get('/v1/info/metrics/:metric_name', {
       policy: 'info:get_metric_info',
       handle: (request) => {
         const name = parameter(request, 'metric_name');
@@ -64,15 +56,11 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: metric(kind) };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/rating/modules',
+    route.get('/v1/rating/modules', {
       policy: 'rating:list_modules',
       handle: () => ({ body: { modules: [priceModule] } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/rating/modules/:module_id',
+    route.get('/v1/rating/modules/:module_id', {
       policy: 'rating:get_module',
       handle: (request: Request) => {
         const id = parameter(request, 'module_id');
@@ -80,9 +68,7 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: priceModule };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/scope',
+    route.get('/v2/scope', {
       policy: 'scope:get_state',
       handle: async (request) => ({ body: { results: await scopes(core, request) } }),
     }),

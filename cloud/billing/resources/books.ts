@@ -22,15 +22,11 @@ const view = ({ version, valid_from_us, text }: PriceBookRow) => ({
 export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
   const books = () => core.db.selectFrom('billing_price_book').selectAll().orderBy('version');
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'price-book:get',
       handle: async () => ({ body: { price_books: (await books().execute()).map(view) } }),
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:version`,
+    route.get(`${path}/:version`, {
       policy: 'price-book:get',
       handle: async (request) => {
         const version = Number(parameter(request, 'version')) || 0;
@@ -42,9 +38,7 @@ export function bookRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { price_book: view(row) } };
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'price-book:create',
       body: closedObject({ text: Type.String({ maxLength: textMax }) }),
       handle: async ({ body }) => {

@@ -48,9 +48,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
     project_id: query.get('project_id') ?? caller?.projectId,
   });
   return [
-    route({
-      method: 'GET',
-      path: customer,
+    route.get(customer, {
       policy: 'customer:get',
       target: ofPath,
       handle: async (request) => {
@@ -63,9 +61,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { customer: customerView(row) } };
       },
     }),
-    route({
-      method: 'PUT',
-      path: customer,
+    route.put(customer, {
       policy: 'customer:set',
       body: Customer,
       handle: async (request) => {
@@ -88,9 +84,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { customer: customerView(row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: credits,
+    route.get(credits, {
       policy: 'credit:get',
       target: ofProject,
       handle: async (request) => {
@@ -104,9 +98,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { credits: rows.map(creditView) } };
       },
     }),
-    route({
-      method: 'POST',
-      path: credits,
+    route.post(credits, {
       policy: 'credit:set',
       body: Credit,
       handle: async ({ body: { valid_until: until, amount: given, ...rest } }) => {
@@ -126,9 +118,7 @@ export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { status: 201, body: { credit: creditView(row) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${credits}/:id`,
+    route.delete(`${credits}/:id`, {
       policy: 'credit:set',
       handle: async (request) => {
         const id = parameter(request, 'id');

@@ -70,9 +70,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
     project_id: request.query.get('project_id') ?? request.caller?.projectId,
   });
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         refuseUnknownArguments(request.query, ['project_id', 'marker', 'limit']);
@@ -92,9 +90,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { invoices: rows.map(view) } };
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'invoice:create',
       body: closedObject({
         project_id: Type.String({ minLength: 1, maxLength: 64 }),
@@ -105,9 +101,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         body: { invoice: view(await issue(core, body.project_id, body.month)) },
       }),
     }),
-    route({
-      method: 'GET',
-      path: `${path}/draft/:month`,
+    route.get(`${path}/draft/:month`, {
       policy: 'invoice:get',
       target: ofProject,
       handle: async (request) => {
@@ -121,16 +115,12 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         return await reply(draft, format, undefined);
       },
     }),
-    route({
-      method: 'GET',
-      path: one,
+    route.get(one, {
       policy: 'any-token',
       handle: async (request) => ({ body: { invoice: view(await visible(request)) } }),
     }),
     ...formats.map((format) =>
-      route({
-        method: 'GET',
-        path: `${one}/${format}`,
+      route.get(`${one}/${format}`, {
         policy: 'any-token',
         handle: async (request) => {
           const row = await visible(request);
@@ -138,17 +128,13 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         },
       }),
     ),
-    route({
-      method: 'GET',
-      path: `${one}/verify`,
+    route.get(`${one}/verify`, {
       policy: 'any-token',
       handle: async (request) => ({
         body: { verification: await verify(core, (await visible(request)).number) },
       }),
     }),
-    route({
-      method: 'POST',
-      path: `${one}/correct`,
+    route.post(`${one}/correct`, {
       policy: 'invoice:correct',
       handle: async (request) => ({
         status: 201,

@@ -20,16 +20,12 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
   const asked = (request: Request) => ({ project_id: projectAsked(request) });
   const own = (request: Request) => ({ project_id: request.caller?.projectId });
   return [
-    route({
-      method: 'GET',
-      path: '/v1/report/summary',
+    route.get('/v1/report/summary', {
       policy: 'report:get_summary',
       target: asked,
       handle: (request) => summary(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/report/total',
+    route.get('/v1/report/total', {
       policy: 'report:get_total',
       target: asked,
       handle: async (request) => {
@@ -38,9 +34,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: totalOf(charges).text(digits) };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/report/tenants',
+    route.get('/v1/report/tenants', {
       policy: 'report:list_tenants',
       handle: async (request) => {
         refuseUnknownArguments(request.query, ['begin', 'end', 'service']);
@@ -48,23 +42,17 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: [...new Set(charges.map(({ projectId }) => projectId))] };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v1/storage/dataframes',
+    route.get('/v1/storage/dataframes', {
       policy: 'storage:list_data_frames',
       target: asked,
       handle: (request) => frames(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/summary',
+    route.get('/v2/summary', {
       policy: 'summary:get_summary',
       target: own,
       handle: (request) => table(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/v1/labels',
+    route.get('/v1/labels', {
       policy: 'summary:get_summary',
       target: own,
       handle: async (request) => {
@@ -77,9 +65,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
         return { body: { labels: await core.labelNames(projectId) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/dataframes',
+    route.get('/v2/dataframes', {
       policy: 'dataframes:get',
       target: own,
       handle: (request) => newerFrames(core, request),

@@ -8,6 +8,7 @@
  * Whatever is wrong, the answer is the same 401; the log has the reason.
  */
 
+import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
 import { type Authenticator, type Issued, missingFactors } from '../authenticate/authenticator.ts';
 import { findDomainBy, findUserBy } from '../authenticate/references.ts';
@@ -77,24 +78,10 @@ export class FederatedLogIns {
 
   private async trusted(providerId: string, protocolId: string): Promise<Trusted | undefined> {
     const { db } = this.core;
-    const provider = await db
-      .selectFrom('identity_provider')
-      .selectAll()
-      .where('id', '=', providerId)
-      .where('enabled', '=', 1)
-      .executeTakeFirst();
-    const protocol = await db
-      .selectFrom('identity_protocol')
-      .selectAll()
-      .where('idp_id', '=', providerId)
-      .where('id', '=', protocolId)
-      .executeTakeFirst();
+    const provider = await findRow(db, 'identity_provider', { id: providerId, enabled: 1 });
+    const protocol = await findRow(db, 'identity_protocol', { idp_id: providerId, id: protocolId });
     if (provider === undefined || protocol === undefined) return undefined;
-    const mapping = await db
-      .selectFrom('identity_mapping')
-      .selectAll()
-      .where('id', '=', protocol.mapping_id)
-      .executeTakeFirst();
+    const mapping = await findRow(db, 'identity_mapping', { id: protocol.mapping_id });
     return mapping && { provider, protocol, mapping };
   }
 
@@ -156,22 +143,13 @@ export class FederatedLogIns {
 async function groupIdsOf(db: Db, mapped: Mapped): Promise<string[] | undefined> {
   const ids = new Set<string>();
   for (const id of mapped.groupIds) {
-    const row = await db
-      .selectFrom('identity_group')
-      .select('id')
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const row = await findRow(db, 'identity_group', { id }, ['id']);
     if (row === undefined) return undefined;
     ids.add(id);
   }
   for (const { name, domain } of mapped.groups) {
     const domainId = await findDomainBy(db, domain);
-    const row = await db
-      .selectFrom('identity_group')
-      .select('id')
-      .where('domain_id', '=', domainId ?? '')
-      .where('name', '=', name)
-      .executeTakeFirst();
+    const row = await findRow(db, 'identity_group', { domain_id: domainId ?? '', name }, ['id']);
     // As upstream: a group by a name that is not there is left out, as providers name many.
     if (row !== undefined) ids.add(row.id);
   }

@@ -18,9 +18,7 @@ const kind = 'resource_type';
 
 export function resourceTypeRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2/metadefs/resource_types',
+    route.get('/v2/metadefs/resource_types', {
       policy: 'list_metadef_resource_types',
       target: (request) => ({ project_id: callerOf(request).projectId }),
       handle: async () => {
@@ -39,9 +37,7 @@ export function resourceTypeRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: { resource_types: types } };
       },
     }),
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         const { id } = await getNamespace(request, 'get_metadef_resource_type', core.db);
@@ -49,9 +45,7 @@ export function resourceTypeRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: { resource_type_associations: rows.map((row) => itemView(row, '')) } };
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'any-token',
       body: bodies.resource_type,
       handle: async (request) => {
@@ -65,9 +59,7 @@ export function resourceTypeRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 201, body };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${path}/:name`,
+    route.delete(`${path}/:name`, {
       policy: 'any-token',
       handle: async (request) => {
         const name = parameter(request, 'name');

@@ -16,9 +16,7 @@ const octets = ['application/octet-stream'];
 
 export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'PUT',
-      path: '/v2/images/:image_id/file',
+    route.put('/v2/images/:image_id/file', {
       policy: 'any-token',
       body: 'stream',
       mediaTypes: octets,
@@ -30,9 +28,7 @@ export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'PUT',
-      path: '/v2/images/:image_id/stage',
+    route.put('/v2/images/:image_id/stage', {
       policy: 'any-token',
       body: 'stream',
       mediaTypes: octets,
@@ -43,9 +39,7 @@ export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id/file',
+    route.get('/v2/images/:image_id/file', {
       policy: 'any-token',
       handle: (request) => download(core, request),
     }),

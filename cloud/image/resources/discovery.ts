@@ -35,9 +35,7 @@ const versions = (request: Request) =>
 
 export function discoveryRoutes(core: ImageCore): Route<ImageCaller>[] {
   const listed = (path: string, status: number) =>
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'public',
       handle: (request) => ({ status, body: { versions: versions(request) } }),
     });
@@ -46,9 +44,7 @@ export function discoveryRoutes(core: ImageCore): Route<ImageCaller>[] {
     listed('/', 300),
     listed('/versions', 200),
     listed('/v2', 200),
-    route({
-      method: 'GET',
-      path: '/v2/info/import',
+    route.get('/v2/info/import', {
       policy: 'any-token',
       handle: () => ({
         body: {
@@ -60,21 +56,15 @@ export function discoveryRoutes(core: ImageCore): Route<ImageCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/info/stores',
+    route.get('/v2/info/stores', {
       policy: 'any-token',
       handle: () => ({ body: { stores: [store] } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/info/stores/detail',
+    route.get('/v2/info/stores/detail', {
       policy: 'stores_info_detail',
       handle: () => ({ body: { stores: [{ ...store, type: 'swift', properties: {} }] } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/info/usage',
+    route.get('/v2/info/usage', {
       policy: 'any-token',
       handle: async (request) => {
         callerOf(request);

@@ -30,16 +30,12 @@ const neverSet = ['direct_url', 'self', 'file', 'schema', 'stores'];
 
 export function imageRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v2/images',
+    route.post('/v2/images', {
       policy: 'any-token',
       body: Type.Record(Type.String(), Type.Unknown()),
       handle: (request) => createImage(core, request),
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images',
+    route.get('/v2/images', {
       policy: 'get_images',
       target: (request) => ({ project_id: callerOf(request).projectId }),
       handle: async (request) => {
@@ -49,34 +45,26 @@ export function imageRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { body: { images: rows.map(imageView), ...links } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/images',
+    route.delete('/v2/images', {
       policy: 'any-token',
       handle: (request) => {
         refuseNoId(request);
         throw imageFailure('method-not-allowed');
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id',
+    route.get('/v2/images/:image_id', {
       policy: 'any-token',
       handle: async (request) => ({
         body: imageView(await getImage(core, request, 'get_image')),
       }),
     }),
-    route({
-      method: 'PATCH',
-      path: '/v2/images/:image_id',
+    route.patch('/v2/images/:image_id', {
       policy: 'any-token',
       body: Type.Unknown(),
       mediaTypes: Object.keys(patchTypes),
       handle: (request) => updateImage(core, request),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2/images/:image_id',
+    route.delete('/v2/images/:image_id', {
       policy: 'any-token',
       handle: async (request) => {
         await core.change((tx) => deleteImage(core, tx, request));

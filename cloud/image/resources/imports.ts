@@ -37,9 +37,7 @@ interface Asked {
 
 export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v2/images/:image_id/import',
+    route.post('/v2/images/:image_id/import', {
       policy: 'any-token',
       body: importBody,
       handle: async (request) => {
@@ -70,9 +68,7 @@ export function importRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 202 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id/tasks',
+    route.get('/v2/images/:image_id/tasks', {
       policy: 'any-token',
       handle: async (request) => {
         const image = await getImage(core, request, 'get_image');

@@ -28,9 +28,7 @@ interface ValidationData {
 
 export function locationRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
-    route({
-      method: 'POST',
-      path: '/v2/images/:image_id/locations',
+    route.post('/v2/images/:image_id/locations', {
       policy: 'any-token',
       body: locationBody,
       handle: async (request) => {
@@ -38,9 +36,7 @@ export function locationRoutes(core: ImageCore): Route<ImageCaller>[] {
         return { status: 202 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2/images/:image_id/locations',
+    route.get('/v2/images/:image_id/locations', {
       policy: 'any-token',
       handle: async (request) => {
         const image = await getImage(core, request, 'fetch_image_location');

@@ -17,15 +17,11 @@ const scope = 'auto-allocated topology';
 export function topologyRoutes(core: NetworkCore): Route<Caller>[] {
   const path = '/v2.0/auto-allocated-topology/:project_id';
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: (request) => getTopology(core, request),
     }),
-    route({
-      method: 'DELETE',
-      path,
+    route.delete(path, {
       policy: 'any-token',
       handle: (request) => removeTopology(core, request),
     }),

@@ -155,9 +155,7 @@ export function flavorActions(core: NetworkCore): Route<Caller>[] {
     });
   };
   return [
-    route({
-      method: 'POST',
-      path: '/v2.0/flavors/:id/service_profiles',
+    route.post('/v2.0/flavors/:id/service_profiles', {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
@@ -174,9 +172,7 @@ export function flavorActions(core: NetworkCore): Route<Caller>[] {
         return { status: 201, body: { service_profile: plainView(flavorAttributes, flavor) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v2.0/flavors/:id/service_profiles/:profile_id',
+    route.delete('/v2.0/flavors/:id/service_profiles/:profile_id', {
       policy: 'any-token',
       handle: async (request) => {
         const profileId = param(request, 'profile_id');

@@ -218,15 +218,11 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
         }),
       ),
     ),
-    route({
-      method: 'GET',
-      path: '/v2.0/qos/rule-types',
+    route.get('/v2.0/qos/rule-types', {
       policy: 'any-token',
       handle: () => ({ body: { rule_types: types.map((type) => ({ type })) } }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/qos/rule-types/:type',
+    route.get('/v2.0/qos/rule-types/:type', {
       policy: 'get_rule_type',
       handle: (request) => {
         const type = param(request, 'type');

@@ -14,9 +14,7 @@ import { visibleNetwork } from './subnets.ts';
 
 export function situationRoutes(core: NetworkCore): Route<Caller>[] {
   return [
-    route({
-      method: 'GET',
-      path: '/v2.0/agents',
+    route.get('/v2.0/agents', {
       policy: 'any-token',
       handle: (request) => {
         // A listing shows what the caller may see, which may be nothing.
@@ -24,9 +22,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         return { body: { agents: filtered(agents, request.query) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/agents/:id',
+    route.get('/v2.0/agents/:id', {
       policy: 'get_agent',
       handle: (request) => {
         const agent = core.agents().find((one) => one.id === param(request, 'id'));
@@ -38,9 +34,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         return { body: { agent } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/networks/:id/dhcp-agents',
+    route.get('/v2.0/networks/:id/dhcp-agents', {
       policy: 'get_dhcp-agents',
       handle: async (request) => {
         await visibleNetwork(core, core.db, param(request, 'id'), askerOf(request));
@@ -60,9 +54,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         },
       }),
     ),
-    route({
-      method: 'GET',
-      path: '/v2.0/availability_zones',
+    route.get('/v2.0/availability_zones', {
       policy: 'any-token',
       handle: () => ({
         body: {
@@ -76,9 +68,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/network-ip-availabilities',
+    route.get('/v2.0/network-ip-availabilities', {
       policy: 'any-token',
       handle: async (request) => {
         const found = [];
@@ -93,26 +83,20 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
         return { body: { network_ip_availabilities: filtered(found, request.query) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/network-ip-availabilities/:id',
+    route.get('/v2.0/network-ip-availabilities/:id', {
       policy: 'get_network_ip_availability',
       handle: async (request) => {
         const network = await core.get(core.db, 'network', param(request, 'id'));
         return { body: { network_ip_availability: await availabilityOf(core, network) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v2.0/service-providers',
+    route.get('/v2.0/service-providers', {
       policy: 'any-token',
       handle: () => ({ body: { service_providers: [] } }),
     }),
     // Upstream's reference has one name, its clients the other.
     ...['floatingip_pools', 'floatingip-pools'].map((name) =>
-      route({
-        method: 'GET',
-        path: `/v2.0/${name}`,
+      route.get(`/v2.0/${name}`, {
         policy: 'any-token',
         handle: async (request) => {
           const asker = askerOf(request);

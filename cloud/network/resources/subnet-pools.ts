@@ -279,9 +279,7 @@ export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
 export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
   const resource = subnetPools(core);
   const action = (verb: string, next: (pool: SubnetPool, given: readonly string[]) => string[]) =>
-    route({
-      method: 'PUT',
-      path: `/v2.0/subnetpools/:id/${verb}`,
+    route.put(`/v2.0/subnetpools/:id/${verb}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request: Request) => {

@@ -190,9 +190,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
     verb: string,
     run: (tx: Tx, trunk: Trunk, request: Request) => Promise<readonly SubPort[]>,
   ) =>
-    route({
-      method: 'PUT',
-      path: `/v2.0/trunks/:id/${verb}`,
+    route.put(`/v2.0/trunks/:id/${verb}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
@@ -216,9 +214,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
       },
     });
   return [
-    route({
-      method: 'GET',
-      path: '/v2.0/trunks/:id/get_subports',
+    route.get('/v2.0/trunks/:id/get_subports', {
       policy: 'any-token',
       handle: async (request) => {
         const { document } = await getVisible(

@@ -39,32 +39,24 @@ function clusterRoutes(): Route<VolumeCaller>[] {
   const list = () => ({ body: { clusters: [] } });
   const missing = (id: string) => volumeFailure('not-found', { what: 'Cluster', id });
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/clusters',
+    ...scoped.get('/clusters', {
       policy: 'clusters:get_all',
       versions,
       handle: list,
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/clusters/detail',
+    ...scoped.get('/clusters/detail', {
       policy: 'clusters:get_all',
       versions,
       handle: list,
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/clusters/:cluster',
+    ...scoped.get('/clusters/:cluster', {
       policy: 'clusters:get',
       versions,
       handle: (request) => {
         throw missing(parameter(request, 'cluster'));
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/clusters/:cluster',
+    ...scoped.put('/clusters/:cluster', {
       policy: 'clusters:update',
       versions,
       body: Type.Object({ name: fields.requiredName }),
@@ -88,16 +80,12 @@ function encryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const policy = 'volume_extension:volume_encryption_metadata';
   const path = '/volumes/:volume_id/encryption';
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy,
       target,
       handle: async (request) => ({ body: await encryption(request) }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:key`,
+    ...scoped.get(`${path}/:key`, {
       policy,
       target,
       handle: async (request) => {

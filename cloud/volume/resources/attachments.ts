@@ -54,17 +54,13 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       : {},
   });
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/attachments',
+    ...scoped.get('/attachments', {
       policy: 'volume:attachment_get_all',
       versions,
       handle: async (request) =>
         pageReply(request, 'attachments', await listAttachments(core, request), attachmentSummary),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/attachments/detail',
+    ...scoped.get('/attachments/detail', {
       policy: 'volume:attachment_get_all',
       versions,
       handle: async (request) => {
@@ -74,9 +70,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return pageReply(request, 'attachments', page, (row) => views.get(row.id) ?? {});
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/attachments/:attachment_id',
+    ...scoped.get('/attachments/:attachment_id', {
       policy: 'volume:attachment_get',
       versions,
       target,
@@ -84,9 +78,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         body: { attachment: await detail(request, await theAttachment(request)) },
       }),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/attachments',
+    ...scoped.post('/attachments', {
       policy: 'volume:attachment_create',
       versions,
       body: createBody,
@@ -108,9 +100,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { attachment: await detail(request, after) } };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/attachments/:attachment_id',
+    ...scoped.put('/attachments/:attachment_id', {
       policy: 'volume:attachment_update',
       versions,
       target,
@@ -126,9 +116,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { attachment: await detail(request, after) } };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/attachments/:attachment_id/action',
+    ...scoped.post('/attachments/:attachment_id/action', {
       policy: 'volume:attachment_complete',
       versions: { from: '3.44' },
       target,
@@ -140,9 +128,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 204 };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/attachments/:attachment_id',
+    ...scoped.delete('/attachments/:attachment_id', {
       policy: 'volume:attachment_delete',
       versions,
       target,

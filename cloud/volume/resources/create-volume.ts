@@ -67,9 +67,7 @@ interface Source {
 }
 
 export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
-  return scoped({
-    method: 'POST',
-    path: '/volumes',
+  return scoped.post('/volumes', {
     policy: 'volume:create',
     body: createBody,
     handle: async (request) => {

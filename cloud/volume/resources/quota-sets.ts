@@ -42,9 +42,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     return named(await quotas.limits(projectId, service));
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:target_id`,
+    ...scoped.get(`${path}/:target_id`, {
       policy: 'volume_extension:quotas:show',
       target: projectOfPath,
       handle: async (request) => {
@@ -56,18 +54,14 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { quota_set: { ...set, id } } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:target_id/defaults`,
+    ...scoped.get(`${path}/:target_id/defaults`, {
       policy: 'volume_extension:quotas:show',
       target: projectOfPath,
       handle: async (request) => ({
         body: { quota_set: { ...(await limitsOf('')), id: parameter(request, 'target_id') } },
       }),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:target_id`,
+    ...scoped.put(`${path}/:target_id`, {
       policy: 'volume_extension:quotas:update',
       target: projectOfPath,
       body: quotaBody,
@@ -80,9 +74,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { quota_set: await limitsOf(id) } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:target_id`,
+    ...scoped.delete(`${path}/:target_id`, {
       policy: 'volume_extension:quotas:delete',
       target: projectOfPath,
       handle: async (request) => {
@@ -90,9 +82,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return {};
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/os-quota-class-sets/:class_name',
+    ...scoped.get('/os-quota-class-sets/:class_name', {
       policy: 'volume_extension:quota_classes:get',
       handle: async (request) => ({
         body: {
@@ -100,9 +90,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         },
       }),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/os-quota-class-sets/:class_name',
+    ...scoped.put('/os-quota-class-sets/:class_name', {
       policy: 'volume_extension:quota_classes:update',
       body: classBody,
       handle: async (request) => {
@@ -116,9 +104,7 @@ export function quotaRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { quota_class_set: await limitsOf('') } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/limits',
+    ...scoped.get('/limits', {
       policy: 'limits_extension:used_limits',
       handle: async (request) => {
         const asked = request.query.get('project_id') ?? request.query.get('tenant_id');

@@ -17,15 +17,11 @@ const binaries = ['cinder-scheduler', 'cinder-volume', 'cinder-backup'];
 
 export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/os-services',
+    ...scoped.get('/os-services', {
       policy: 'volume_extension:services:index',
       handle: (request) => listServices(core, request),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/os-services/:action',
+    ...scoped.put('/os-services/:action', {
       policy: 'volume_extension:services:update',
       body: Type.Object({
         host: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
@@ -35,9 +31,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       }),
       handle: (request) => changeService(core, request),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/scheduler-stats/get_pools',
+    ...scoped.get('/scheduler-stats/get_pools', {
       policy: 'scheduler_extension:scheduler_stats:get_pools',
       handle: async (request) => {
         const name = poolOf(core);
@@ -48,9 +42,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { pools: [{ name, ...capabilities }] } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/capabilities/:host',
+    ...scoped.get('/capabilities/:host', {
       policy: 'volume_extension:capabilities',
       handle: async (request) => {
         const host = parameter(request, 'host');
@@ -231,9 +223,7 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     project_id: (await theMessage(request)).project_id,
   });
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/messages',
+    ...scoped.get('/messages', {
       policy: 'message:get_all',
       versions,
       handle: async (request) => {
@@ -245,9 +235,7 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return pageReply(request, 'messages', page, (row) => messageView(request, row));
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/messages/:message_id',
+    ...scoped.get('/messages/:message_id', {
       policy: 'message:get',
       versions,
       target,
@@ -255,9 +243,7 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         body: { message: messageView(request, await theMessage(request)) },
       }),
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/messages/:message_id',
+    ...scoped.delete('/messages/:message_id', {
       policy: 'message:delete',
       versions,
       target,

@@ -54,21 +54,15 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       view(request, row),
     );
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/snapshots',
+    ...scoped.get('/snapshots', {
       policy: 'volume:get_all_snapshots',
       handle: list(snapshotSummary),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/snapshots/detail',
+    ...scoped.get('/snapshots/detail', {
       policy: 'volume:get_all_snapshots',
       handle: list(snapshotDetail),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/snapshots',
+    ...scoped.post('/snapshots', {
       policy: 'volume:create_snapshot',
       body: createBody,
       handle: async (request) => {
@@ -93,18 +87,14 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return reply(request, row, 202);
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/snapshots/:snapshot_id',
+    ...scoped.get('/snapshots/:snapshot_id', {
       policy: 'volume:get_snapshot',
       target,
       handle: async (request) => ({
         body: { snapshot: snapshotDetail(request, await theSnapshot(request)) },
       }),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/snapshots/:snapshot_id',
+    ...scoped.put('/snapshots/:snapshot_id', {
       policy: 'volume:update_snapshot',
       target,
       body: updateBody,
@@ -123,9 +113,7 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return reply(request, { ...row, ...after });
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/snapshots/:snapshot_id',
+    ...scoped.delete('/snapshots/:snapshot_id', {
       policy: 'volume:delete_snapshot',
       target,
       handle: async (request) => {

@@ -62,23 +62,17 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
     };
   };
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: 'volume:get_all_transfers',
       ...versions,
       handle: list(false),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/detail`,
+    ...scoped.get(`${path}/detail`, {
       policy: 'volume:get_all_transfers',
       ...versions,
       handle: list(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: 'volume:create_transfer',
       ...versions,
       body: createBody,
@@ -92,9 +86,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
         return { status: 202, body: { transfer: { ...detail(request, row), auth_key: key } } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:transfer_id`,
+    ...scoped.get(`${path}/:transfer_id`, {
       policy: 'volume:get_transfer',
       ...versions,
       target,
@@ -102,9 +94,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
         body: { transfer: detail(request, await theTransfer(request)) },
       }),
     }),
-    ...scoped({
-      method: 'POST',
-      path: `${path}/:transfer_id/accept`,
+    ...scoped.post(`${path}/:transfer_id/accept`, {
       policy: 'volume:accept_transfer',
       ...versions,
       body: closedObject({
@@ -120,9 +110,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
         return { status: 202, body: { transfer: summary(request, row) } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:transfer_id`,
+    ...scoped.delete(`${path}/:transfer_id`, {
       policy: 'volume:delete_transfer',
       ...versions,
       target,

@@ -32,41 +32,31 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     body: { volume: volumeDetail(core, request, await factsOf(db, row)) },
   });
   return [
-    ...scoped({
-      method: 'GET',
-      path: '/volumes',
+    ...scoped.get('/volumes', {
       policy: 'volume:get_all',
       handle: async (request) =>
         pageReply(request, 'volumes', await listVolumes(core, request), (facts) =>
           volumeSummary(request, facts),
         ),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/volumes/detail',
+    ...scoped.get('/volumes/detail', {
       policy: 'volume:get_all',
       handle: async (request) =>
         pageReply(request, 'volumes', await listVolumes(core, request), (facts) =>
           volumeDetail(core, request, facts),
         ),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/volumes/summary',
+    ...scoped.get('/volumes/summary', {
       policy: 'volume:get_all',
       versions: { from: '3.12' },
       handle: async (request) => summaryReply(request, await allVolumes(core, request)),
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/volumes/:volume_id',
+    ...scoped.get('/volumes/:volume_id', {
       policy: 'volume:get',
       target,
       handle: async (request) => detail(request, await theVolume(request)),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/volumes/:volume_id',
+    ...scoped.put('/volumes/:volume_id', {
       policy: 'volume:update',
       target,
       body: closedObject({ volume: closedObject(changeable) }),
@@ -93,9 +83,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { volume: volumeView(request, facts) } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/volumes/:volume_id',
+    ...scoped.delete('/volumes/:volume_id', {
       policy: 'volume:delete',
       target,
       handle: async (request) => {

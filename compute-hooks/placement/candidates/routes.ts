@@ -17,9 +17,7 @@ const candidatesMax = 10_000;
 
 export function candidateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    placement({
-      method: 'GET',
-      path: '/allocation_candidates',
+    placement.get('/allocation_candidates', {
       policy: 'placement:allocation_candidates:list',
       versions: { from: '1.10' },
       handle: async (request) => {

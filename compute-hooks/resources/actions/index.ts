@@ -37,9 +37,7 @@ const bodyBytesMax = 262_144;
 export function serverActionRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
   return [
-    compute({
-      method: 'POST',
-      path: '/servers/:server_id/action',
+    compute.post('/servers/:server_id/action', {
       policy: 'any-token',
       bodyBytesMax,
       body: Type.Record(Type.String({ maxLength: 64 }), Type.Unknown(), {

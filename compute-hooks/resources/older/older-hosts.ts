@@ -16,9 +16,7 @@ export function olderHostRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'GET',
-      path: '/os-hosts',
+    compute.get('/os-hosts', {
       policy: 'os_compute_api:os-hosts:list',
       versions: { until: '2.42' },
       handle: async (request) => {
@@ -37,9 +35,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
         };
       },
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hosts/:host_name',
+    compute.get('/os-hosts/:host_name', {
       policy: 'os_compute_api:os-hosts:show',
       versions: { until: '2.42' },
       handle: async (request) => {
@@ -48,9 +44,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
       },
     }),
     ...(['startup', 'shutdown', 'reboot'] as const).map((action) =>
-      compute({
-        method: 'GET',
-        path: `/os-hosts/:host_name/${action}`,
+      compute.get(`/os-hosts/:host_name/${action}`, {
         policy: 'os_compute_api:os-hosts:show',
         versions: { until: '2.42' },
         handle: async (request) => {
@@ -59,9 +53,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
         },
       }),
     ),
-    compute({
-      method: 'PUT',
-      path: '/os-hosts/:host_name',
+    compute.put('/os-hosts/:host_name', {
       policy: 'os_compute_api:os-hosts:update',
       versions: { until: '2.42' },
       body: Type.Object(
@@ -150,18 +142,14 @@ function hypervisorsByName(core: ComputeCore): Route<ComputeCaller>[] {
     throw computeFailure('missing', { why: `No hypervisor matching '${part}' could be found.` });
   };
   return [
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/:hypervisor_id/search',
+    compute.get('/os-hypervisors/:hypervisor_id/search', {
       policy: 'os_compute_api:os-hypervisors:search',
       versions: { until: '2.52' },
       handle: async (request) => ({
         body: { hypervisors: (await found(request)).map(({ row }) => summary(core, request, row)) },
       }),
     }),
-    compute({
-      method: 'GET',
-      path: '/os-hypervisors/:hypervisor_id/servers',
+    compute.get('/os-hypervisors/:hypervisor_id/servers', {
       policy: 'os_compute_api:os-hypervisors:servers',
       versions: { until: '2.52' },
       handle: async (request) => {
@@ -209,15 +197,11 @@ function auditRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const policy = (name: string) => `os_compute_api:os-instance-usage-audit-log:${name}`;
   return [
-    compute({
-      method: 'GET',
-      path: '/os-instance_usage_audit_log',
+    compute.get('/os-instance_usage_audit_log', {
       policy: policy('list'),
       handle: () => reply(core.clock.nowUs() / 1_000),
     }),
-    compute({
-      method: 'GET',
-      path: '/os-instance_usage_audit_log/:before',
+    compute.get('/os-instance_usage_audit_log/:before', {
       policy: policy('show'),
       handle: async (request) => {
         const text = parameter(request, 'before');

@@ -87,9 +87,7 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   });
   return [
     ...routesOf(core, groups),
-    compute({
-      method: 'POST',
-      path,
+    compute.post(path, {
       policy,
       versions: until,
       body,
@@ -98,9 +96,7 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return write(core, request, groups, { method: 'POST', wanted });
       },
     }),
-    compute({
-      method: 'PUT',
-      path: `${path}/:id`,
+    compute.put(`${path}/:id`, {
       policy,
       versions: until,
       body,
@@ -117,9 +113,7 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const policy = 'os_compute_api:os-security-groups';
   const path = '/os-security-group-rules';
   return [
-    compute({
-      method: 'POST',
-      path,
+    compute.post(path, {
       policy,
       versions: until,
       body: fields.object({ security_group_rule: newRule }),
@@ -139,9 +133,7 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { security_group_rule: ruleView(rule, names) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: `${path}/:rule_id`,
+    compute.delete(`${path}/:rule_id`, {
       policy,
       versions: until,
       handle: async (request) => {

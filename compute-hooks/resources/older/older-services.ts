@@ -79,9 +79,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     ...[networks, tenantNetworks, floatingIps, volumes, snapshots].flatMap((one) =>
       routesOf(core, one),
     ),
-    compute({
-      method: 'GET',
-      path: '/os-floating-ip-pools',
+    compute.get('/os-floating-ip-pools', {
       versions: until,
       policy: 'os_compute_api:os-floating-ip-pools',
       handle: async (request) => {
@@ -89,9 +87,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { floating_ip_pools: names.map((name) => ({ name })) } };
       },
     }),
-    compute({
-      method: 'POST',
-      path: floatingIps.path,
+    compute.post(floatingIps.path, {
       policy: floatingIps.policy,
       versions: until,
       body: fields.nullable(Type.Object({ pool: fields.optional(fields.text) })),
@@ -104,9 +100,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return await make(request, floatingIps, { floating_network_id: pool[0] });
       },
     }),
-    compute({
-      method: 'POST',
-      path: volumes.path,
+    compute.post(volumes.path, {
       policy: volumes.policy,
       versions: until,
       body: fields.object({ volume: newVolume }),
@@ -116,9 +110,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return make(request, volumes, { ...rest, ...said });
       },
     }),
-    compute({
-      method: 'POST',
-      path: snapshots.path,
+    compute.post(snapshots.path, {
       policy: snapshots.policy,
       versions: until,
       body: fields.object({ snapshot: newSnapshot }),

@@ -98,9 +98,7 @@ const bodyBytesMax = 262_144;
 
 export function createServerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
-    compute({
-      method: 'POST',
-      path: '/servers',
+    compute.post('/servers', {
       policy: 'os_compute_api:servers:create',
       body: createBody,
       bodyBytesMax,

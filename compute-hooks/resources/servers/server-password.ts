@@ -9,9 +9,7 @@ export function serverPasswordRoutes(core: ComputeCore): Route<ComputeCaller>[] 
   const target = serverTarget(core);
   const path = '/servers/:server_id/os-server-password';
   return [
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: 'os_compute_api:os-server-password:show',
       target,
       handle: async (request) => {
@@ -19,9 +17,7 @@ export function serverPasswordRoutes(core: ComputeCore): Route<ComputeCaller>[] 
         return { body: { password: password ?? '' } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path,
+    compute.delete(path, {
       policy: 'os_compute_api:os-server-password:clear',
       target,
       handle: async (request) => {

@@ -62,36 +62,28 @@ const shownOnly =
 export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
   return [
-    compute({
-      method: 'GET',
-      path: '/servers',
+    compute.get('/servers', {
       policy: 'os_compute_api:servers:index',
       handle: async (request) =>
         pageReply(request, await listServers(core, request), async (rows) =>
           rows.map((row) => serverSummary(request, row)),
         ),
     }),
-    compute({
-      method: 'GET',
-      path: '/servers/detail',
+    compute.get('/servers/detail', {
       policy: 'os_compute_api:servers:detail',
       handle: async (request) =>
         pageReply(request, await listServers(core, request), async (rows) =>
           (await serverFacts(core, rows)).map((facts) => serverDetail(core, request, facts)),
         ),
     }),
-    compute({
-      method: 'GET',
-      path: '/servers/:server_id',
+    compute.get('/servers/:server_id', {
       policy: 'os_compute_api:servers:show',
       target,
       handle: async (request) => ({
         body: { server: await serverReply(core, request, await theServer(core, request)) },
       }),
     }),
-    compute({
-      method: 'PUT',
-      path: '/servers/:server_id',
+    compute.put('/servers/:server_id', {
       policy: 'os_compute_api:servers:update',
       target,
       body: updateBody,
@@ -121,9 +113,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { server: await changedReply(core, request, { ...row, ...set }) } };
       },
     }),
-    compute({
-      method: 'DELETE',
-      path: '/servers/:server_id',
+    compute.delete('/servers/:server_id', {
       policy: 'os_compute_api:servers:delete',
       target,
       handle: async (request) => {

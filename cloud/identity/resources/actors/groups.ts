@@ -104,9 +104,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
   };
   const path = '/v3/groups/:group_id/users';
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'identity:list_users_in_group',
       target,
       handle: async (request) => {
@@ -118,9 +116,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
         return listReply(request, 'users', await showUsers(core, request, rows));
       },
     }),
-    route({
-      method: 'PUT',
-      path: `${path}/:user_id`,
+    route.put(`${path}/:user_id`, {
       policy: 'identity:add_user_to_group',
       target,
       handle: async (request) => {
@@ -135,9 +131,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:user_id`,
+    route.get(`${path}/:user_id`, {
       policy: 'identity:check_user_in_group',
       target,
       handle: async (request) => {
@@ -147,9 +141,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
         return { status: 204 };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${path}/:user_id`,
+    route.delete(`${path}/:user_id`, {
       policy: 'identity:remove_user_from_group',
       target,
       handle: async (request) => {

@@ -278,9 +278,7 @@ function changedUser(core: IdentityCore, before: UserRow, given: Static<typeof u
 }
 
 function passwordRoute(core: IdentityCore, authenticator: Authenticator): Route<IdentityCaller> {
-  return route({
-    method: 'POST',
-    path: '/v3/users/:user_id/password',
+  return route.post('/v3/users/:user_id/password', {
     // The original password is the proof; a user whose password expired has no token.
     policy: 'public',
     body: passwordBody,
@@ -306,9 +304,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     userTarget(db, await users.find(db, parameter(request, 'user_id')));
   const theUser = (request: Request) => users.get(db, parameter(request, 'user_id'));
   return [
-    route({
-      method: 'GET',
-      path: '/v3/users/:user_id/projects',
+    route.get('/v3/users/:user_id/projects', {
       policy: 'identity:list_user_projects',
       target,
       handle: async (request) => {
@@ -323,9 +319,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'projects', views);
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/users/:user_id/groups',
+    route.get('/v3/users/:user_id/groups', {
       policy: 'identity:list_groups_for_user',
       target,
       handle: async (request) => {
@@ -338,9 +332,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'groups', views);
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/users/:user_id/tokens',
+    route.delete('/v3/users/:user_id/tokens', {
       policy: 'identity:update_user',
       target,
       handle: async (request) => {

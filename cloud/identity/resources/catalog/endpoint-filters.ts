@@ -121,9 +121,7 @@ function associationRoutes(
       `${parameter(request, of.column)} in project ${parameter(request, 'project_id')}`,
     );
   return [
-    route({
-      method: 'PUT',
-      path: of.path,
+    route.put(of.path, {
       policy: of.rules.add,
       handle: async (request) => {
         await core.change(async (transaction) => {
@@ -134,9 +132,7 @@ function associationRoutes(
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: of.path,
+    route.get(of.path, {
       policy: of.rules.check,
       handle: async (request) => {
         const both = await pair(request, db);
@@ -149,9 +145,7 @@ function associationRoutes(
           : { body: of.view(request, both.id, both.projectId) };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: of.path,
+    route.delete(of.path, {
       policy: of.rules.remove,
       handle: async (request) => {
         await core.change(async (transaction) => {
@@ -218,27 +212,21 @@ export function endpointFilterRoutes(core: IdentityCore): Route<IdentityCaller>[
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: `${base}/endpoints/:endpoint_id/projects`,
+    route.get(`${base}/endpoints/:endpoint_id/projects`, {
       policy: 'identity:list_projects_for_endpoint',
       handle: async (request) => {
         const { id } = await endpoints.get(db, parameter(request, 'endpoint_id'));
         return projectsWith(request, 'identity_project_endpoint', 'endpoint_id', id);
       },
     }),
-    route({
-      method: 'GET',
-      path: `${base}/projects/:project_id/endpoints`,
+    route.get(`${base}/projects/:project_id/endpoints`, {
       policy: 'identity:list_endpoints_for_project',
       handle: async (request) => {
         const { id } = await projects.get(db, parameter(request, 'project_id'));
         return show(request, (await endpointsOfProject(db, id)) ?? []);
       },
     }),
-    route({
-      method: 'GET',
-      path: `${base}/projects/:project_id/endpoint_groups`,
+    route.get(`${base}/projects/:project_id/endpoint_groups`, {
       policy: 'identity:list_endpoint_groups_for_project',
       handle: async (request) => {
         const { id } = await projects.get(db, parameter(request, 'project_id'));
@@ -251,9 +239,7 @@ export function endpointFilterRoutes(core: IdentityCore): Route<IdentityCaller>[
         return listReply(request, 'endpoint_groups', views);
       },
     }),
-    route({
-      method: 'GET',
-      path: `${base}/endpoint_groups/:endpoint_group_id/projects`,
+    route.get(`${base}/endpoint_groups/:endpoint_group_id/projects`, {
       policy: 'identity:list_projects_associated_with_endpoint_group',
       handle: async (request) => {
         const { id } = await groups.get(db, parameter(request, 'endpoint_group_id'));
@@ -261,9 +247,7 @@ export function endpointFilterRoutes(core: IdentityCore): Route<IdentityCaller>[
         return projectsWith(request, table, 'endpoint_group_id', id);
       },
     }),
-    route({
-      method: 'GET',
-      path: `${base}/endpoint_groups/:endpoint_group_id/endpoints`,
+    route.get(`${base}/endpoint_groups/:endpoint_group_id/endpoints`, {
       policy: 'identity:list_endpoints_associated_with_endpoint_group',
       handle: async (request) => {
         const group = await groups.get(db, parameter(request, 'endpoint_group_id'));

@@ -67,9 +67,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
     );
 
   return [
-    route({
-      method: 'GET',
-      path: collection,
+    route.get(collection, {
       policy: 'identity:list_application_credentials',
       target,
       handle: async (request) => {
@@ -86,9 +84,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         return listReply(request, 'application_credentials', views);
       },
     }),
-    route({
-      method: 'POST',
-      path: collection,
+    route.post(collection, {
       policy: 'identity:create_application_credential',
       body: createBody,
       target,
@@ -132,9 +128,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         return { status: 201, body: { application_credential: { ...shown, secret } } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${collection}/:credential_id`,
+    route.get(`${collection}/:credential_id`, {
       policy: 'identity:get_application_credential',
       target,
       handle: async (request) => {
@@ -144,9 +138,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${collection}/:credential_id`,
+    route.delete(`${collection}/:credential_id`, {
       policy: 'identity:delete_application_credential',
       target,
       handle: async (request) => {

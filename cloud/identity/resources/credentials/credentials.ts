@@ -133,9 +133,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     credential: linked(request, 'credentials', credentialView(core, row)),
   });
   return [
-    route({
-      method: 'GET',
-      path: '/v3/credentials',
+    route.get('/v3/credentials', {
       policy: 'any-token',
       handle: async (request) => {
         refuseRestricted(request);
@@ -159,9 +157,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'credentials', views, page.next);
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v3/credentials',
+    route.post('/v3/credentials', {
       policy: 'identity:create_credential',
       body: Type.Object({
         credential: Type.Object({
@@ -216,9 +212,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, body: reply(request, row) };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/credentials/:credential_id',
+    route.get('/v3/credentials/:credential_id', {
       policy: 'identity:get_credential',
       target: byId,
       handle: async (request) => {
@@ -226,9 +220,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: reply(request, await theCredential(request)) };
       },
     }),
-    route({
-      method: 'PATCH',
-      path: '/v3/credentials/:credential_id',
+    route.patch('/v3/credentials/:credential_id', {
       policy: 'identity:update_credential',
       body: Type.Object({
         credential: Type.Object({
@@ -276,9 +268,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: reply(request, row) };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/credentials/:credential_id',
+    route.delete('/v3/credentials/:credential_id', {
       policy: 'identity:delete_credential',
       target: byId,
       handle: async (request) => {

@@ -82,9 +82,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     };
   };
   return [
-    route({
-      method: 'GET',
-      path: '/v3/limits/model',
+    route.get('/v3/limits/model', {
       policy: 'identity:get_limit_model',
       handle: () => ({
         body: {
@@ -95,9 +93,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'GET',
-      path: '/v3/limits',
+    route.get('/v3/limits', {
       policy: 'identity:list_limits',
       handle: async (request) => {
         const rows = await fullLimits(db).execute();
@@ -110,9 +106,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'limits', views);
       },
     }),
-    route({
-      method: 'POST',
-      path: '/v3/limits',
+    route.post('/v3/limits', {
       policy: 'identity:create_limits',
       body: Type.Object({ limits: Type.Array(newLimit, { minItems: 1, maxItems: 1000 }) }),
       handle: async (request) => {
@@ -132,16 +126,12 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, body: { limits: rows.map((row) => show(request, row)) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/limits/:limit_id',
+    route.get('/v3/limits/:limit_id', {
       policy: 'identity:get_limit',
       target: targetOf,
       handle: async (request) => ({ body: { limit: show(request, await theLimit(request)) } }),
     }),
-    route({
-      method: 'PATCH',
-      path: '/v3/limits/:limit_id',
+    route.patch('/v3/limits/:limit_id', {
       policy: 'identity:update_limit',
       body: Type.Object({
         limit: closedObject({
@@ -171,9 +161,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { limit: show(request, row) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/limits/:limit_id',
+    route.delete('/v3/limits/:limit_id', {
       policy: 'identity:delete_limit',
       handle: async (request) => {
         await core.change(async (transaction) => {

@@ -48,9 +48,7 @@ export function domainConfigRoutes(core: IdentityCore): Route<IdentityCaller>[] 
   };
   return [
     ...defaultRoutes(core),
-    route({
-      method: 'PUT',
-      path: base,
+    route.put(base, {
       policy: 'identity:create_domain_config',
       body: whole,
       handle: async (request) => {
@@ -66,18 +64,14 @@ export function domainConfigRoutes(core: IdentityCore): Route<IdentityCaller>[] 
       },
     }),
     ...levels.flatMap((level) => [
-      route({
-        method: 'GET',
-        path: base + level,
+      route.get(base + level, {
         policy: level === '' ? 'identity:get_domain_config' : 'any-token',
         handle: async (request) => {
           authorizeRead(request);
           return { body: { config: await read(request) } };
         },
       }),
-      route({
-        method: 'PATCH',
-        path: base + level,
+      route.patch(base + level, {
         policy: 'identity:update_domain_config',
         body: part,
         handle: async (request) => {
@@ -93,9 +87,7 @@ export function domainConfigRoutes(core: IdentityCore): Route<IdentityCaller>[] 
           return { body: { config: await rows.read(db, domainId, 'shown') } };
         },
       }),
-      route({
-        method: 'DELETE',
-        path: base + level,
+      route.delete(base + level, {
         policy: 'identity:delete_domain_config',
         handle: async (request) => {
           const domainId = await theDomain(request);

@@ -32,9 +32,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     });
 
   return [
-    route({
-      method: 'GET',
-      path: '/v3/projects/:project_id/tags',
+    route.get('/v3/projects/:project_id/tags', {
       policy: 'identity:list_project_tags',
       target: targetOf,
       handle: async (request) => ({
@@ -44,9 +42,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'PUT',
-      path: '/v3/projects/:project_id/tags',
+    route.put('/v3/projects/:project_id/tags', {
       policy: 'identity:update_project_tags',
       body: Type.Object({ tags: fields.tags }),
       target: targetOf,
@@ -57,9 +53,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         },
       }),
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/projects/:project_id/tags',
+    route.delete('/v3/projects/:project_id/tags', {
       policy: 'identity:delete_project_tags',
       target: targetOf,
       handle: async (request) => {
@@ -67,9 +61,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: '/v3/projects/:project_id/tags/:tag',
+    route.get('/v3/projects/:project_id/tags/:tag', {
       policy: 'identity:get_project_tag',
       target: targetOf,
       handle: async (request) => {
@@ -79,9 +71,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'PUT',
-      path: '/v3/projects/:project_id/tags/:tag',
+    route.put('/v3/projects/:project_id/tags/:tag', {
       policy: 'identity:create_project_tag',
       target: targetOf,
       handle: async (request) => {
@@ -95,9 +85,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, headers: { Location: self } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: '/v3/projects/:project_id/tags/:tag',
+    route.delete('/v3/projects/:project_id/tags/:tag', {
       policy: 'identity:delete_project_tag',
       target: targetOf,
       handle: async (request) => {

@@ -59,9 +59,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     });
   };
   return [
-    route({
-      method: 'GET',
-      path,
+    route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
         refuseLimited(request);
@@ -80,9 +78,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return listReply(request, 'trusts', views);
       },
     }),
-    route({
-      method: 'POST',
-      path,
+    route.post(path, {
       policy: 'identity:create_trust',
       body: Type.Object({ trust: given }),
       target: (request) => targetOf(request.body.trust),
@@ -96,9 +92,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 201, body: { trust: await full(request, row) } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:trust_id`,
+    route.get(`${path}/:trust_id`, {
       policy: 'identity:get_trust',
       target,
       handle: async (request) => {
@@ -106,9 +100,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { trust: await full(request, await theTrust(core, request)) } };
       },
     }),
-    route({
-      method: 'DELETE',
-      path: `${path}/:trust_id`,
+    route.delete(`${path}/:trust_id`, {
       policy: 'identity:delete_trust',
       target,
       handle: async (request) => {
@@ -120,9 +112,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { status: 204 };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:trust_id/roles`,
+    route.get(`${path}/:trust_id/roles`, {
       policy: 'identity:list_roles_for_trust',
       target,
       handle: async (request) => {
@@ -131,9 +121,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { body: { roles: held, links } };
       },
     }),
-    route({
-      method: 'GET',
-      path: `${path}/:trust_id/roles/:role_id`,
+    route.get(`${path}/:trust_id/roles/:role_id`, {
       policy: 'identity:get_role_for_trust',
       target,
       handle: async (request) => {

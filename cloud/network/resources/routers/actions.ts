@@ -18,9 +18,7 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
     rule: string,
     run: (tx: Tx, router: Router, request: Request) => Promise<unknown>,
   ) =>
-    route({
-      method: 'PUT',
-      path: `/v2.0/routers/:id/${name}`,
+    route.put(`/v2.0/routers/:id/${name}`, {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {

@@ -86,16 +86,12 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     );
   };
   return [
-    ...scoped({ method: 'GET', path: '/backups', policy: 'backup:get_all', handle: list(false) }),
-    ...scoped({
-      method: 'GET',
-      path: '/backups/detail',
+    ...scoped.get('/backups', { policy: 'backup:get_all', handle: list(false) }),
+    ...scoped.get('/backups/detail', {
       policy: 'backup:get_all',
       handle: list(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/backups',
+    ...scoped.post('/backups', {
       policy: 'backup:create',
       body: createBackupBody,
       handle: async (request) => {
@@ -103,9 +99,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202, body: { backup: backupSummary(request, row) } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/backups/:backup_id',
+    ...scoped.get('/backups/:backup_id', {
       policy: 'backup:get',
       target,
       handle: async (request) => {
@@ -113,9 +107,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { backup: backupDetail(request, row, await readDependents(db, [row])) } };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: '/backups/:backup_id',
+    ...scoped.put('/backups/:backup_id', {
       policy: 'backup:update',
       versions: { from: '3.9' },
       target,
@@ -145,9 +137,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { backup: backupSummary(request, { ...row, ...after }) } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: '/backups/:backup_id',
+    ...scoped.delete('/backups/:backup_id', {
       policy: 'backup:delete',
       target,
       handle: async (request) => {
@@ -157,9 +147,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/backups/:backup_id/restore',
+    ...scoped.post('/backups/:backup_id/restore', {
       policy: 'backup:restore',
       target,
       body: closedObject({
@@ -177,18 +165,14 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202, body: { restore } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: '/backups/:backup_id/export_record',
+    ...scoped.get('/backups/:backup_id/export_record', {
       policy: 'backup:export-import',
       target,
       handle: async (request) => ({
         body: { 'backup-record': exportRecord(await theBackup(request)) },
       }),
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/backups/import_record',
+    ...scoped.post('/backups/import_record', {
       policy: 'backup:backup-import',
       body: closedObject({
         'backup-record': closedObject({
@@ -201,9 +185,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 201, body: { backup: backupSummary(request, row) } };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: '/backups/:backup_id/action',
+    ...scoped.post('/backups/:backup_id/action', {
       policy: 'backup:get',
       target,
       body: Type.Object({}, { minProperties: 1, maxProperties: 1 }),

@@ -96,16 +96,12 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
     },
   };
   return [
-    ...scoped({ method: 'GET', path, policy: 'group:get_all', handle: list(summary) }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/detail`,
+    ...scoped.get(path, { policy: 'group:get_all', handle: list(summary) }),
+    ...scoped.get(`${path}/detail`, {
       policy: 'group:get_all',
       handle: list(detail),
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: 'group:create',
       body: createBody,
       handle: async (request) => {
@@ -118,9 +114,7 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
         return { status: 202, body: { consistencygroup: summary(row) } };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path: `${path}/create_from_src`,
+    ...scoped.post(`${path}/create_from_src`, {
       policy: 'group:create',
       body: copyBody,
       handle: async (request) => {
@@ -138,18 +132,14 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
         return { status: 202, body: { consistencygroup: summary(row) } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:group_id`,
+    ...scoped.get(`${path}/:group_id`, {
       policy: 'group:get',
       target,
       handle: async (request) => ({ body: { consistencygroup: detail(await theGroup(request)) } }),
     }),
-    ...scoped({ method: 'PUT', path: `${path}/:group_id`, ...change }),
-    ...scoped({ method: 'PUT', path: `${path}/:group_id/update`, ...change }),
-    ...scoped({
-      method: 'POST',
-      path: `${path}/:group_id/delete`,
+    ...scoped.put(`${path}/:group_id`, { ...change }),
+    ...scoped.put(`${path}/:group_id/update`, { ...change }),
+    ...scoped.post(`${path}/:group_id/delete`, {
       policy: 'group:delete',
       target,
       body: deleteBody,

@@ -26,23 +26,17 @@ export function manageableRoutes<const S extends TSchema>(
     },
   });
   const at = (path: string, versions: { readonly versions?: { readonly from: string } }) => [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: policies.list,
       ...versions,
       handle: listed(false),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/detail`,
+    ...scoped.get(`${path}/detail`, {
       policy: policies.list,
       ...versions,
       handle: listed(true),
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: policies.manage,
       ...versions,
       body,

@@ -36,9 +36,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     body: { qos_specs: qosView(row), links: linksOf(request, 'qos-specs', row.id) },
   });
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: `${policy}:get_all`,
       handle: async (request) => {
         const page = await listRows(core, request, 'volume_qos', {
@@ -49,9 +47,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return pageReply(request, 'qos_specs', page, qosView);
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: `${policy}:create`,
       body: closedObject({ qos_specs: specsOf }),
       handle: async (request) => {
@@ -74,15 +70,11 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return detail(request, row);
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:qos_id`,
+    ...scoped.get(`${path}/:qos_id`, {
       policy: `${policy}:get`,
       handle: async (request) => detail(request, await theSpec(request)),
     }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:qos_id`,
+    ...scoped.put(`${path}/:qos_id`, {
       policy: `${policy}:update`,
       body: closedObject({ qos_specs: specsOf }),
       handle: async (request) => {
@@ -96,9 +88,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: request.body };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:qos_id/delete_keys`,
+    ...scoped.put(`${path}/:qos_id/delete_keys`, {
       policy: `${policy}:delete`,
       body: Type.Object({ keys: Type.Array(fields.text) }),
       handle: async (request) => {
@@ -113,9 +103,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:qos_id`,
+    ...scoped.delete(`${path}/:qos_id`, {
       policy: `${policy}:delete`,
       handle: async (request) => {
         const row = await theSpec(request);
@@ -129,9 +117,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:qos_id/associations`,
+    ...scoped.get(`${path}/:qos_id/associations`, {
       policy: `${policy}:get_all`,
       handle: async (request) => {
         const row = await theSpec(request);
@@ -143,9 +129,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { qos_associations: associations } };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:qos_id/associate`,
+    ...scoped.get(`${path}/:qos_id/associate`, {
       policy: `${policy}:update`,
       handle: async (request) => {
         const row = await theSpec(request);
@@ -153,9 +137,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:qos_id/disassociate`,
+    ...scoped.get(`${path}/:qos_id/disassociate`, {
       policy: `${policy}:update`,
       handle: async (request) => {
         const row = await theSpec(request);
@@ -166,9 +148,7 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { status: 202 };
       },
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:qos_id/disassociate_all`,
+    ...scoped.get(`${path}/:qos_id/disassociate_all`, {
       policy: `${policy}:update`,
       handle: async (request) => {
         const row = await theSpec(request);

@@ -45,15 +45,11 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       .where('id', '=', row.id)
       .execute();
   return [
-    ...scoped({
-      method: 'GET',
-      path,
+    ...scoped.get(path, {
       policy: 'volume_extension:volume_type_encryption:get',
       handle: async (request) => ({ body: encryptionView(await theType(request)) }),
     }),
-    ...scoped({
-      method: 'GET',
-      path: `${path}/:key`,
+    ...scoped.get(`${path}/:key`, {
       policy: 'volume_extension:volume_type_encryption:get',
       handle: async (request) => {
         const view = encryptionView(await theType(request));
@@ -62,9 +58,7 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { [key]: view[key] } };
       },
     }),
-    ...scoped({
-      method: 'POST',
-      path,
+    ...scoped.post(path, {
       policy: 'volume_extension:volume_type_encryption:create',
       body: createBody,
       handle: async (request) => {
@@ -84,9 +78,7 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { encryption: { ...encryption, volume_type_id: row.id } } };
       },
     }),
-    ...scoped({
-      method: 'PUT',
-      path: `${path}/:key`,
+    ...scoped.put(`${path}/:key`, {
       policy: 'volume_extension:volume_type_encryption:update',
       body: updateBody,
       handle: async (request) => {
@@ -99,9 +91,7 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         return { body: { encryption: wanted } };
       },
     }),
-    ...scoped({
-      method: 'DELETE',
-      path: `${path}/:key`,
+    ...scoped.delete(`${path}/:key`, {
       policy: 'volume_extension:volume_type_encryption:delete',
       handle: async (request) => {
         const row = await theType(request);
