@@ -25,7 +25,6 @@ const metadataKey = '^[a-zA-Z0-9-_:. /]{1,255}$';
 export const metadata = Type.Record(Type.String({ pattern: metadataKey }), text, {
   additionalProperties: false,
 });
-export const metadataOrNull = nullable(metadata);
 export const imageMetadata = Type.Record(
   Type.String({ pattern: metadataKey }),
   Type.String({ maxLength: 65_535 }),
