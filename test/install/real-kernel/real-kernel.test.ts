@@ -112,6 +112,7 @@ test('after a reboot the data is there, and the tour runs again', async () => {
   expect(await asUser('swift download first README.md -o -')).toBe(readme.trim());
   // Frees the tour's names.
   await asUser(`./pileus volume delete disk
+    swift delete first
     openstack keypair delete mine
     openstack security group rule delete $(openstack security group rule list --protocol tcp -f value -c ID)
     for resource in server:web volume:data network:inside subnet:inside router:out; do
