@@ -13,6 +13,7 @@ import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Failure } from '#common';
+import { installAdvice } from '#common/system/distribution';
 import { lengthOfRun, type SparseBytes } from '#common/system/sparse';
 import type { ImageSettings } from '../settings.ts';
 
@@ -280,7 +281,6 @@ const refused = (reason: string): Failure =>
 const toolMissing = (): Failure =>
   new Failure('missing', 'tool-missing', 'qemu-img is not installed', {
     facts: {
-      reason:
-        'qemu-img is missing; as root run: apt-get install -y --no-install-recommends qemu-utils',
+      reason: `qemu-img is missing; ${installAdvice('images')}`,
     },
   });
