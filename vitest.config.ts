@@ -80,6 +80,7 @@ const beforeRelease = [
   'test/external/*.test.ts',
   'ring/conformance/swift.test.ts',
   'tools/guest-image/*.test.ts',
+  'test/install/real-kernel/*.test.ts',
 ];
 
 // Stored bytes of every format version, opened again.
@@ -110,7 +111,11 @@ export default defineConfig({
       }),
       kind('conformance-alone', alone, { serial: true, timeoutMs: 600_000, after: true }),
       kind('release', beforeRelease, { serial: true, timeoutMs: 900_000 }),
-      kind('install', ['test/install/**/*.test.ts'], { serial: true, timeoutMs: 900_000 }),
+      kind('install', ['test/install/**/*.test.ts'], {
+        exclude: beforeRelease,
+        serial: true,
+        timeoutMs: 900_000,
+      }),
     ],
   },
 });

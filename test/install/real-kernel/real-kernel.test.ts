@@ -4,6 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { CloudStatus } from '#server/cloud-types';
 import type { Finding } from '../../../cli/doctor/findings.ts';
@@ -132,4 +133,25 @@ test('down --all shuts the guest down and leaves no process, device or firewall 
 test("doctor reports a host name that Debian's /etc/hosts maps to loopback", async () => {
   await machine.runOk(`sed -i 's/"127.0.0.1"/"${machineName}"/' /var/lib/pileus/pileus.json`);
   expect(JSON.stringify((await doctor()).found)).toContain('loopback address 127.0.1.1');
+});
+
+test('tunnels between two hosts work on both datapaths under the DROP policy', async () => {
+  await build({
+    entryPoints: [join(import.meta.dirname, 'tunnels.ts')],
+    outfile: join(folder, 'tunnels.mjs'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    external: ['@node-rs/*'],
+    banner: {
+      js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);",
+    },
+  });
+  await machine.onClient(
+    `scp -F ${machine.sshConfig} ${folder}/tunnels.mjs machine:/usr/lib/pileus/`,
+  );
+  const printed = await machine.runOk(
+    'cd /usr/lib/pileus; .runtime/node_modules/*/bin/node tunnels.mjs',
+  );
+  expect(printed).toBe('system reaches netdev\nsystem reaches system');
 });
