@@ -167,9 +167,10 @@ test('a certificate that somebody else gave', async () => {
   const issued = await issueCertificate({ authority, name: 'x', hosts: ['localhost'], ...parts });
   fs.writeFileSync(cert, issued.certificate);
   fs.writeFileSync(key, issued.key);
-  const page = fs.readFileSync(join(root, 'docs/operator/install.md'), 'utf8');
-  const own = /```yaml\n(api:\n {2}tls: true\n {2}certificateFile: .*?)```/s.exec(page)?.[1] ?? '';
+  const page = fs.readFileSync(join(root, 'docs/operator/tls.md'), 'utf8');
+  const own = /```yaml\n([^`]*certificateFile: [^`]*)```/.exec(page)?.[1] ?? '';
   const here = own
+    .replace(/publicHost: .*/, 'publicHost: localhost')
     .replace(/certificateFile: .*/, `certificateFile: ${cert}`)
     .replace(/keyFile: .*/, `keyFile: ${key}`);
   fs.writeFileSync(join(folder, 'settings.yaml'), settings + here);
