@@ -111,7 +111,7 @@ export function testCommand(): Command {
       const endMs = performance.now() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
       const kinds = chosenKinds(options.kind);
       const more = kinds.includes('install') ? [...installTestPackages] : [];
-      if (kinds.includes('release')) more.push(...externalTestPackages);
+      if (kinds.includes('release')) more.push(...externalTestPackages, 'mmdebstrap');
       if (options.skipPackages !== true) ensurePackages([...testPackages, ...more], 'the tests');
       const whole = filters.length === 0 && options.kind === undefined;
       // Each of several checkers would find out for itself what the others know: twice the work, and no sooner done on two processors.

@@ -55,4 +55,9 @@ test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => 
   expect(printed).toContain('export-size: 1073741824');
   expect(printed).toContain('guest 42');
   expect(await runOk('./pileus', ['status'], options)).toMatch(/^.*\bhealthy\b/);
+  expect(await runOk('./pileus', ['down'], options)).toContain('1 server still running');
+  expect(await runOk('./pileus', ['down', '--all'], options)).toContain(
+    'Powered off 1 server.\nStopped 6 network daemons.',
+  );
+  expect(await runOk('ps', ['-eo', 'args'])).not.toContain(data);
 });
