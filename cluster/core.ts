@@ -99,7 +99,7 @@ export class Core {
   private addReplica(device: number, service: DeviceService): Replica {
     const onFailure = (failed: number, error: unknown) => {
       this.counters.deviceFailures.inc({ device: failed });
-      this.log.debug({ device: failed, err: error }, 'a device failed a call');
+      this.log.debug({ device: failed, err: error }, 'device request failed');
     };
     const { clock, wheel, settings } = this;
     const replica = new Replica({ device, service, clock, wheel, settings, onFailure });
@@ -114,9 +114,8 @@ function movingOf(newcomers: number | undefined): { readonly newcomers?: number 
 }
 
 function noWay(device: number): Failure {
-  return new Failure('unreachable', 'device-unknown', 'There is no way to this device', {
-    facts: { device },
-  });
+  const message = 'The device has no known address. Check that its node has joined';
+  return new Failure('unreachable', 'device-unknown', message, { facts: { device } });
 }
 
 export interface Counters {
@@ -137,27 +136,29 @@ function createCounters(metrics: Metrics): Counters {
       registers: [metrics],
     });
   return {
-    deviceFailures: counter(
-      'device_failures_total',
-      'Calls that a device failed or did not answer',
-      ['device'],
-    ),
-    repairs: counter('repairs_total', 'Bad or old copies written anew on the way of a read', [
+    deviceFailures: counter('device_failures_total', 'Device requests that failed or timed out', [
+      'device',
+    ]),
+    repairs: counter('repairs_total', 'Read repairs of corrupt or stale replicas', [
       'what',
       'outcome',
     ]),
-    handoffs: counter('handoffs_total', 'Writes taken by a stand-in for a primary', ['what']),
-    contended: counter('contended_total', 'Attempts that met a newer version and were made again', [
+    handoffs: counter('handoffs_total', 'Writes sent to a handoff device instead of a primary', [
       'what',
     ]),
+    contended: counter(
+      'contended_total',
+      'Attempts retried after a conflict with a newer version',
+      ['what'],
+    ),
     codedReads: counter(
       'coded_reads_total',
-      'Reads of segments of erasure-coded blobs: whole, or recovered from other fragments',
+      'Segment reads of erasure-coded blobs, direct or reconstructed',
       ['way'],
     ),
     listings: counter(
       'scans_total',
-      'Pages read, by one replica with matching digests or by merging',
+      'Listing pages, read from one replica or merged from several',
       ['way'],
     ),
   };

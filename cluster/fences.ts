@@ -79,7 +79,8 @@ function coverOf(sets: Iterable<readonly number[]>): Cover {
 }
 
 function overtaken(fence: Fence, epoch: number): Failure {
-  return new Failure('denied', 'fenced', 'A newer epoch is in force', {
+  const message = 'The write was fenced by a newer epoch. Reopen the volume';
+  return new Failure('denied', 'fenced', message, {
     facts: { scope: fence.scope, epoch: fence.epoch, inForce: epoch },
   });
 }

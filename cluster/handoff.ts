@@ -37,5 +37,6 @@ export function spareOf(
 /** Why a device with a stand-in ready was not even asked. */
 export function putAside(device: number): Failure {
   const facts = { device };
-  return new Failure('unreachable', 'device-aside', 'This device is put aside', { facts });
+  const message = 'The device is suspended after repeated failures. Check `pileus status`';
+  return new Failure('unreachable', 'device-aside', message, { facts });
 }

@@ -38,7 +38,6 @@ export class HybridClock {
 }
 
 function clockFailure(timeUs: number): Failure {
-  return new Failure('bug', 'clock-out-of-range', 'A row version lies centuries ahead', {
-    facts: { timeUs },
-  });
+  const message = "A row's timestamp is centuries in the future. Check the clocks of all nodes";
+  return new Failure('bug', 'clock-out-of-range', message, { facts: { timeUs } });
 }

@@ -14,10 +14,10 @@ export class KeyHasher {
 
   /** `salt` is the cluster's secret: 16 bytes or more, the same for the cluster's whole life. */
   constructor(salt: Buffer) {
-    if (salt.length < 16)
-      throw new Failure('invalid', 'bad-salt', 'The cluster salt is too short', {
-        facts: { bytes: salt.length },
-      });
+    if (salt.length < 16) {
+      const message = 'The cluster salt is too short. Restore secrets/salt from a backup';
+      throw new Failure('invalid', 'bad-salt', message, { facts: { bytes: salt.length } });
+    }
     this.seed = salt.readBigUInt64BE(0);
     this.prefix = salt.toString('hex', 8);
   }

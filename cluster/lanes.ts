@@ -110,7 +110,9 @@ class Lane {
   }
 
   abort(): Promise<void> {
-    this.step(0, () => this.fail(new Failure('closed', 'blob-aborted', 'The blob was called off')));
+    this.step(0, () =>
+      this.fail(new Failure('closed', 'blob-aborted', 'The blob write was aborted')),
+    );
     return this.tail;
   }
 

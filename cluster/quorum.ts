@@ -138,9 +138,11 @@ export function quorumFailure(what: string, failures: readonly ReplicaFailure[])
   const errors = failures.map(({ error }) => error);
   const options = { facts: { what, said: said.join('; ') }, cause: new AggregateError(errors) };
   const agreed = agreedFailure(errors);
-  if (agreed === undefined)
-    return new Failure('unreachable', 'no-quorum', 'Too few replicas of this data answer', options);
-  return new Failure(agreed.kind, agreed.code, 'The replicas refuse', options);
+  if (agreed === undefined) {
+    const message = 'No quorum: too few replicas responded. Check the devices with `pileus status`';
+    return new Failure('unreachable', 'no-quorum', message, options);
+  }
+  return new Failure(agreed.kind, agreed.code, 'The replicas rejected the request', options);
 }
 
 // What is wrong, denied or different on one device is so on all. Room is short only when no device has any.

@@ -37,10 +37,10 @@ export function joinReferrers(...parts: readonly Referrers[]): Referrers {
   const joined: Record<string, RowReferences | 'nothing'> = {};
   for (const part of parts)
     for (const [table, references] of Object.entries(part)) {
-      if (joined[table] !== undefined)
-        throw new Failure('bug', 'table-registered-twice', 'Two rooms say they own a table', {
-          facts: { table },
-        });
+      if (joined[table] !== undefined) {
+        const message = 'Two modules registered the same table. Report this as a bug';
+        throw new Failure('bug', 'table-registered-twice', message, { facts: { table } });
+      }
       joined[table] = references;
     }
   return joined;

@@ -2,7 +2,7 @@
  * One device as its callers here see it: every call bounded in number, bytes and time, and the device put aside while it
  * keeps failing.
  *
- * A device is *aside* after `failuresMax` failures in a row, for `asideMs` that doubles with each failed try. Meanwhile
+ * A device is *aside* after `failuresMax` failures in a row, for `suspendMs` that doubles with each failed try. Meanwhile
  * nobody waits for it: callers ask others, or, when no quorum can be had without it, send it up to `probesMax` calls at
  * a time. After the rest one call at a time goes through as a probe, and the first answer ends it.
  * A connection made anew ends it as well: whoever has just come back may be needed at once, since another machine leaves next when all are updated.
@@ -41,7 +41,7 @@ export class Replica {
   private failedOver: number | undefined;
   private overtakenInRow = 0;
   private asideUntilMs = 0;
-  private asideMs = 0;
+  private suspendMs = 0;
 
   constructor(parts: ReplicaParts) {
     const { settings } = parts;
@@ -126,13 +126,14 @@ export class Replica {
       this.inFlightCalls >= settings.inFlightMax ||
       (this.inFlightBytes > 0 && this.inFlightBytes + bytes > settings.inFlightBytesMax);
     const facts = { device: this.device, inFlight: this.inFlightCalls };
-    if (full)
-      return new Failure('busy', 'too-many-waiting', 'Too much waits for this device', { facts });
-    if (this.isFailing && this.inFlightCalls >= settings.probesMax)
-      return new Failure('unreachable', 'device-aside', 'This device is put aside', {
-        facts,
-        cause: this.lastError,
-      });
+    if (full) {
+      const message = "The device's request queue is full. Retry later";
+      return new Failure('busy', 'too-many-waiting', message, { facts });
+    }
+    if (this.isFailing && this.inFlightCalls >= settings.probesMax) {
+      const message = 'The device is suspended after repeated failures. Check `pileus status`';
+      return new Failure('unreachable', 'device-aside', message, { facts, cause: this.lastError });
+    }
     return undefined;
   }
 
@@ -145,7 +146,7 @@ export class Replica {
     this.latency[kind].observe(this.parts.clock.monotonicMs() - startedMs);
     this.failuresInRow = 0;
     this.overtakenInRow = 0;
-    this.asideMs = 0;
+    this.suspendMs = 0;
   }
 
   private failed(error: unknown): void {
@@ -155,21 +156,20 @@ export class Replica {
       this.failedOver = service.connections;
       this.failuresInRow = 0;
       this.asideUntilMs = 0;
-      this.asideMs = 0;
+      this.suspendMs = 0;
     }
     this.failuresInRow += 1;
     if (this.failuresInRow >= settings.failuresMax && clock.monotonicMs() >= this.asideUntilMs) {
-      this.asideMs = Math.min(settings.asideMsMax, this.asideMs * 2 || settings.asideMs);
-      this.asideUntilMs = clock.monotonicMs() + this.asideMs;
+      this.suspendMs = Math.min(settings.suspendMsMax, this.suspendMs * 2 || settings.suspendMs);
+      this.asideUntilMs = clock.monotonicMs() + this.suspendMs;
     }
     this.parts.onFailure(this.device, error);
   }
 
   private late(kind: CallClass): Failure {
     const facts = { device: this.device, timeoutMs: this.timeoutMs[kind] };
-    return new Failure('unreachable', 'deadline-passed', 'A device did not answer in time', {
-      facts,
-    });
+    const message = 'A device request timed out. Check the devices with `pileus status`';
+    return new Failure('unreachable', 'deadline-passed', message, { facts });
   }
 }
 

@@ -7,22 +7,21 @@ export const clusterSettings = declareSettings({
     default: 5000,
     min: 10,
     max: 120_000,
-    about:
-      'How long one replica may take over a row, a listing page or a total before it counts as failed.',
+    about: 'Timeout per replica for a row request, a listing page or a count.',
   },
   blobTimeoutMs: {
     type: 'integer',
     default: 15_000,
     min: 10,
     max: 300_000,
-    about: 'How long one replica may take over one step of a blob (a chunk, a commit, a read).',
+    about: 'Timeout per replica for one blob request: a chunk, a commit or a read.',
   },
   hedgeFloorMs: {
     type: 'integer',
     default: 20,
     min: 1,
     max: 10_000,
-    about: 'A read is never asked of a second replica sooner than this.',
+    about: 'Minimum delay before a hedged read is sent to another replica.',
   },
   hedgeCeilingMs: {
     type: 'integer',
@@ -30,71 +29,73 @@ export const clusterSettings = declareSettings({
     min: 1,
     max: 60_000,
     about:
-      'A read is always asked of a second replica after this long; a page of a listing after half of `rowTimeoutMs`.',
+      'Maximum delay before a hedged read is sent to another replica. Listings use half of `rowTimeoutMs`.',
   },
   failuresMax: {
     type: 'integer',
     default: 3,
     min: 1,
     max: 1000,
-    about: 'Failures in a row after which a device is put aside.',
+    about: 'Number of consecutive failures after which requests to a device are suspended.',
   },
-  asideMs: {
+  suspendMs: {
+    formerly: 'asideMs',
     type: 'integer',
     default: 1000,
     min: 10,
     max: 600_000,
-    about: 'How long a device is put aside the first time; doubles while it keeps failing.',
+    about: 'Initial suspension of a failing device. It doubles while the device keeps failing.',
   },
-  asideMsMax: {
+  suspendMsMax: {
+    formerly: 'asideMsMax',
     type: 'integer',
     default: 15_000,
     min: 10,
     max: 600_000,
-    about: 'The longest a device is put aside before it is tried again.',
+    about: 'Maximum suspension of a failing device.',
   },
   probesMax: {
     type: 'integer',
     default: 8,
     min: 1,
     max: 1024,
-    about: 'Calls at a time to a device that was put aside, when no quorum can be had without it.',
+    about:
+      'Maximum number of concurrent requests to a suspended device that is needed for a quorum.',
   },
   inFlightMax: {
     type: 'integer',
     default: 1024,
     min: 1,
     max: 100_000,
-    about: 'Calls in flight per device; one more is answered `busy`.',
+    about: 'Maximum number of requests in flight per device. Further requests fail as `busy`.',
   },
   inFlightBytesMax: {
     type: 'integer',
     default: 67_108_864,
     min: 1_048_576,
     max: 4_294_967_296,
-    about: 'Bytes of writes in flight per device; at least one write is always let through.',
+    about: 'Maximum bytes of writes in flight per device. One write is always admitted.',
   },
   blobLagBytesMax: {
     type: 'integer',
     default: 8_388_608,
     min: 65_536,
     max: 67_108_864,
-    about:
-      'How far the slowest replica of a blob being streamed may fall behind before the writer waits for it.',
+    about: 'How far the slowest replica may lag behind a streamed blob before the writer waits.',
   },
   writeAttemptsMax: {
     type: 'integer',
     default: 8,
     min: 1,
     max: 100,
-    about: 'How often a plain write takes a newer version after it met one newer than its own.',
+    about: 'Maximum attempts of an unconditional write that conflicts with newer versions.',
   },
   updateAttemptsMax: {
     type: 'integer',
     default: 16,
     min: 1,
     max: 1000,
-    about: 'How many ballots a compare-and-set tries before it gives up as contended.',
+    about: 'Maximum attempts of a compare-and-set before it fails as contended.',
   },
   readAttemptsMax: {
     type: 'integer',
@@ -102,7 +103,7 @@ export const clusterSettings = declareSettings({
     min: 1,
     max: 100,
     about:
-      'How often a read starts over when rows change under it, before it settles the row by a ballot.',
+      'Maximum attempts of a read whose row keeps changing, before it falls back to a consensus round.',
   },
   updatesWaitingMax: {
     type: 'integer',
@@ -110,21 +111,21 @@ export const clusterSettings = declareSettings({
     min: 1,
     max: 1_000_000,
     about:
-      'Compare-and-sets that may wait for others on the same row in this process; one more is answered `busy`.',
+      'Maximum number of compare-and-set operations running or queued in this process. Further ones fail as `busy`.',
   },
   repairsWaitingMax: {
     type: 'integer',
     default: 1024,
     min: 1,
     max: 1_000_000,
-    about: 'Read repairs that may wait; more are left to the replicator.',
+    about: 'Maximum number of queued read repairs. Further repairs are left to the replicator.',
   },
   repairsInFlightMax: {
     type: 'integer',
     default: 4,
     min: 1,
     max: 100,
-    about: 'Read repairs at a time.',
+    about: 'Maximum number of concurrent read repairs.',
   },
   totalsScanRowsMax: {
     type: 'integer',
@@ -132,7 +133,7 @@ export const clusterSettings = declareSettings({
     min: 1,
     max: 100_000_000,
     about:
-      'Partition keys with more rows than this are not counted row by row when replicas disagree in passing.',
+      'Maximum number of rows that are scanned for an exact count while replicas disagree. Larger counts are approximate.',
   },
 });
 

@@ -42,7 +42,9 @@ export class Gate {
     if (this.waiters.length >= this.options.waitingMax) {
       const facts = { gate: this.options.name, waiting: this.waiters.length };
       return Promise.reject(
-        new Failure('busy', 'too-many-waiting', 'Too much is waiting already', { facts }),
+        new Failure('busy', 'too-many-waiting', 'The request queue is full. Retry later', {
+          facts,
+        }),
       );
     }
     return new Promise((resolve) => {
@@ -91,10 +93,10 @@ export class KeyedLocks {
   }
 
   async within<T>(key: string, work: () => Promise<T>): Promise<T> {
-    if (this.waiting >= this.waitingMax)
-      throw new Failure('busy', 'too-many-waiting', 'Too many updates wait already', {
-        facts: { waiting: this.waiting },
-      });
+    if (this.waiting >= this.waitingMax) {
+      const message = 'Too many row updates are waiting. Retry later';
+      throw new Failure('busy', 'too-many-waiting', message, { facts: { waiting: this.waiting } });
+    }
     const before = this.tails.get(key);
     const run = before === undefined ? work() : before.then(work, work);
     this.tails.set(key, run);

@@ -21,7 +21,7 @@ function sleepOn(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<v
     const stop = () => {
       timer.cancel();
       reject(
-        new Failure('closed', 'sleep-aborted', 'The wait was called off', {
+        new Failure('closed', 'sleep-aborted', 'The wait was cancelled', {
           cause: signal?.reason,
         }),
       );
@@ -50,7 +50,7 @@ export const systemClock: Clock = {
       const stop = () => {
         clearTimeout(handle);
         reject(
-          new Failure('closed', 'sleep-aborted', 'The wait was called off', {
+          new Failure('closed', 'sleep-aborted', 'The wait was cancelled', {
             cause: signal?.reason,
           }),
         );

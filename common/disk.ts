@@ -85,9 +85,8 @@ export async function readWhole(disk: Disk, path: string, bytesMax: number): Pro
   try {
     const size = await file.size();
     if (size > bytesMax) {
-      throw new Failure('invalid', 'file-too-large', 'The file is larger than allowed', {
-        facts: { path, size, bytesMax },
-      });
+      const message = 'The file exceeds the size limit. Check the path';
+      throw new Failure('invalid', 'file-too-large', message, { facts: { path, size, bytesMax } });
     }
     const whole = Buffer.alloc(size);
     const got = await file.read(whole, 0);
@@ -119,24 +118,54 @@ export function diskFailure(error: unknown, path: string): Failure {
   const options = { facts: { path, system: systemCode }, cause: error };
   switch (systemCode) {
     case 'ENOENT':
-      return new Failure('missing', 'file-missing', 'There is no such file or directory', options);
+      return new Failure(
+        'missing',
+        'file-missing',
+        'No such file or directory. Check the path',
+        options,
+      );
     case 'EEXIST':
-      return new Failure('conflict', 'file-exists', 'The file exists already', options);
+      return new Failure(
+        'conflict',
+        'file-exists',
+        'The file already exists. Move it or use another path',
+        options,
+      );
     case 'ENOSPC':
     case 'EDQUOT':
-      return new Failure('busy', 'disk-full', 'The disk is full', options);
+      return new Failure('busy', 'disk-full', 'The disk is full. Free some space', options);
     case 'EROFS':
-      return new Failure('busy', 'disk-read-only', 'The disk is read-only', options);
+      return new Failure(
+        'busy',
+        'disk-read-only',
+        'The disk is read-only. Check it and remount it',
+        options,
+      );
     case 'EACCES':
     case 'EPERM':
-      return new Failure('denied', 'file-denied', 'The file may not be used', options);
+      return new Failure(
+        'denied',
+        'file-denied',
+        "Permission denied. Check the file's owner and mode",
+        options,
+      );
     case 'EMFILE':
     case 'ENFILE':
-      return new Failure('busy', 'too-many-open-files', 'Too many files are open', options);
+      return new Failure(
+        'busy',
+        'too-many-open-files',
+        'Too many files are open. Raise the limit (ulimit -n)',
+        options,
+      );
     case 'EBADF':
       return new Failure('closed', 'file-closed', 'The file was closed', options);
     default:
-      return new Failure('unreachable', 'disk-error', 'The disk failed', options);
+      return new Failure(
+        'unreachable',
+        'disk-error',
+        'Disk I/O failed. Check the disk and the kernel log',
+        options,
+      );
   }
 }
 

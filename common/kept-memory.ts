@@ -53,7 +53,10 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
     removeOrphans(place, mapping, log);
     return new MappedFiles(own, mapping);
   } catch (error) {
-    log.warn({ err: error, place }, 'there is no memory that outlives this process');
+    log.warn(
+      { err: error, place },
+      'shared memory is unavailable; unflushed writes will not survive a crash',
+    );
     return undefined;
   }
 }
@@ -75,14 +78,16 @@ async function ownFolder(
       if (holder !== undefined) return { path, holder };
       await clock.sleep(lookMs);
     }
-    log.warn({ path }, 'another process has the memory of this folder');
+    log.warn({ path }, 'another process holds the shared memory of this data folder');
   }
   const name = `${prefix}${randomHex(random, 16)}`;
   const path = joinPath(place, name);
   fs.mkdirSync(path, { mode: 0o700 });
   const holder = hold(path, folder, mapping);
-  if (holder === undefined)
-    throw new Failure('bug', 'memory-taken', 'New memory belongs to another process already');
+  if (holder === undefined) {
+    const message = 'New shared memory is already locked by another process. Report this as a bug';
+    throw new Failure('bug', 'memory-taken', message);
+  }
   await replaceWhole(disk, joinPath(folder, nameFile), Buffer.from(name));
   return { path, holder };
 }
@@ -137,7 +142,7 @@ function removeOrphans(place: string, mapping: Mapping, log: Logger): void {
     } catch (error) {
       // One that is being made or removed, or something else of that name: everybody may write there.
       if (systemCodeOf(error) === undefined) throw error;
-      log.debug({ err: error, name }, 'memory is left alone');
+      log.debug({ err: error, name }, 'skipped the cleanup of shared memory');
     }
 }
 

@@ -69,7 +69,7 @@ function boundedFile(file: string, bytesMax: number) {
     } catch (error) {
       // Nobody who logs a line can do anything about the folder: the file grows on, which is tried again later.
       into.write(
-        `${JSON.stringify({ level: 40, msg: `log not put aside: ${messageOf(error)}` })}\n`,
+        `${JSON.stringify({ level: 40, msg: `log rotation failed: ${messageOf(error)}` })}\n`,
       );
     }
   };

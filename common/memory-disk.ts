@@ -145,10 +145,10 @@ export class MemoryDisk implements Disk {
     this.check('open', path);
     const found = this.names.get(path);
     if (mode === 'create') {
-      if (found !== undefined)
-        throw new Failure('conflict', 'file-exists', 'The file exists already', {
-          facts: { path },
-        });
+      if (found !== undefined) {
+        const message = 'The file already exists. Move it or use another path';
+        throw new Failure('conflict', 'file-exists', message, { facts: { path } });
+      }
       this.directoryOf(path);
       const inode = new Inode();
       this.names.set(path, inode);
@@ -178,7 +178,9 @@ export class MemoryDisk implements Disk {
       const change = { kind: 'write', position, bytes: fitting } as const;
       if (fitting.length > 0 || lacking === 0) inode.apply(change);
       if (lacking > 0)
-        throw new Failure('busy', 'disk-full', 'The disk is full', { facts: { path } });
+        throw new Failure('busy', 'disk-full', 'The disk is full. Free some space', {
+          facts: { path },
+        });
       return change;
     };
     const writeSynced = async (chunks: readonly Uint8Array[], position: number): Promise<void> => {
@@ -344,7 +346,7 @@ export class MemoryDisk implements Disk {
 }
 
 function missing(path: string): Failure {
-  return new Failure('missing', 'file-missing', 'There is no such file or directory', {
+  return new Failure('missing', 'file-missing', 'No such file or directory. Check the path', {
     facts: { path },
   });
 }

@@ -52,11 +52,16 @@ export async function listenPrivately(server: nodeNet.Server, path: string): Pro
 export function listenFailure(error: unknown, address: Address): Failure {
   const options = { facts: { address: renderAddress(address) }, cause: error };
   const systemCode = systemCodeOf(error);
-  if (systemCode === 'EADDRINUSE')
-    return new Failure('conflict', 'address-in-use', 'Another program uses this address', options);
-  if (systemCode === 'EACCES')
-    return new Failure('denied', 'address-denied', 'This address may not be used', options);
-  return new Failure('unreachable', 'cannot-listen', 'Cannot listen on this address', options);
+  if (systemCode === 'EADDRINUSE') {
+    const message = 'Another program uses this address. Stop it or choose another port';
+    return new Failure('conflict', 'address-in-use', message, options);
+  }
+  if (systemCode === 'EACCES') {
+    const message = 'No permission to listen on this address. Choose a port above 1023';
+    return new Failure('denied', 'address-denied', message, options);
+  }
+  const message = 'Cannot listen on this address. Check that it belongs to this host';
+  return new Failure('unreachable', 'cannot-listen', message, options);
 }
 
 /** Fails with `address-in-use` unless the address is free now; to say so before anything is started. */
@@ -83,7 +88,7 @@ export function receiveInto(accepted: nodeNet.Socket, onread: Onread): nodeNet.S
   Reflect.set(accepted, '_handle', null);
   const socket: unknown = Reflect.construct(nodeNet.Socket, [{ handle, onread }]);
   if (!(socket instanceof nodeNet.Socket))
-    throw new Failure('bug', 'no-socket', 'A socket could not be made');
+    throw new Failure('bug', 'no-socket', 'Could not create a socket. Report this as a bug');
   // It has no handle any more, but its listener counts it.
   socket.once('close', () => accepted.destroy());
   return socket;

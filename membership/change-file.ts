@@ -47,7 +47,6 @@ function loadChange(folder: DataFolder): ChangeFile | undefined {
   if (!fs.existsSync(path)) return undefined;
   const document: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
   if (Value.Check(ChangeFile, document)) return document;
-  throw new Failure('corrupt', 'change-damaged', 'The change of the ring cannot be read', {
-    facts: { path },
-  });
+  const message = 'The ring change file is corrupt. Restore it from a backup';
+  throw new Failure('corrupt', 'change-damaged', message, { facts: { path } });
 }

@@ -62,10 +62,10 @@ export function encodeMap(map: ClusterMap): MapFile {
 }
 
 export function decodeMap(document: unknown, where: string): ClusterMap {
-  if (!Value.Check(MapFile, document))
-    throw new Failure('corrupt', 'map-damaged', 'The map of the cluster cannot be read', {
-      facts: { where },
-    });
+  if (!Value.Check(MapFile, document)) {
+    const message = 'The cluster map is corrupt. Copy it from another node or restore a backup';
+    throw new Failure('corrupt', 'map-damaged', message, { facts: { where } });
+  }
   const { clusterId, epoch, nodes, next } = document;
   const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
   return {

@@ -96,10 +96,13 @@ export function otherRunning(folder: DataFolder, own = process.pid): number | un
 /** `own` is this process, or its supervisor. */
 export function claimRunning(folder: DataFolder, own = process.pid): void {
   const pid = otherRunning(folder, own);
-  if (pid !== undefined)
-    throw new Failure('conflict', 'already-running', 'Another process runs on this folder', {
+  if (pid !== undefined) {
+    const message =
+      'Another process runs on this folder. Stop it with `pileus down`, or use another --data';
+    throw new Failure('conflict', 'already-running', message, {
       facts: { pid, folder: folder.root },
     });
+  }
   if (findRunning(folder) === own) return;
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
   writePrivate(folder.path('run', 'pid'), `${own} ${startTimeOf(own) ?? ''}\n`);

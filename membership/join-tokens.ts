@@ -63,10 +63,10 @@ export class JoinTokens {
   private all(): Token[] {
     if (!fs.existsSync(this.path)) return [];
     const document: unknown = JSON.parse(fs.readFileSync(this.path, 'utf8'));
-    if (!Value.Check(Tokens, document))
-      throw new Failure('corrupt', 'tokens-damaged', 'The list of join tokens cannot be read', {
-        facts: { path: this.path },
-      });
+    if (!Value.Check(Tokens, document)) {
+      const message = 'The join token file is corrupt. Delete it and create new tokens';
+      throw new Failure('corrupt', 'tokens-damaged', message, { facts: { path: this.path } });
+    }
     const nowUs = this.clock.nowUs();
     return document.tokens.filter(({ untilUs }) => untilUs > nowUs);
   }
@@ -80,7 +80,8 @@ export class JoinTokens {
 const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
 export function parseToken(token: string): Invitation {
-  const bad = () => new Failure('invalid', 'bad-token', 'This is not a join token: copy it whole');
+  const bad = () =>
+    new Failure('invalid', 'bad-token', 'Invalid join token. Copy the complete token');
   if (!token.startsWith(prefix)) throw bad();
   let document: unknown;
   try {

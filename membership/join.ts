@@ -43,8 +43,10 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
   const { host, port, authority, secret } = parseToken(token);
   const folder = dataFolder(options.data);
   const file = folder.path('node.yaml');
-  if (fs.existsSync(file))
-    throw new Failure('conflict', 'joined-already', `This machine has joined already: ${file}`);
+  if (fs.existsSync(file)) {
+    const message = `This node has already joined a cluster (${file}). Use another data folder to join again`;
+    throw new Failure('conflict', 'joined-already', message);
+  }
   const controller = { host, port };
   const socket = await trusted(controller, authority);
   let refused: string | undefined;
@@ -61,8 +63,11 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
       return {};
     },
     welcome: async (args: unknown) => {
-      if (!Value.Check(Welcome, args))
-        throw new Failure('invalid', 'bad-welcome', 'The controller does not say what it must');
+      if (!Value.Check(Welcome, args)) {
+        const message =
+          'The controller sent an invalid join response. Check that all nodes run compatible releases';
+        throw new Failure('invalid', 'bad-welcome', message);
+      }
       const { clusterId, name, devices } = args;
       fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
       options.devices.forEach((path, at) => {
@@ -78,12 +83,10 @@ export async function joinCluster(token: string, options: JoinOptions): Promise<
   };
   await serveCalls(socket, calls, { clock: systemClock, log: silentLogger }).ended;
   if (refused !== undefined) throw new Failure('denied', 'not-admitted', refused);
-  if (!fs.existsSync(file))
-    throw new Failure(
-      'unreachable',
-      'not-admitted',
-      'The controller ended the connection; see its log',
-    );
+  if (!fs.existsSync(file)) {
+    const message = 'The controller ended the connection; see its log';
+    throw new Failure('unreachable', 'not-admitted', message);
+  }
   return file;
 }
 
@@ -95,12 +98,11 @@ async function trusted(
   const chain = shown.getPeerCertificate(true);
   shown.destroy();
   const issuer = chain.issuerCertificate?.raw;
-  if (issuer === undefined || fingerprintOf(issuer) !== fingerprint)
-    throw new Failure(
-      'denied',
-      'wrong-controller',
-      'The machine at this address is not the controller that made this token',
-    );
+  if (issuer === undefined || fingerprintOf(issuer) !== fingerprint) {
+    const message =
+      'The controller at this address did not issue this token. Check the address, or create a new token';
+    throw new Failure('denied', 'wrong-controller', message);
+  }
   const pem = `-----BEGIN CERTIFICATE-----\n${issuer.toString('base64')}\n-----END CERTIFICATE-----\n`;
   return connected(tlsTo(controller, pem));
 }
@@ -118,7 +120,7 @@ function connected(options: ConnectionOptions): Promise<TLSSocket> {
         new Failure(
           'unreachable',
           'no-controller',
-          `The controller is out of reach: ${messageOf(error)}`,
+          `The controller is unreachable (${messageOf(error)}). Check that it is running and that its port is open`,
           {
             cause: error,
           },

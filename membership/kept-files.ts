@@ -53,7 +53,7 @@ export function restoredFiles(folder: DataFolder): string[] {
 export function startKeeping(folder: DataFolder, clock: Clock, log: Logger): RunningWorker {
   const step = async () => {
     for (const name of keepFiles(folder))
-      log.error({ name }, 'a file of the data folder had rotted and was restored');
+      log.error({ name }, 'restored a corrupt file of the data folder from its copy');
     return 'idle' as const;
   };
   return startWorker({ name: 'kept-files', step }, { clock, log, restRatio: 0, idleMs: everyMs });

@@ -20,8 +20,10 @@ export function linkDevice(
   checkPlace(place);
   fs.mkdirSync(folder.path('devices'), { recursive: true });
   const link = folder.path('devices', device);
-  if (fs.existsSync(link))
-    throw new Failure('conflict', 'folder-not-empty', `${link} is there already`);
+  if (fs.existsSync(link)) {
+    const message = `${link} already exists. Move it away and add the device again`;
+    throw new Failure('conflict', 'folder-not-empty', message);
+  }
   fs.symlinkSync(resolve(place.path), link);
 }
 
@@ -30,9 +32,11 @@ export function checkPlace({ clusterId, path, mounted = false }: NewPlace): void
   const target = resolve(path);
   // Before anything else is said of it: whoever may name disks only is told nothing of other folders.
   if (mounted && !isMounted(target))
-    throw new Failure('invalid', 'not-mounted', `No disk is mounted on ${target}`);
-  if (!fs.existsSync(target))
-    throw new Failure('missing', 'no-such-folder', `There is no folder ${target}`);
+    throw new Failure('invalid', 'not-mounted', `No disk is mounted on ${target}. Mount it first`);
+  if (!fs.existsSync(target)) {
+    const message = `The folder ${target} does not exist. Create it first`;
+    throw new Failure('missing', 'no-such-folder', message);
+  }
   const strangers = fs.readdirSync(target).filter((name) => name !== 'lost+found');
   if (strangers.length > 0) throw notEmpty(target, clusterId);
 }
@@ -41,10 +45,10 @@ function notEmpty(target: string, clusterId: string): Failure {
   const cluster = clusterIn(join(target, 'device.json'));
   const why =
     cluster === undefined
-      ? `${target} is not empty`
+      ? `${target} is not empty. A new device needs an empty folder`
       : cluster === clusterId
-        ? `${target} was a device of this cluster, and what it holds is out of date: once \`pileus status\` is healthy without it, empty the folder and add it again`
-        : `${target} is a device of another cluster: empty the folder if nobody needs that one any more, and add it again`;
+        ? `${target} was a device of this cluster and its data is stale. Once \`pileus status\` is healthy without it, empty the folder and add it again`
+        : `${target} is a device of another cluster. If its data is no longer needed, empty the folder and add it again`;
   return new Failure('conflict', 'folder-not-empty', why);
 }
 

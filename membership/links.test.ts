@@ -44,6 +44,6 @@ test('a node that knows a newer map than the controller is a problem, and what t
     const getPeerCertificate = () => ({ subject: { CN: name }, raw: Buffer.alloc(0) });
     await links.welcome(Object.assign(ours, { getPeerCertificate }) as unknown as TLSSocket);
   }
-  expect(links.problems()).toEqual([expect.stringContaining('ahead goes by a newer ring (9)')]);
+  expect(links.problems()).toEqual([expect.stringContaining('ahead uses a newer ring (9)')]);
   links.close();
 });

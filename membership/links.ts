@@ -60,8 +60,11 @@ export class Links implements Told {
   async welcome(socket: TLSSocket): Promise<void> {
     const asking = new Asking(socket, { clock: systemClock });
     const hello = await asking.call('hello', { abilities });
-    if (!Value.Check(Hello, hello))
-      throw new Failure('invalid', 'bad-hello', 'A node does not say what it must');
+    if (!Value.Check(Hello, hello)) {
+      const message =
+        'A node sent an invalid handshake. Check that all nodes run compatible releases';
+      throw new Failure('invalid', 'bad-hello', message);
+    }
     const { name } = hello;
     this.check(hello, socket);
     this.refused.delete(name);
@@ -72,7 +75,7 @@ export class Links implements Told {
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
     void asking.ended.then(() => {
       if (this.links.get(name) === link) this.links.delete(name);
-      this.log.warn({ node: name }, 'a node is out of reach');
+      this.log.warn({ node: name }, 'a node is unreachable');
     });
     void this.work.follow(name, asking);
     await this.tellOne(name, link, this.membership.map);
@@ -112,7 +115,7 @@ export class Links implements Told {
     const { epoch } = this.membership.map;
     return [...this.ahead].map(
       ([name, theirs]) =>
-        `${name} goes by a newer ring (${theirs}) than this machine (${epoch}): stop the cloud here, copy ring/map.json from the data folder of ${name}, and start it`,
+        `${name} uses a newer ring (${theirs}) than this machine (${epoch}): stop the cloud here, copy ring/map.json from the data folder of ${name}, and start it`,
     );
   }
 
@@ -134,7 +137,10 @@ export class Links implements Told {
         if (taken.epoch > this.membership.map.epoch) this.ahead.set(name, taken.epoch);
       }
     } catch (error) {
-      this.log.warn({ node: name, epoch: map.epoch }, `not told of a map: ${messageOf(error)}`);
+      this.log.warn(
+        { node: name, epoch: map.epoch },
+        `could not send the cluster map: ${messageOf(error)}`,
+      );
     }
     return link.epoch >= map.epoch;
   }
@@ -149,8 +155,10 @@ export class Links implements Told {
     const isKnown = role === 'front' || node !== undefined;
     const isLast =
       node?.fingerprint === undefined || node.fingerprint === fingerprintOf(certificate.raw);
-    if (!isNamed || !isKnown || !isLast)
-      throw new Failure('denied', 'not-a-node', `${name} is not a node of this cluster`);
+    if (!isNamed || !isKnown || !isLast) {
+      const message = `${name} is not a node of this cluster. Add it with \`pileus node add\``;
+      throw new Failure('denied', 'not-a-node', message);
+    }
     if (worksWith(version, theirs)) return;
     const why = `version ${theirs} does not work with this controller's ${version}: upgrade one step at a time`;
     this.refused.set(name, why);

@@ -51,7 +51,7 @@ export async function copyMap(
       try {
         await writeLast(folder.path('devices', device, 'ring.json'), text);
       } catch (error) {
-        log.warn({ device }, `has no copy of the ring: ${messageOf(error)}`);
+        log.warn({ device }, `could not copy the ring to the device: ${messageOf(error)}`);
       }
     }),
   );

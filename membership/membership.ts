@@ -86,11 +86,8 @@ export class Membership {
   /** Storage nodes are linked to the controller alone: a follower would wait for them for ever, and what it is told of behind that. */
   mustLead(): void {
     if (!this.isFollower) return;
-    throw new Failure(
-      'conflict',
-      'not-the-controller',
-      'Another process is the controller of this cluster: ask there',
-    );
+    const message = "This node is not the cluster's controller. Run the command on the controller";
+    throw new Failure('conflict', 'not-the-controller', message);
   }
 
   followedBy(followers: readonly Follower[]): void {
@@ -221,5 +218,6 @@ export const nodeName = (membership: Pick<Membership, 'nodeOf'>, device: number)
   membership.nodeOf(device)?.name ?? 'controller';
 
 export function noSuchDevice(name: string): Failure {
-  return new Failure('missing', 'no-such-device', `There is no device ${name}`);
+  const message = `There is no device ${name}. List devices with \`pileus status\``;
+  return new Failure('missing', 'no-such-device', message);
 }

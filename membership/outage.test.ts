@@ -11,9 +11,9 @@ test('an outage is told when it begins, when its reason changes, and when it is 
   outage.over();
   outage.failed(new Error('timed out'));
   expect(told).toEqual([
-    'the mill is out of reach: refused',
-    'the mill is out of reach: timed out',
-    'the mill is there again',
-    'the mill is out of reach: timed out',
+    'the mill is unreachable: refused',
+    'the mill is unreachable: timed out',
+    'the mill is reachable again',
+    'the mill is unreachable: timed out',
   ]);
 });

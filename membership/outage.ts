@@ -20,11 +20,11 @@ export class Outage {
     const why = messageOf(error);
     if (why === this.why) return;
     this.why = why;
-    this.log.warn(`${this.what} is out of reach: ${why}`);
+    this.log.warn(`${this.what} is unreachable: ${why}`);
   }
 
   over(): void {
-    if (this.why !== undefined) this.log.info(`${this.what} is there again`);
+    if (this.why !== undefined) this.log.info(`${this.what} is reachable again`);
     this.why = undefined;
   }
 }

@@ -73,9 +73,9 @@ test.each([true, false])(
     await systemClock.sleep(300);
     await membership.adopt({ ...map, epoch: 3, ring: next });
     expect(membership.map.epoch).toBe(3);
-    expect(() => change.begin(target, 0)).toThrow('Another process is the controller');
+    expect(() => change.begin(target, 0)).toThrow('Run the command on the controller');
     await expect(membership.change((one) => one, new AbortController().signal)).rejects.toThrow(
-      'Another process is the controller',
+      'Run the command on the controller',
     );
     await opened.run();
   },

@@ -84,12 +84,10 @@ export class RingChange {
   begin(target: Ring, plannedBytes: number): void {
     const { membership, partitionsMax } = this.parts;
     membership.mustLead();
-    if (this.isRunning)
-      throw new Failure(
-        'conflict',
-        'ring-change-running',
-        'Another change of the ring is under way',
-      );
+    if (this.isRunning) {
+      const message = 'Another ring change is in progress. Wait for it, or run `pileus ring undo`';
+      throw new Failure('conflict', 'ring-change-running', message);
+    }
     const { ring } = membership.map;
     this.save({
       version: 1,
@@ -153,8 +151,10 @@ export class RingChange {
   private under(): ChangeFile {
     const { change } = this;
     this.parts.membership.mustLead();
-    if (change === undefined || !['running', 'undoing'].includes(change.state))
-      throw new Failure('missing', 'no-ring-change', 'No change of the ring is under way');
+    if (change === undefined || !['running', 'undoing'].includes(change.state)) {
+      const message = 'No ring change is in progress. Start one with `pileus ring apply`';
+      throw new Failure('missing', 'no-ring-change', message);
+    }
     return change;
   }
 
@@ -170,7 +170,7 @@ export class RingChange {
         if (signal.aborted) return;
         this.lastError = messageOf(error);
         reportFailure(this.parts.log, { name: 'ring change' }, error);
-        this.parts.log.warn({ err: error }, 'a step of the ring change failed and is made again');
+        this.parts.log.warn({ err: error }, 'ring change step failed; retrying');
       }
       await clock.sleep(stepMs, signal).catch(() => undefined);
     }

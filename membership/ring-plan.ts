@@ -83,17 +83,21 @@ export interface PlanParts {
 export function targetOf(ring: Ring, wish: RingWish): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(wish.weights), ...wish.remove])
-    if (!present.some(({ device }) => device === name))
-      throw new Failure('missing', 'no-such-device', `The ring has no device ${name}`);
+    if (!present.some(({ device }) => device === name)) {
+      const message = `The ring has no device ${name}. List devices with \`pileus status\``;
+      throw new Failure('missing', 'no-such-device', message);
+    }
   const devices: RingDevice[] = present
     .filter(({ device }) => !wish.remove.includes(device))
     .map((device) => ({ ...device, weight: wish.weights[device.device] ?? device.weight }));
   const replicas = wish.replicas ?? ring.replicaCount;
   const filled = devices.filter(({ weight }) => weight > 0).length;
-  if (filled < replicas)
-    throw new Failure('invalid', 'too-few-devices', 'Each copy needs a device of its own', {
+  if (filled < replicas) {
+    const message = 'Each replica needs its own device. Add devices or lower the replica count';
+    throw new Failure('invalid', 'too-few-devices', message, {
       facts: { replicas, devices: filled },
     });
+  }
   const { partPower } = ring;
   const { overload = 0 } = wish;
   return buildRing({ partPower, replicas, overload, minPartHours: 0, seed: 0, devices }, ring).ring;

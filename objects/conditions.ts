@@ -12,9 +12,8 @@ export function publicEtag(info: ObjectInfo): string {
 }
 
 function conditionFailed(condition: string): Error {
-  return objectFailure('condition-failed', 'The object is not in the state that was asked for', {
-    facts: { condition },
-  });
+  const message = 'The object does not meet the precondition. Read it again before retrying';
+  return objectFailure('condition-failed', message, { facts: { condition } });
 }
 
 /** The object is no longer what a rule wanted to delete: see `DeleteOptions.onlyIf`. */
@@ -28,10 +27,10 @@ export function checkConditions(
   present: ObjectInfo | undefined,
 ): void {
   const { ifMatch, ifNoneMatch, ifUnmodifiedSinceS } = conditions;
-  if (ifMatch !== undefined && present === undefined)
-    throw objectFailure('object-missing', 'There is no object to match', {
-      facts: { condition: 'if-match' },
-    });
+  if (ifMatch !== undefined && present === undefined) {
+    const message = 'The precondition requires an existing object. Check the name';
+    throw objectFailure('object-missing', message, { facts: { condition: 'if-match' } });
+  }
   if (present === undefined) return;
   const etag = publicEtag(present);
   if (ifMatch !== undefined && !listed(ifMatch, etag)) throw conditionFailed('if-match');

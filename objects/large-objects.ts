@@ -78,7 +78,7 @@ function isSegment(value: unknown): value is ManifestSegment {
 
 export async function readSegments(stored: StoredObject): Promise<readonly ManifestSegment[]> {
   const malformed = (cause?: unknown) =>
-    objectFailure('row-malformed', 'A manifest cannot be read', {
+    objectFailure('row-malformed', "The large object's manifest is malformed. Upload it again", {
       facts: { object: stored.info.name },
       cause,
     });
@@ -111,10 +111,10 @@ async function* readManifest(
   length: number,
   depth: number,
 ): AsyncIterable<Buffer> {
-  if (depth > depthMax)
-    throw objectFailure('segment-changed', 'Manifests refer to manifests too deeply', {
-      facts: { object: stored.info.name },
-    });
+  if (depth > depthMax) {
+    const message = 'Large object manifests are nested too deeply. Flatten them';
+    throw objectFailure('segment-changed', message, { facts: { object: stored.info.name } });
+  }
   let skip = offset;
   let left = length;
   for (const segment of await readSegments(stored)) {
@@ -154,7 +154,9 @@ async function openSegment(
     return await followLinks(follow, stored, options.account);
   } catch (cause) {
     if (!isFailure(cause) || retried.has(cause.kind)) throw cause;
-    throw objectFailure('segment-changed', 'A segment cannot be had', {
+    const message =
+      'A segment of the large object cannot be read. Check that it exists and is accessible';
+    throw objectFailure('segment-changed', message, {
       facts: { container: name, object, reason: cause.code },
       cause,
     });
@@ -182,7 +184,8 @@ function checkSegment(segment: ManifestSegment, { info }: StoredObject): void {
   const size = info.kind === 'slo' ? Number(info.system['slo-size']) : info.size;
   const same = segment.hash === undefined || segment.hash === publicEtag(info);
   if (same && size === segment.bytes) return;
-  throw objectFailure('segment-changed', 'A segment is not what the manifest says', {
+  const message = "A segment does not match the large object's manifest. Upload the manifest again";
+  throw objectFailure('segment-changed', message, {
     facts: { segment: segment.name, size, expected: segment.bytes },
   });
 }

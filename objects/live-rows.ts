@@ -15,12 +15,14 @@ export function checkName(name: string): void {
   const short = name.length * 3 <= nameBytesMax || Buffer.byteLength(name) <= nameBytesMax;
   if (name.length > 0 && short && !name.includes('\0') && name.isWellFormed()) return;
   const facts = { length: name.length };
-  throw objectFailure('name-invalid', 'This cannot be the name of an object', { facts });
+  throw objectFailure('name-invalid', 'Invalid object name. Check its length and characters', {
+    facts,
+  });
 }
 
 export function missing(ref: ObjectRef, more: Facts = {}): Error {
   const facts = { container: ref.container.name, object: ref.name, ...more };
-  return objectFailure('object-missing', 'There is no such object', { facts });
+  return objectFailure('object-missing', 'Object not found. Check its name', { facts });
 }
 
 export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {

@@ -66,7 +66,7 @@ async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRo
   if (uploadId === undefined) return;
   if ((await context.tables.get(uploadRef(ref.container, ref.name, uploadId))) === undefined)
     return;
-  throw objectFailure('upload-completing', 'The upload is being completed', {
+  throw objectFailure('upload-completing', 'The multipart upload is being completed. Retry later', {
     facts: { upload: uploadId },
   });
 }
@@ -109,10 +109,10 @@ async function rewriteOne(
       taken += chunk.length;
       await writer.append([chunk]);
     }
-    if (taken !== length)
-      throw objectFailure('row-malformed', 'A blob is shorter than its row says', {
-        facts: { blob: id, length, taken },
-      });
+    if (taken !== length) {
+      const message = 'A blob of the object is truncated. Upload the object again';
+      throw objectFailure('row-malformed', message, { facts: { blob: id, length, taken } });
+    }
     const ref = await writer.commit();
     return { id: ref.id, length };
   } catch (error) {

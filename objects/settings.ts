@@ -15,14 +15,14 @@ export const objectSettings = declareSettings({
     min: 65_536,
     max: 67_108_864,
     about:
-      'Larger bodies are cut into blobs of at most this size, so that they spread over devices.',
+      'Maximum blob size. Larger objects are split into several blobs, which spread over the devices.',
   },
   bodyBufferBytes: {
     type: 'integer',
     default: 262_144,
     min: 65_536,
     max: 4_194_304,
-    about: 'How much of an arriving body is gathered before it is sent on to the replicas.',
+    about: 'Amount of an incoming body that is buffered before it is sent to the replicas.',
   },
   spareBodyBytes: {
     type: 'integer',
@@ -30,7 +30,7 @@ export const objectSettings = declareSettings({
     min: 0,
     max: 4_294_967_296,
     about:
-      'Memory that all arriving bodies may take together beyond `bodyBufferBytes` each, to be sent on in fewer and larger pieces. One project can use three quarters.',
+      'Extra buffer memory, beyond `bodyBufferBytes`, that uploads share to send fewer and larger chunks. One project can use three quarters.',
   },
   objectBytesMax: {
     type: 'integer',
@@ -38,7 +38,7 @@ export const objectSettings = declareSettings({
     min: 1,
     max: 5_368_709_122,
     about:
-      'The largest body of one request; larger objects are put together from segments or parts.',
+      'Maximum body size of one request. Larger objects need a multipart upload or Swift segments.',
   },
   erasurePolicies: {
     type: 'text',
@@ -46,7 +46,7 @@ export const objectSettings = declareSettings({
     pattern: /^\s*(?:[A-Za-z0-9_-]+=[1-9]\d?\+[1-9]\d?(?:=shared)?(?:[\s,]+|$))*$/,
     example: 'cold=4+2 deep=8+4',
     about:
-      'Storage policies whose bodies are kept in k data and m parity fragments instead of copies, each on a device of its own: `cold=4+2 deep=8+4`. With fewer than k + m devices new containers of such a policy are refused and existing ones store replicas, unless it says that fragments may share devices: `cold=4+2=shared`. Bodies below k times 16 KiB, and rows, are kept in copies.',
+      'Erasure-coded storage policies, each with k data and m parity fragments on separate devices: `cold=4+2 deep=8+4`. With fewer than k + m devices, new containers of the policy are rejected and existing ones store replicas, unless fragments may share devices: `cold=4+2=shared`. Metadata, and objects below k times 16 KiB, are always replicated.',
   },
   classPolicies: {
     type: 'text',
@@ -54,21 +54,21 @@ export const objectSettings = declareSettings({
     pattern: /^\s*(?:[A-Z_]+=[A-Za-z0-9_-]+(?:[\s,]+|$))*$/,
     example: 'GLACIER_IR=cold',
     about:
-      'Storage policy for the objects of an S3 storage class: `GLACIER_IR=cold`. A policy that is not in `erasurePolicies` means copies. Objects of other classes have the policy of their container. A lifecycle transition writes the bytes anew under the policy of the new class.',
+      "Storage policy per S3 storage class: `GLACIER_IR=cold`. A policy that is not in `erasurePolicies` is replicated. Other classes use the bucket's policy. A lifecycle transition rewrites the object under the policy of its new class.",
   },
   partBytesMin: {
     type: 'integer',
     default: 5_242_880,
     min: 1,
     max: 5_368_709_120,
-    about: 'The smallest part of an upload, the last one excepted.',
+    about: 'Minimum size of every part of a multipart upload except the last.',
   },
   containerCacheMs: {
     type: 'integer',
     default: 2_000,
     min: 0,
     max: 60_000,
-    about: 'For how long a container found is believed without asking again.',
+    about: 'How long an API node caches the settings of a bucket or container.',
   },
   shardRowsMax: {
     type: 'integer',
@@ -76,21 +76,21 @@ export const objectSettings = declareSettings({
     min: 0,
     max: 1_000_000_000,
     about:
-      'A container with more objects than this per shard is spread over more shards by itself, and over fewer when it shrinks; 0: only by hand.',
+      'Number of objects per shard above which a container is resharded automatically. Shards are merged when it shrinks. 0 disables automatic resharding.',
   },
   containerCacheMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    about: 'How many containers are remembered.',
+    about: 'Maximum number of cached containers.',
   },
   usageInFlightMax: {
     type: 'integer',
     default: 32,
     min: 1,
     max: 1_000,
-    about: 'How many containers are counted at once for an account listing.',
+    about: 'Maximum number of containers counted concurrently for an account listing.',
   },
   bodyDurationMsMax: {
     type: 'integer',
@@ -98,7 +98,7 @@ export const objectSettings = declareSettings({
     min: 1000,
     max: 2_592_000_000,
     about:
-      'A body that takes longer than this to arrive is refused; far below `replicator.orphanGraceMs`, after which its bytes would pass for garbage.',
+      'Maximum duration of one upload request. It must not exceed half of `replicator.orphanGraceMs`, or garbage collection could delete its data.',
   },
   blobDeleteDelayMs: {
     type: 'integer',
@@ -106,14 +106,15 @@ export const objectSettings = declareSettings({
     min: 0,
     max: 86_400_000,
     about:
-      'How long the bytes of a replaced or deleted object stay, for readers that are still at it. With several fronts the bytes of uploads stay as long again, and at least 30 s more, for a front that is still completing them.',
+      'Delay before the data of a replaced or deleted object is removed, so that running downloads can finish. With several API nodes, data of multipart uploads is kept for a second delay of at least 30 s.',
   },
   blobDeletesMax: {
     type: 'integer',
     default: 100_000,
     min: 1,
     max: 10_000_000,
-    about: 'Replaced objects whose bytes wait for deletion; what does not fit is left to reclaim.',
+    about:
+      'Maximum number of replaced objects queued for deletion. Any excess is left to garbage collection.',
   },
 });
 

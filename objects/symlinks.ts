@@ -67,10 +67,10 @@ export async function followLinks(
     const ends = target === undefined || (options.staticOnly === true && linkEtag === undefined);
     checkEtag(wanted, ends ? etag : (linkEtag ?? etag), at);
     if (ends) return { stored: found, at };
-    if (hops >= options.hopsMax)
-      throw objectFailure('link-too-long', 'Too many symlinks lead from one to another', {
-        facts: { max: options.hopsMax },
-      });
+    if (hops >= options.hopsMax) {
+      const message = 'Too many levels of symlinks. Link to the target directly';
+      throw objectFailure('link-too-long', message, { facts: { max: options.hopsMax } });
+    }
     wanted = linkEtag;
     options.onHop?.(target);
     at = target;
@@ -80,9 +80,8 @@ export async function followLinks(
 
 function checkEtag(wanted: string | undefined, etag: string, at: ObjectPlace | undefined): void {
   if (wanted === undefined || wanted === etag) return;
-  throw objectFailure('link-changed', 'The target of a static symlink is another object now', {
-    facts: { etag, wanted, ...at },
-  });
+  const message = 'The target of the static symlink has changed. Create the link again';
+  throw objectFailure('link-changed', message, { facts: { etag, wanted, ...at } });
 }
 
 async function openTarget(options: FollowOptions, target: ObjectPlace): Promise<StoredObject> {

@@ -48,7 +48,8 @@ export async function updateObject(
     const key = context.encryption.metadataKeyAtHand(old.info);
     if (key === 'not-at-hand') {
       locked = old.info;
-      throw objectFailure('encryption-key-missing', 'The key of the metadata is not at hand');
+      const message = "The key of the object's metadata is not loaded. Retry the request";
+      throw objectFailure('encryption-key-missing', message);
     }
     const opened = key === undefined ? old.info : openMetadata(old.info, key);
     const { size, etag, kind, parts, versionId: id } = opened;
@@ -97,9 +98,8 @@ function sameBlobs(some: readonly BodyBlob[], others: readonly BodyBlob[]): bool
 }
 
 function changedMeanwhile({ name }: ObjectRef): Error {
-  return objectFailure('condition-failed', 'The object was changed meanwhile', {
-    facts: { object: name },
-  });
+  const message = 'Another request changed the object. Retry the request';
+  return objectFailure('condition-failed', message, { facts: { object: name } });
 }
 
 /** Bytes that were written anew are nobody else's any more. */

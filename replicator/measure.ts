@@ -39,11 +39,11 @@ async function weightOf(layout: Layout, partition: number): Promise<number> {
       failed = error;
     }
   }
-  if (rows === undefined)
-    throw new Failure('unreachable', 'no-owner', 'No owner of a partition can be asked', {
-      facts: { partition },
-      cause: failed,
-    });
+  if (rows === undefined) {
+    const message =
+      'No replica of a partition is reachable. Check the devices with `pileus status`';
+    throw new Failure('unreachable', 'no-owner', message, { facts: { partition }, cause: failed });
+  }
   return rows + (await blobBytes(awake, range));
 }
 

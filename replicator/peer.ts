@@ -55,7 +55,6 @@ async function started<T>(
 }
 
 function late(device: number, timeoutMs: number): Failure {
-  return new Failure('unreachable', 'deadline-passed', 'A device did not answer in time', {
-    facts: { device, timeoutMs },
-  });
+  const message = 'A device request timed out. Check the devices with `pileus status`';
+  return new Failure('unreachable', 'deadline-passed', message, { facts: { device, timeoutMs } });
 }

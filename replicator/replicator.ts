@@ -129,7 +129,9 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   });
   const closing = new AbortController();
   const healNow = () => {
-    heal.step(closing.signal).catch((err: unknown) => log.info({ err }, 'healing was put off'));
+    heal
+      .step(closing.signal)
+      .catch((err: unknown) => log.info({ err }, 'repair of corrupt replicas was postponed'));
   };
   const status = (): ReplicatorStatus => ({
     ...repair.progress(),
@@ -226,53 +228,61 @@ function declareMetrics(metrics: Metrics, status: () => ReplicatorStatus): void 
     });
   gauge(
     'lag_seconds',
-    'Since the last pass began that compared all copies; -1 before the first',
+    'Time since the last complete replication pass started; -1 before the first',
     (now) => (now.lagMs === undefined ? -1 : now.lagMs / 1000),
   );
   gauge('partitions_compared', 'Ring partitions compared in this pass', ({ done }) => done);
   gauge('partitions', 'Ring partitions', ({ partitions }) => partitions);
   gauge(
     'refilling_devices',
-    'Devices that were put in place empty',
+    'Replaced devices that are being refilled',
     ({ refilling }) => refilling.length,
   );
-  gauge('irreparable', 'Records without any good copy', (now) => now.irreparable.length);
-  gauge('copied_rows', 'Rows brought to devices that lacked them', (now) => now.copiedRows);
-  gauge('copied_blobs', 'Blobs brought to devices that lacked them', (now) => now.copiedBlobs);
+  gauge('irreparable', 'Records without an intact replica', (now) => now.irreparable.length);
+  gauge('copied_rows', 'Rows copied to repair replicas', (now) => now.copiedRows);
+  gauge('copied_blobs', 'Blobs copied to repair replicas', (now) => now.copiedBlobs);
   gauge('copied_bytes', 'Bytes copied from device to device', (now) => now.copiedBytes);
-  gauge('fragments_rebuilt', 'Fragments made anew from others', (now) => now.fragments.rebuilt);
+  gauge(
+    'fragments_rebuilt',
+    'Erasure-coded fragments that were reconstructed',
+    (now) => now.fragments.rebuilt,
+  );
   gauge(
     'fragments_missing',
-    'Fragments that are not where they belong',
+    'Fragments missing from their primary device',
     (now) => now.fragments.lacking,
   );
-  gauge('rebuild_lag_seconds', 'Since the last look at all fragments began; -1 before', (now) =>
-    now.fragments.lagMs === undefined ? -1 : now.fragments.lagMs / 1000,
-  );
-  gauge('handed_back', 'Blobs that stand-ins kept and gave back', (now) => now.handedBack);
-  gauge('healed', 'Bad copies replaced by good ones', (now) => now.healed);
-  gauge('scrubbed_bytes', 'Stored bytes read and checked', (now) => now.scrubbedBytes);
-  gauge('reclaim_lag_seconds', 'Since the last whole search for orphans began; -1 before', (now) =>
-    now.reclaim.lagMs === undefined ? -1 : now.reclaim.lagMs / 1000,
-  );
-  gauge('reclaim_suspects', 'Blobs that no row refers to, so far', (now) => now.reclaim.suspects);
   gauge(
-    'reclaim_due',
-    'Blobs that nothing held back when last looked for, and that are still there',
-    (now) => now.reclaim.due,
+    'rebuild_lag_seconds',
+    'Time since the last complete fragment pass started; -1 before the first',
+    (now) => (now.fragments.lagMs === undefined ? -1 : now.fragments.lagMs / 1000),
   );
-  gauge('freed_blobs', 'Blobs without a row that were deleted', (now) => now.freedBlobs);
-  gauge('freed_bytes', 'Bytes of their copies', (now) => now.freedBytes);
-  gauge('forgotten_rows', 'Tombstones that were forgotten', (now) => now.forgottenRows);
   gauge(
-    'moved_bytes',
-    'Bytes brought to devices that are being given partitions',
-    (now) => now.movedBytes,
+    'handed_back',
+    'Rows and blobs removed from handoff devices after replication',
+    (now) => now.handedBack,
   );
+  gauge('healed', 'Corrupt replicas that were repaired', (now) => now.healed);
+  gauge('scrubbed_bytes', 'Bytes verified by the scrub', (now) => now.scrubbedBytes);
+  gauge(
+    'reclaim_lag_seconds',
+    'Time since the last complete garbage collection started; -1 before the first',
+    (now) => (now.reclaim.lagMs === undefined ? -1 : now.reclaim.lagMs / 1000),
+  );
+  gauge('reclaim_suspects', 'Unreferenced blobs under observation', (now) => now.reclaim.suspects);
+  gauge('reclaim_due', 'Unreferenced blobs that are due for deletion', (now) => now.reclaim.due);
+  gauge('freed_blobs', 'Unreferenced blobs that were deleted', (now) => now.freedBlobs);
+  gauge(
+    'freed_bytes',
+    'Bytes freed by garbage collection, over all replicas',
+    (now) => now.freedBytes,
+  );
+  gauge('forgotten_rows', 'Tombstones that were purged', (now) => now.forgottenRows);
+  gauge('moved_bytes', 'Bytes moved by ring changes', (now) => now.movedBytes);
   gauge(
     'moving_partitions',
-    'Partitions of which a replica moves and is not whole yet',
+    'Partitions with a replica that is still moving',
     ({ moves }) => moves.partitions - moves.settled,
   );
-  gauge('found_bad', 'Records that the scrub found bad', (now) => now.foundBad);
+  gauge('found_bad', 'Corrupt records found by the scrub', (now) => now.foundBad);
 }

@@ -5,15 +5,14 @@ export const replicatorSettings = declareSettings({
   enabled: {
     type: 'switch',
     default: true,
-    about: 'Whether copies are compared, mended, handed back and checked in the background.',
+    about: 'Whether background replication, repair and scrubbing run.',
   },
   passEveryMs: {
     type: 'integer',
     default: 20_000,
     min: 10,
     max: 86_400_000,
-    about:
-      'At least this long from the end of one comparison of everything to the start of the next.',
+    about: 'Minimum pause between replication passes.',
   },
   settleMs: {
     type: 'integer',
@@ -21,7 +20,7 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 600_000,
     about:
-      'Copies that differ are looked at again after this long: most differences are writes on their way.',
+      'Delay before differing replicas are compared again. Most differences are writes in flight.',
   },
   restRatio: {
     type: 'integer',
@@ -29,7 +28,7 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'Milliseconds of rest per millisecond of comparing and mending: 9 means a tenth of the time.',
+      'Pause of replication, as a multiple of its working time. 9 limits it to a tenth of the time.',
   },
   refillRestRatio: {
     type: 'integer',
@@ -37,63 +36,64 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'The same while a replaced device is being refilled: the sooner it ends, the shorter data is at risk.',
+      'Replaces `restRatio` while a replaced device is being refilled. A lower value restores redundancy sooner.',
   },
   copyBytesPerSecond: {
     type: 'integer',
     default: 100 * 1024 * 1024,
     min: 1024,
     max: 100 * 1024 * 1024 * 1024,
-    about: 'Most bytes that are copied between devices in a second.',
+    about: 'Bandwidth limit for copying data between devices.',
   },
   copiesInFlightMax: {
     type: 'integer',
     default: 32,
     min: 1,
     max: 1024,
-    about: 'Rows and blobs below 128 KiB copied at a time; of large blobs an eighth.',
+    about:
+      'Maximum number of rows and blobs below 128 KiB that are copied concurrently. A large blob counts as eight.',
   },
   callTimeoutMs: {
     type: 'integer',
     default: 30_000,
     min: 100,
     max: 600_000,
-    about: 'How long a device may take over one call of the replicator.',
+    about: "Timeout of the replicator's requests to a device.",
   },
   scrubBytes: {
     type: 'integer',
     default: 4 * 1024 * 1024,
     min: 4096,
     max: 64 * 1024 * 1024,
-    about: 'Stored bytes that are read and checked in one step.',
+    about: 'Amount of data that the scrub verifies in one step.',
   },
   scrubRestRatio: {
     type: 'integer',
     default: 9,
     min: 0,
     max: 1000,
-    about: 'Milliseconds of rest per millisecond of checking.',
+    about: 'Pause after a scrub step, as a multiple of its duration.',
   },
   scrubPassRestRatio: {
     type: 'integer',
     default: 20,
     min: 0,
     max: 1000,
-    about: 'After everything was checked: rest per time that it took, a week at most.',
+    about: 'Pause after a complete scrub, as a multiple of its duration; at most a week.',
   },
   scrubEveryMs: {
     type: 'integer',
     default: 20_000,
     min: 100,
     max: 604_800_000,
-    about: 'At least this long from the end of one check of everything to the start of the next.',
+    about: 'Minimum pause between complete scrubs.',
   },
   reclaim: {
     type: 'choice',
     default: 'on',
     choices: ['on', 'report', 'off'],
     about:
-      'Deletes blobs that no row refers to, and old tombstones. `report` only reports what it would delete.',
+      'Garbage collection of unreferenced blobs and old tombstones. `report` only reports what it would delete.',
   },
   reclaimShareMax: {
     type: 'integer',
@@ -101,21 +101,21 @@ export const replicatorSettings = declareSettings({
     min: 1,
     max: 100,
     about:
-      'Nothing is deleted when more than this percentage of the blobs (and more than 1,000) would go at once: an operator should look first.',
+      'Garbage collection pauses if it would delete more than this percentage of all blobs, and more than 1,000, at once.',
   },
   reclaimEveryMs: {
     type: 'integer',
     default: 3_600_000,
     min: 10,
     max: 604_800_000,
-    about: 'At least this long from one search for blobs that no row refers to, to the next.',
+    about: 'Minimum interval between garbage collection passes.',
   },
   reclaimRestRatio: {
     type: 'integer',
     default: 9,
     min: 0,
     max: 1000,
-    about: 'Milliseconds of rest per millisecond of that search.',
+    about: 'Pause of garbage collection, as a multiple of its working time.',
   },
   orphanGraceMs: {
     type: 'integer',
@@ -123,7 +123,7 @@ export const replicatorSettings = declareSettings({
     min: 0,
     max: 2_592_000_000,
     about:
-      'Minimum time without a row, counted while the cloud runs, before a blob is deleted; longer than any body takes to arrive.',
+      'How long a blob must stay unreferenced, counted while the cloud runs, before it is deleted. It must exceed the longest upload.',
   },
   tombstoneAgeMs: {
     type: 'integer',
@@ -137,21 +137,23 @@ export const replicatorSettings = declareSettings({
     default: 600_000,
     min: 0,
     max: 86_400_000,
-    about: 'Between the first and the second time that all owners are found to have a tombstone.',
+    about:
+      'Interval between the two checks that all replicas have a tombstone, before it is purged.',
   },
   reclaimCandidatesMax: {
     type: 'integer',
     default: 200_000,
     min: 1,
     max: 10_000_000,
-    about: 'Blobs that are looked for in one reading of all rows, about 150 bytes of memory each.',
+    about:
+      'Maximum number of blobs examined per garbage collection pass. Each takes about 150 bytes of memory.',
   },
   irreparableMax: {
     type: 'integer',
     default: 1000,
     min: 1,
     max: 100_000,
-    about: 'Records without any good copy that are remembered by name.',
+    about: 'Maximum number of irreparable records that are listed by name.',
   },
 });
 

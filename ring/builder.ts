@@ -76,12 +76,14 @@ export function buildRing(spec: RingSpec, old?: Ring, times?: BuildTimes): Built
 
 function checkInputs(spec: RingSpec, old?: Ring, times?: BuildTimes): void {
   if (old !== undefined && old.partPower !== spec.partPower) {
-    throw new Failure('invalid', 'part-power-differs', 'A ring keeps its part power for life', {
+    const message = 'The part power of a ring cannot change. Use the same part_power in the spec';
+    throw new Failure('invalid', 'part-power-differs', message, {
       facts: { spec: spec.partPower, ring: old.partPower },
     });
   }
   if (times !== undefined && times.lastMoved.length !== 2 ** spec.partPower) {
-    throw new Failure('invalid', 'bad-last-moved', 'There must be one time per partition', {
+    const message = 'The last-moved times must have one entry per partition';
+    throw new Failure('invalid', 'bad-last-moved', message, {
       facts: { times: times.lastMoved.length, partitions: 2 ** spec.partPower },
     });
   }

@@ -62,7 +62,7 @@ function text(row: Fields, name: string, where: string, max = textMax): string {
   const value = row[name];
   const least = name === 'meta' ? 0 : 1;
   if (typeof value === 'string' && value.length >= least && value.length <= max) return value;
-  throw badField(`${where}.${name}`, `a text of ${least} to ${max} characters`);
+  throw badField(`${where}.${name}`, `a string of ${least} to ${max} characters`);
 }
 
 function badField(field: string, wanted: string): Failure {

@@ -21,8 +21,10 @@ export class JointRing implements RingView {
 
   /** Invariant: no partition has more than one replica in motion. */
   constructor(before: Ring, after: Ring) {
-    if (planMoves(before, after).worstPartitionMoves > 1 || leavesTogether(before, after) > 1)
-      throw new Failure('bug', 'ring-invariant', 'More than one replica of a partition would move');
+    if (planMoves(before, after).worstPartitionMoves > 1 || leavesTogether(before, after) > 1) {
+      const message = 'More than one replica of a partition would move. Report this as a bug';
+      throw new Failure('bug', 'ring-invariant', message);
+    }
     this.before = before;
     this.after = after;
     const count = Math.max(before.devices.length, after.devices.length);

@@ -57,7 +57,7 @@ test('a new replica has no source', () => {
 
 test('rings of different part powers do not compare', () => {
   const other = new Ring({ partPower: 0, devices, rows: [Uint16Array.of(0)] });
-  expect(() => planMoves(ringOf([0, 1]), other)).toThrow('one part power');
+  expect(() => planMoves(ringOf([0, 1]), other)).toThrow('same part power');
 });
 
 test('carrying a plan out turns any ring into the next', () => {

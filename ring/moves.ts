@@ -35,7 +35,8 @@ export const noSource = -1;
 
 export function planMoves(before: Ring, after: Ring): MovePlan {
   if (before.partPower !== after.partPower) {
-    throw new Failure('invalid', 'part-power-differs', 'Only rings of one part power compare', {
+    const message = 'Rings must have the same part power to be compared';
+    throw new Failure('invalid', 'part-power-differs', message, {
       facts: { before: before.partPower, after: after.partPower },
     });
   }

@@ -79,9 +79,8 @@ export class Ring {
   device(id: number): RingDevice {
     const device = this.devices[id];
     if (device === undefined) {
-      throw new Failure('missing', 'no-such-device', 'The ring has no such device', {
-        facts: { device: id },
-      });
+      const message = 'The ring has no such device. List devices with `pileus ring show`';
+      throw new Failure('missing', 'no-such-device', message, { facts: { device: id } });
     }
     return device;
   }
@@ -129,7 +128,8 @@ export class Ring {
 
   private checkPartition(partition: number): void {
     if (Number.isInteger(partition) && partition >= 0 && partition < this.partitionCount) return;
-    throw new Failure('invalid', 'bad-partition', 'The ring has no such partition', {
+    const message = "The partition number must be below the ring's partition count";
+    throw new Failure('invalid', 'bad-partition', message, {
       facts: { partition, partitionCount: this.partitionCount },
     });
   }
@@ -164,9 +164,8 @@ function measureSpread(
     if (held[id] === 0) continue;
     const device = devices[id];
     if (device === undefined) {
-      throw new Failure('corrupt', 'ring-names-no-device', 'A partition names no device', {
-        facts: { device: id },
-      });
+      const message = 'The ring assigns a partition to an unknown device. Rebuild the ring';
+      throw new Failure('corrupt', 'ring-names-no-device', message, { facts: { device: id } });
     }
     holders.push(device);
   }
@@ -195,7 +194,9 @@ function checkShape(parts: RingParts): void {
     wholeRows &&
     numbered;
   if (good) return;
-  throw new Failure('invalid', 'bad-ring-shape', 'The parts of the ring do not fit together', {
+  const message =
+    "The ring's part power, replica table and devices are inconsistent. Rebuild the ring";
+  throw new Failure('invalid', 'bad-ring-shape', message, {
     facts: { partPower: parts.partPower, rows: parts.rows.length, devices: parts.devices.length },
   });
 }

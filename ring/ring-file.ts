@@ -40,14 +40,15 @@ export function decodeRingFile(file: Uint8Array): Ring {
   const version = raw.readUInt16BE(4);
   if (version === 2) return decodeSections(raw);
   if (version !== formatVersion) {
-    throw new Failure('invalid', 'ring-file-version', 'Ring files of this version are not read', {
+    const message = 'Unsupported ring file version. Write the ring in format 1 or 2';
+    throw new Failure('invalid', 'ring-file-version', message, {
       facts: { version, readable: '1, 2' },
     });
   }
   const headerBytes = raw.readUInt32BE(6);
   const rowsStart = preambleBytes + headerBytes;
   if (headerBytes > headerBytesMax || rowsStart > raw.length) {
-    throw corrupt('The header of the ring file is cut short', { headerBytes });
+    throw corrupt('The header of the ring file is truncated', { headerBytes });
   }
   const header = readHeader(parseJson(raw.subarray(preambleBytes, rowsStart)));
   return readRows(header, raw.subarray(rowsStart));
@@ -84,16 +85,19 @@ function unpack(file: Uint8Array): Buffer {
   try {
     return gunzipSync(file, { maxOutputLength });
   } catch (cause) {
-    throw new Failure('corrupt', 'bad-ring-file', 'The ring file cannot be unpacked', { cause });
+    const message = 'The ring file cannot be decompressed. Copy or build it again';
+    throw new Failure('corrupt', 'bad-ring-file', message, { cause });
   }
 }
 
 function readHeader(document: unknown): Header {
   const row = asRecord(document, 'header');
   const byteOrder = row.byteorder ?? machineOrder;
-  if (byteOrder !== 'little' && byteOrder !== 'big') throw corrupt('Unknown byte order');
+  if (byteOrder !== 'little' && byteOrder !== 'big')
+    throw corrupt('The ring file has an unknown byte order');
   const partShift = whole(row, 'part_shift', 'header', 32);
-  if (partShift < 32 - partPowerMax) throw corrupt('The part power is too large', { partShift });
+  if (partShift < 32 - partPowerMax)
+    throw corrupt('The part power of the ring file is too large', { partShift });
   return {
     devices: parseDevices(row.devs),
     partPower: 32 - partShift,
@@ -122,7 +126,7 @@ function readRows(header: Header, bytes: Buffer): Ring {
   const longest = rowBytes * header.rowCount;
   const shortest = longest - rowBytes;
   if (bytes.length <= shortest || bytes.length > longest || bytes.length % 2 === 1) {
-    throw corrupt('The ring file has not as many assignments as its header tells', {
+    throw corrupt('The number of assignments in the ring file does not match its header', {
       bytes: bytes.length,
       expected: longest,
     });

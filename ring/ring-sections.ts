@@ -30,13 +30,13 @@ export function readSections(raw: Buffer): (name: string) => Buffer {
 function dataAt(raw: Buffer, place: number): Buffer {
   const start = place + lengthBytes;
   const length = lengthAt(raw, place);
-  if (start + length > raw.length) throw badRingFile('A section of the ring file is cut short');
+  if (start + length > raw.length) throw badRingFile('A section of the ring file is truncated');
   return raw.subarray(start, start + length);
 }
 
 function lengthAt(raw: Buffer, place: number): number {
   if (!Number.isSafeInteger(place) || place < 0 || place + lengthBytes > raw.length)
-    throw badRingFile('The ring file names a place behind its end');
+    throw badRingFile('The ring file has an offset beyond its end');
   return Number(raw.readBigUInt64BE(place));
 }
 
@@ -44,11 +44,11 @@ function lengthAt(raw: Buffer, place: number): number {
 export function shortNumbers(numbers: Buffer, width: number): Buffer {
   if (width === 2) return numbers;
   if ((width !== 4 && width !== 8) || numbers.length % width !== 0)
-    throw badRingFile('The ring file has device numbers of an odd length', { bytes: width });
+    throw badRingFile('The ring file has an unsupported device ID width', { bytes: width });
   const short = Buffer.alloc((numbers.length / width) * 2);
   for (let from = 0, to = 0; from < numbers.length; from += width, to += 2) {
     for (let at = from; at < from + width - 2; at++)
-      if (numbers[at] !== 0) throw badRingFile('The ring file has more devices than a ring can');
+      if (numbers[at] !== 0) throw badRingFile('The ring file has too many devices');
     numbers.copy(short, to, from + width - 2, from + width);
   }
   return short;
@@ -58,12 +58,11 @@ export function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (cause) {
-    throw new Failure('corrupt', 'bad-ring-file', 'The header of the ring file is not JSON', {
-      cause,
-    });
+    const message = 'The header of the ring file is not JSON. Copy or build the file again';
+    throw new Failure('corrupt', 'bad-ring-file', message, { cause });
   }
 }
 
 export function badRingFile(message: string, facts: Record<string, number> = {}): Failure {
-  return new Failure('corrupt', 'bad-ring-file', message, { facts });
+  return new Failure('corrupt', 'bad-ring-file', `${message}. Copy or build it again`, { facts });
 }

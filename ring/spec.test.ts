@@ -24,10 +24,10 @@ test('devices are put in the order of their ids', () => {
 describe('what is refused, and the sentence that says so', () => {
   test.each<[unknown, string]>([
     [7, 'must be an object field=spec'],
-    [{ ...spec, partpower: 3 }, 'unknown name: partpower'],
+    [{ ...spec, partpower: 3 }, 'unknown field: partpower'],
     [{ ...spec, part_power: 25 }, 'field=spec.part_power'],
     [{ ...spec, part_power: 2.5 }, 'must be a whole number field=spec.part_power'],
-    [{ ...spec, part_power: 24, replicas: 60 }, 'too many partitions'],
+    [{ ...spec, part_power: 24, replicas: 60 }, 'too large'],
     [{ ...spec, replicas: 0 }, 'at least one replica'],
     [{ ...spec, replicas: 0.5 }, 'at least one replica'],
     [{ ...spec, replicas: '3' }, 'field=spec.replicas'],

@@ -28,12 +28,13 @@ const known = ['part_power', 'replicas', 'overload', 'min_part_hours', 'seed', '
 export function parseRingSpec(document: unknown): RingSpec {
   const row = asRecord(document, 'spec');
   const stranger = Object.keys(row).find((name) => !known.includes(name));
-  if (stranger !== undefined) throw bad(`The ring spec has an unknown name: ${stranger}`);
+  if (stranger !== undefined)
+    throw bad(`The ring spec has an unknown field: ${stranger}. Correct or remove it`);
   const partPower = whole(row, 'part_power', 'spec', partPowerMax);
   const replicas = number(row, 'replicas', 'spec', replicasMax);
   if (replicas < 1) throw bad('A ring needs at least one replica', { replicas });
   if (Math.ceil(replicas) * 2 ** partPower > slotsMax) {
-    throw bad('The ring would have too many partitions times replicas', { partPower, replicas });
+    throw bad('The ring would be too large. Lower part_power or replicas', { partPower, replicas });
   }
   return Object.freeze({
     partPower,
@@ -51,11 +52,13 @@ function optional(row: Readonly<Record<string, unknown>>, name: string, max: num
 
 function parseDevices(value: unknown): readonly RingDevice[] {
   if (!Array.isArray(value)) throw bad('spec.devices must be a list');
-  if (value.length > deviceIdMax + 1) throw bad('There are too many devices');
+  if (value.length > deviceIdMax + 1)
+    throw bad('The ring spec has too many devices. List at most 65,535');
   const devices = value.map((entry, index) => parseDevice(entry, `devices[${index}]`));
   const seen = new Set<number>();
   for (const { id } of devices) {
-    if (seen.has(id)) throw bad('Two devices have the same id', { id });
+    if (seen.has(id))
+      throw bad('Two devices of the ring spec have the same id. Make the ids unique', { id });
     seen.add(id);
   }
   return Object.freeze(devices.toSorted((a, b) => a.id - b.id));

@@ -19,14 +19,11 @@ export function planTargets(tree: Tree, replicas: number, overload: number): Flo
   const weighted = tree.weighted[0] as number;
   // Half a millionth: a fraction of a replica that no ring within our bounds can express.
   if (weighted + 5e-7 < replicas) {
-    throw new Failure(
-      'invalid',
-      'too-few-devices',
-      'There are more replicas than devices to hold them',
-      {
-        facts: { replicas, devices: weighted },
-      },
-    );
+    const message =
+      'The ring has more replicas than devices. Add devices or lower the replica count';
+    throw new Failure('invalid', 'too-few-devices', message, {
+      facts: { replicas, devices: weighted },
+    });
   }
   const byWeight = weightTargets(tree, replicas);
   const bySpread = spreadTargets(tree, replicas, byWeight);

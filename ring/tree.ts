@@ -122,6 +122,8 @@ export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
 
 /** An invariant of the builder: what breaks it is a mistake in this room, never in its input. */
 export function must(truth: boolean, what: string): asserts truth {
-  if (!truth)
-    throw new Failure('bug', 'ring-invariant', `The ring builder broke a promise: ${what}`);
+  if (!truth) {
+    const message = `Broken ring invariant: ${what}. Report this as a bug`;
+    throw new Failure('bug', 'ring-invariant', message);
+  }
 }

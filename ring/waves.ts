@@ -12,10 +12,12 @@ export interface WaveOptions {
 
 /** The ring after the next wave; undefined when `current` holds what `target` does: then `target` itself may take its place. */
 export function nextWave(current: Ring, target: Ring, options: WaveOptions): Ring | undefined {
-  if (current.partPower !== target.partPower)
-    throw new Failure('invalid', 'part-power-differs', 'A ring keeps its part power for life', {
+  if (current.partPower !== target.partPower) {
+    const message = 'The part power of a ring cannot change. Use the same part_power in the spec';
+    throw new Failure('invalid', 'part-power-differs', message, {
       facts: { current: current.partPower, target: target.partPower },
     });
+  }
   const rows: readonly Uint16Array[] | undefined =
     replaced(current, target, options) ??
     (slotsOf(target) < slotsOf(current)

@@ -30,23 +30,28 @@ const tablePattern = /^[a-z][a-z0-9-]{0,15}$/;
 
 function checkUint32(value: number, name: string): void {
   if (!Number.isInteger(value) || value < 0 || value > 0xffffffff)
-    throw badRequest('Not an unsigned 32-bit number', { name, value });
+    throw badRequest(`Parameter ${name} must be an unsigned 32-bit integer`, { name, value });
 }
 
 function checkCount(value: number, name: string): void {
   if (!Number.isSafeInteger(value) || value < 0)
-    throw badRequest('Not a whole number below 2^53', { name, value });
+    throw badRequest(`Parameter ${name} must be an integer from 0 to 2^53 - 1`, { name, value });
 }
 
 function checkText(text: string, bytesMax: number, name: string): void {
   // A UTF-16 unit is at most three bytes of UTF-8, so short texts need no counting.
   const fits = text.length * 3 <= bytesMax || Buffer.byteLength(text) <= bytesMax;
   if (!fits || !text.isWellFormed())
-    throw badRequest('Too long, or not well-formed', { name, length: text.length, bytesMax });
+    throw badRequest('A key must be valid Unicode within its length limit', {
+      name,
+      length: text.length,
+      bytesMax,
+    });
 }
 
 export function checkPartition(table: string, partition: string, hash: number): void {
-  if (!tablePattern.test(table)) throw badRequest('Not the name of a table', { table });
+  if (!tablePattern.test(table))
+    throw badRequest('A table name must match [a-z][a-z0-9-]{0,15}', { table });
   checkText(partition, partitionBytesMax, 'partition');
   checkUint32(hash, 'hash');
 }
@@ -66,11 +71,13 @@ export function checkRowWrite(write: RowWrite): void {
   checkVersion(write.version);
   checkCount(write.bytes, 'bytes');
   if (write.meta.length > rowMetaBytesMax)
-    throw badRequest('The row is too large', { metaBytes: write.meta.length });
+    throw badRequest("The row's metadata exceeds the size limit", { metaBytes: write.meta.length });
   if (write.body.length > rowBodyBytesMax)
-    throw badRequest('The inline body is too large', { bodyBytes: write.body.length });
+    throw badRequest('The inline body is too large. Store it as a blob', {
+      bodyBytes: write.body.length,
+    });
   if (write.deleted && write.meta.length + write.body.length + write.bytes > 0)
-    throw badRequest('A tombstone carries nothing', { sort: write.key.sort });
+    throw badRequest('A tombstone must have no content', { sort: write.key.sort });
 }
 
 export function checkScan(request: ScanRequest): void {
@@ -78,11 +85,12 @@ export function checkScan(request: ScanRequest): void {
   if (request.from !== undefined) checkText(request.from, sortBytesMax, 'from');
   if (request.until !== undefined) checkText(request.until, sortBytesMax, 'until');
   if (!Number.isInteger(request.limit) || request.limit < 1 || request.limit > scanRowsMax)
-    throw badRequest('Not a limit a scan may have', { limit: request.limit });
+    throw badRequest(`The scan limit must be 1 to ${scanRowsMax}`, { limit: request.limit });
 }
 
 export function checkBlobKey(key: BlobKey): void {
-  if (!blobIdPattern.test(key.id)) throw badRequest('Not the id of a blob', { id: key.id });
+  if (!blobIdPattern.test(key.id))
+    throw badRequest('A blob ID must be 32 or 40 hex digits', { id: key.id });
   checkUint32(key.hash, 'hash');
 }
 
@@ -99,22 +107,23 @@ export function checkBlobWrite(key: BlobKey, options: BlobWriteOptions): void {
 
 export function checkBlobLength(length: number): void {
   checkCount(length, 'length');
-  if (length > blobBytesMax) throw badRequest('The blob is too large', { length });
+  if (length > blobBytesMax) throw badRequest('The blob is too large. Split it', { length });
 }
 
 export function checkBlobRead(key: BlobKey, offset: number, length: number): void {
   checkBlobKey(key);
   checkCount(offset, 'offset');
   checkCount(length, 'length');
-  if (length > blobReadBytesMax) throw badRequest('Too much for one read', { length });
+  if (length > blobReadBytesMax)
+    throw badRequest('The blob read is too long. Split it', { length });
 }
 
 export function checkBlobList({ after, until = 2 ** 32, limit }: BlobListRequest): void {
   if (after !== undefined) checkBlobKey(after);
   if (!Number.isInteger(until) || until < 0 || until > 2 ** 32)
-    throw badRequest('Not a hash a blob listing may end at', { until });
+    throw badRequest('The end hash of the blob listing is out of range', { until });
   if (!Number.isInteger(limit) || limit < 1 || limit > blobListMax)
-    throw badRequest('Not a limit a blob listing may have', { limit });
+    throw badRequest(`The blob listing limit must be 1 to ${blobListMax}`, { limit });
 }
 
 export function totalLength(chunks: readonly Buffer[]): number {

@@ -7,15 +7,15 @@ export function badRequest(message: string, facts: Facts): Failure {
 }
 
 export function rowCorrupt(key: RowKey, reason: string): Failure {
-  return new Failure('corrupt', 'row-corrupt', 'This copy of the row failed its checksum', {
+  const message = 'This replica of the row failed its checksum and awaits repair';
+  return new Failure('corrupt', 'row-corrupt', message, {
     facts: { table: key.table, partition: key.partition, sort: key.sort, reason },
   });
 }
 
 export function blobCorrupt(key: BlobKey, reason: string): Failure {
-  return new Failure('corrupt', 'blob-corrupt', 'This copy of the blob failed its checksum', {
-    facts: { id: key.id, reason },
-  });
+  const message = 'This replica of the blob failed its checksum and awaits repair';
+  return new Failure('corrupt', 'blob-corrupt', message, { facts: { id: key.id, reason } });
 }
 
 export function blobMissing(key: BlobKey): Failure {
@@ -25,31 +25,39 @@ export function blobMissing(key: BlobKey): Failure {
 }
 
 export function blobExists(key: BlobKey): Failure {
-  return new Failure('conflict', 'blob-exists', 'The blob exists with other content', {
-    facts: { id: key.id },
-  });
+  const message = 'The blob exists with other content. Use a new ID';
+  return new Failure('conflict', 'blob-exists', message, { facts: { id: key.id } });
 }
 
 export function fenced(fence: Fence, epochInForce: number): Failure {
-  return new Failure('denied', 'fenced', 'A newer epoch was raised for this scope', {
+  const message = 'The write was fenced by a newer epoch. Reopen the volume';
+  return new Failure('denied', 'fenced', message, {
     facts: { scope: fence.scope, epoch: fence.epoch, epochInForce },
   });
 }
 
 /** A device that was put in place empty does not vouch for what it lacks. */
 export function refilling(): Failure {
-  return new Failure('busy', 'device-refilling', 'The device is being refilled after a loss');
+  return new Failure('busy', 'device-refilling', 'The device is being refilled. Retry later');
 }
 
 /** What a device in this state answers to a write. */
 export function refusalOf(state: Exclude<DeviceState, 'ok'>): Failure {
   switch (state) {
     case 'full':
-      return new Failure('busy', 'device-full', 'The device has no room for more');
+      return new Failure('busy', 'device-full', 'The device is full. Delete data or add a device');
     case 'read-only':
-      return new Failure('busy', 'device-read-only', 'The device can only be read');
+      return new Failure(
+        'busy',
+        'device-read-only',
+        'The device is read-only. Check and remount its disk',
+      );
     case 'failed':
-      return new Failure('unreachable', 'disk-error', 'The device has failed');
+      return new Failure(
+        'unreachable',
+        'disk-error',
+        'The device has failed. Check or replace its disk',
+      );
     case 'closed':
       return new Failure('closed', 'device-closed', 'The device was closed');
   }

@@ -9,7 +9,7 @@ export const storageNodeSettings = declareSettings({
     default: 256 * mebibyte,
     min: 64 * 1024,
     max: 1024 * mebibyte,
-    about: 'Size of one file of the log.',
+    about: 'Size of a device log file.',
   },
   logAheadBytes: {
     type: 'integer',
@@ -17,57 +17,57 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 64 * mebibyte,
     about:
-      'Bytes of the log filled with zeroes ahead of the writing, so that a sync carries no metadata.',
+      'Amount of the log that is zero-filled ahead of writes, so that a sync updates no file metadata.',
   },
   groupBytesMax: {
     type: 'integer',
     default: 4 * mebibyte,
     min: 64 * 1024,
     max: 64 * mebibyte,
-    about: 'Bytes of the writes that share one sync.',
+    about: 'Maximum size of a group commit: the writes that share one sync.',
   },
   waitingBytesMax: {
     type: 'integer',
     default: 16 * mebibyte,
     min: 64 * 1024,
     max: 1024 * mebibyte,
-    about: 'Bytes of writes that may wait on one device before it answers busy.',
+    about: 'Maximum bytes of queued writes per device. Further writes fail as `busy`.',
   },
   rowCacheBytes: {
     type: 'integer',
     default: 16 * mebibyte,
     min: 0,
     max: 64 * 1024 * mebibyte,
-    about: 'Memory for hot rows of one device.',
+    about: 'Size of the row cache per device.',
   },
   cachedBodyBytesMax: {
     type: 'integer',
     default: 16 * 1024,
     min: 0,
     max: 64 * 1024,
-    about: 'Inline bodies up to this size are kept with their cached rows.',
+    about: 'Maximum size of an inline body in the row cache.',
   },
   blobCacheMax: {
     type: 'integer',
     default: 1024,
     min: 1,
     max: 1_000_000,
-    about: 'Blobs of one device whose place and checksums are kept in memory (at most 4 KiB each).',
+    about:
+      'Number of blobs per device whose location and checksums are cached, at up to 4 KiB each.',
   },
   indexCacheBytes: {
     type: 'integer',
     default: 8 * mebibyte,
     min: mebibyte,
     max: 16 * 1024 * mebibyte,
-    about: 'Block cache of the index of one device.',
+    about: 'Size of the LevelDB block cache per device.',
   },
   indexWriteBufferBytes: {
     type: 'integer',
     default: 4 * mebibyte,
     min: 64 * 1024,
     max: 1024 * mebibyte,
-    about:
-      'Changes that the index gathers in memory before it writes a table; twice this may be held.',
+    about: 'Size of the LevelDB write buffer per device. Up to two buffers are in memory.',
   },
   indexBatchEntries: {
     type: 'integer',
@@ -75,7 +75,7 @@ export const storageNodeSettings = declareSettings({
     min: 1,
     max: 4096,
     about:
-      'Entries that are gathered before the index is given them in one batch; fewer go within `upkeepIdleMs`. After a crash the log has them.',
+      'Number of index entries per LevelDB batch. Smaller batches are written within `upkeepIdleMs`; after a crash they are replayed from the log.',
   },
   checkpointBytes: {
     type: 'integer',
@@ -83,14 +83,14 @@ export const storageNodeSettings = declareSettings({
     min: 64 * 1024,
     max: 1024 * mebibyte,
     about:
-      'Bytes of log after which the index is flushed: what a restart after a power loss reads again.',
+      'Amount of log between index checkpoints, and so the amount that is replayed after a power loss.',
   },
   ownFileBytesMin: {
     type: 'integer',
     default: mebibyte,
     min: 4096,
     max: 4 * mebibyte - 4096,
-    about: 'Blobs from this length get a file of their own, smaller ones lie in the log.',
+    about: 'Minimum size of a blob that gets its own file. Smaller blobs are stored in the log.',
   },
   directBytesMin: {
     type: 'integer',
@@ -98,28 +98,28 @@ export const storageNodeSettings = declareSettings({
     min: 4096,
     max: 1024 * mebibyte,
     about:
-      'Files of blobs are written past the page cache from this length: it costs half as much, and whoever reads them first reads from the disk.',
+      'Minimum size of a blob file that is written with direct I/O. This halves the CPU cost, but the first read comes from disk.',
   },
   gatherBytes: {
     type: 'integer',
     default: 262_144,
     min: 4096,
     max: 16 * mebibyte,
-    about: 'A streamed blob is written in pieces of this size; one is in flight, one is gathered.',
+    about: 'Write size for streamed blobs. One chunk is written while the next is buffered.',
   },
   readBufferBytes: {
     type: 'integer',
     default: 8 * mebibyte,
     min: 0,
     max: 1024 * mebibyte,
-    about: 'Memory of blob reads that is kept to be used again.',
+    about: 'Size of the buffer pool for blob reads.',
   },
   freeSlotsMax: {
     type: 'integer',
     default: 256,
     min: 0,
     max: 100_000,
-    about: 'Files of deleted blobs kept for use again.',
+    about: 'Maximum number of deleted blob files that are kept for reuse.',
   },
   freeSlotBytesMax: {
     type: 'integer',
@@ -127,14 +127,14 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 1024 * 1024 * mebibyte,
     about:
-      'Bytes of files of deleted blobs kept for use again; writing to one costs a fifth of a new file. They go when space runs short.',
+      'Maximum total size of deleted blob files that are kept for reuse, which costs a fifth of a new file. They are removed when space runs low.',
   },
   openBlobFilesMax: {
     type: 'integer',
     default: 128,
     min: 1,
     max: 100_000,
-    about: 'Blob files of one device kept open.',
+    about: 'Maximum number of open blob files per device.',
   },
   diskCallsMax: {
     type: 'integer',
@@ -142,21 +142,21 @@ export const storageNodeSettings = declareSettings({
     min: 1,
     max: 64,
     about:
-      'Blob reads and writes asked of one disk at once, so that a hanging disk leaves threads to the others.',
+      'Maximum number of concurrent blob reads and writes per device, so that a hung disk cannot occupy all threads.',
   },
   scansMax: {
     type: 'integer',
     default: 1,
     min: 1,
     max: 64,
-    about: 'Scans and listings of one device at once.',
+    about: 'Maximum number of concurrent scans and listings per device.',
   },
   waitingMax: {
     type: 'integer',
     default: 4096,
     min: 1,
     max: 1_000_000,
-    about: 'Requests that may wait for one device before it answers busy.',
+    about: 'Maximum number of queued requests per device. Further requests fail as `busy`.',
   },
   reserveBytes: {
     type: 'integer',
@@ -164,7 +164,7 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 1024 * 1024 * mebibyte,
     about:
-      'Free space below which a device takes no new data. Reads, deletions and trims go on, and may use it.',
+      'Free space below which a device rejects new data. Reads, deletions and trims continue and may use this reserve.',
   },
   compactBelowFraction: {
     type: 'number',
@@ -172,7 +172,7 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 0.95,
     about:
-      'A log file is rewritten when at most this fraction of it is still live; more when the disk is nearly full.',
+      'Fraction of live data at or below which a log file is compacted. The threshold rises when the disk is nearly full.',
   },
   compactionRestRatio: {
     type: 'number',
@@ -180,14 +180,14 @@ export const storageNodeSettings = declareSettings({
     min: 0,
     max: 1000,
     about:
-      'Rest per unit of compaction or checking: 3 leaves a quarter of the time to both at most, for all devices of a process together. Three times as much while clients are served and there is plenty of room; less when the disk is nearly full.',
+      'Pause of compaction and scrubbing, as a multiple of their working time, for all devices of a process: 3 limits them to a quarter of the time. The pause triples under client load if space is plentiful, and shrinks when the disk is nearly full.',
   },
   upkeepIdleMs: {
     type: 'integer',
     default: 1000,
     min: 1,
     max: 3_600_000,
-    about: 'How often an idle device looks for something to compact.',
+    about: 'Interval at which an idle device checks for compaction work.',
   },
 });
 

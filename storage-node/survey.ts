@@ -92,12 +92,12 @@ export function checkSurvey(request: SurveyRequest): void {
     return;
   }
   if (request.after !== undefined && request.after.length > 2 * sortBytesMax)
-    throw badRequest('Too long', { name: 'after' });
+    throw badRequest('The survey marker is too long', { name: 'after' });
   if (request.what !== 'versions') return;
   checkName(request.of);
   checkWhole(request.power ?? 0, powerMax, 'power');
   checkWhole(request.contentBytesMax ?? 0, surveyContentBytesMax, 'contentBytesMax');
-  if ((request.buckets?.length ?? 0) > digestsMax) throw badRequest('Too many buckets', {});
+  if ((request.buckets?.length ?? 0) > digestsMax) throw badRequest('Too many survey buckets', {});
 }
 
 function checkName(name: { table: string; partition: string; hash: number }): void {
@@ -106,5 +106,8 @@ function checkName(name: { table: string; partition: string; hash: number }): vo
 
 function checkWhole(value: number, most: number, name: string): void {
   if (!Number.isInteger(value) || value < 0 || value > most)
-    throw badRequest('Not a number a survey may have', { name, value });
+    throw badRequest(`Survey parameter ${name} must be an integer from 0 to ${most}`, {
+      name,
+      value,
+    });
 }

@@ -133,13 +133,13 @@ describe('over gRPC bad input ends its stream with a clear status, and no other'
       'garbage',
       [Buffer.from('ffffffffffffffffffff', 'hex')],
       grpc.status.INVALID_ARGUMENT,
-      'garbled',
+      'Malformed',
     ],
     [
       'no greeting',
       [messageOf([(to) => writeEmpty(to, frameKind.statusRequest)])],
       grpc.status.INVALID_ARGUMENT,
-      'greeting',
+      'handshake',
     ],
     ['a newer protocol', [messageOf([hello(2)])], grpc.status.FAILED_PRECONDITION, 'protocol 1'],
     [

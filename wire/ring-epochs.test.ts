@@ -45,7 +45,7 @@ describe('rings have epochs', () => {
       .status()
       .catch((error: unknown) => error);
     expect(isFailure(refused, 'unreachable')).toBe(true);
-    expect(String(refused)).toMatch(/A node refused the connection/);
+    expect(String(refused)).toMatch(/A storage node refused the connection/);
     stale.announce(5);
     await until(() => stale.connected);
     // On a connection that lasts, a second greeting does it.

@@ -7,22 +7,21 @@ export const wireSettings = declareSettings({
     default: 'framed',
     choices: ['framed', 'grpc'],
     about:
-      'Protocol between nodes: `framed` messages on a socket, or gRPC, which takes more processor time. All nodes need the same.',
+      'Protocol between nodes: `framed` messages on a socket, or gRPC, which uses more CPU. It must be the same on all nodes.',
   },
   connectionsMax: {
     type: 'integer',
     default: 1024,
     min: 1,
     max: 100_000,
-    about: 'Connections of other nodes at a time; one more is closed at once.',
+    about: 'Maximum number of connections from other nodes. Further connections are closed.',
   },
   callTimeoutMs: {
     type: 'integer',
     default: 20_000,
     min: 10,
     max: 600_000,
-    about:
-      'How long a call to another node may take before its caller is told that the deadline passed.',
+    about: 'Timeout of a request to another node.',
   },
   inFlightMax: {
     type: 'integer',
@@ -30,7 +29,7 @@ export const wireSettings = declareSettings({
     min: 1,
     max: 1_000_000,
     about:
-      'Calls in flight on one connection; a client answers one more `busy`, a server stops reading.',
+      'Maximum number of requests in flight per connection. At the limit a client fails requests as `busy`, and a server stops reading.',
   },
   pendingBytesMax: {
     type: 'integer',
@@ -38,42 +37,43 @@ export const wireSettings = declareSettings({
     min: 1_048_576,
     max: 4_294_967_296,
     about:
-      'Bytes that may wait to be sent on one connection; beyond it a client answers `busy`, a server stops reading.',
+      'Maximum unsent bytes per connection. At the limit a client fails requests as `busy`, and a server stops reading.',
   },
   batchBytesMax: {
     type: 'integer',
     default: 262_144,
     min: 4096,
     max: 4_194_304,
-    about: 'A message is sent at once when it has grown to this size.',
+    about: 'Size at which a batch of frames is sent immediately.',
   },
   blobWindowBytes: {
     type: 'integer',
     default: 1_048_576,
     min: 65_536,
     max: 67_108_864,
-    about: 'How much of one blob may be on its way before the writer waits for the device.',
+    about: 'Maximum unacknowledged bytes per blob write.',
   },
   blobWritersMax: {
     type: 'integer',
     default: 1024,
     min: 1,
     max: 100_000,
-    about: 'Blobs being written at a time over one connection.',
+    about: 'Maximum number of concurrent blob writes per connection.',
   },
   flowWindowBytes: {
     type: 'integer',
     default: 4_194_304,
     min: 65_535,
     max: 67_108_864,
-    about: 'HTTP/2 window of a connection and its streams; a small one makes uploads crawl.',
+    about:
+      'HTTP/2 flow control window of a connection and its streams. A small window slows uploads.',
   },
   receiveBufferBytes: {
     type: 'integer',
     default: 8_388_608,
     min: 0,
     max: 1_073_741_824,
-    about: 'Memory of received blobs that each connection keeps to be used again.',
+    about: "Size of each connection's buffer pool for received blobs.",
   },
   keepaliveMs: {
     type: 'integer',
@@ -81,28 +81,28 @@ export const wireSettings = declareSettings({
     min: 100,
     max: 600_000,
     about:
-      'A silent connection is probed this often; one that does not answer within the same time is given up.',
+      'Keepalive interval. A connection that does not respond within another interval is closed.',
   },
   reconnectMs: {
     type: 'integer',
     default: 50,
     min: 1,
     max: 60_000,
-    about: 'Rest before connecting anew the first time; doubles while the node stays away.',
+    about: 'Initial delay before reconnecting. It doubles while the node is unreachable.',
   },
   reconnectMsMax: {
     type: 'integer',
     default: 5000,
     min: 1,
     max: 600_000,
-    about: 'The longest rest before connecting anew.',
+    about: 'Maximum delay before reconnecting.',
   },
   handshakeMs: {
     type: 'integer',
     default: 5000,
     min: 10,
     max: 60_000,
-    about: 'How long the two ends may take to greet each other.',
+    about: 'Timeout of the handshake between nodes.',
   },
 });
 

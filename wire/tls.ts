@@ -66,5 +66,6 @@ export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {
 /** gRPC has no proof of a secret, and must not go on without one. */
 function grpcMaterial(tls: Tls): TlsMaterial | undefined {
   if (tls === 'plaintext' || !('secret' in tls)) return tlsMaterial(tls);
-  throw new Failure('invalid', 'secret-without-frames', 'gRPC between nodes needs certificates');
+  const message = 'gRPC between nodes needs certificates. Set wire.transport to framed';
+  throw new Failure('invalid', 'secret-without-frames', message);
 }

@@ -50,7 +50,7 @@ describe('stored formats', () => {
     for (let at = 0; at < bytes.length; at += 97) {
       const bad = Buffer.from(bytes);
       bad[at] = (bad[at] ?? 0) ^ 4;
-      expect(() => segmentData(bad), `byte ${at}`).toThrow('not valid');
+      expect(() => segmentData(bad), `byte ${at}`).toThrow('is corrupt');
     }
   });
 
@@ -66,7 +66,7 @@ describe('stored formats', () => {
     for (let at = 0; at < bytes.length; at += 97) {
       const bad = Buffer.from(bytes);
       bad[at] = (bad[at] ?? 0) ^ 4;
-      expect(() => segmentData(bad, cipher), `byte ${at}`).toThrow('not valid');
+      expect(() => segmentData(bad, cipher), `byte ${at}`).toThrow('is corrupt');
     }
   });
 
@@ -97,7 +97,7 @@ describe('stored formats', () => {
     expect(left?.previous).toEqual({ entries: 7, dataBytes: 4096 });
     expect(left?.entries.count).toBe(5);
     expect(left?.data.equals(samples.data)).toBe(true);
-    expect(() => decodeKept(bytes.subarray(0, bytes.length - 512))).toThrow('not valid');
+    expect(() => decodeKept(bytes.subarray(0, bytes.length - 512))).toThrow('is corrupt');
     // The process ended before it had said whose it is.
     bytes.writeUInt32LE(0, 60);
     expect(decodeKept(bytes)).toBeUndefined();
@@ -111,7 +111,7 @@ describe('stored formats', () => {
     map.locate(2 ** 33 + 8, found);
     expect(found).toEqual({ slot: 1, offset: 17, sectors: 120 });
     expect(segments.get(0)).toMatchObject({ number: 4, epoch: 2, liveSectors: 9 });
-    expect(() => loaded(bytes, 1)).toThrow('not valid');
+    expect(() => loaded(bytes, 1)).toThrow('is corrupt');
     if (version === 1) return;
     expect(segments.get(1).owner).toBe(samples.otherId);
     expect(segments.get(2)).toMatchObject({ death: 6, liveSectors: 0, number: 5 });
@@ -132,7 +132,7 @@ describe('stored formats', () => {
       '[]',
       'x',
     ])
-      expect(() => decodeHead(Buffer.from(wrong))).toThrow('volume row');
+      expect(() => decodeHead(Buffer.from(wrong))).toThrow("volume's metadata");
   });
 
   it('a boot set', () => {
@@ -144,7 +144,7 @@ describe('stored formats', () => {
     for (const wrong of ['"lines":"0 -1"', '"lines":"x"', '"lines":"1 1.5"', '"line":""'])
       expect(() =>
         decodeBootSet(Buffer.from(String(bytes).replace(/"lines":"[^"]*"/, wrong)), 9),
-      ).toThrow('cannot be understood');
+      ).toThrow('invalid field');
   });
 
   it('a head that names its use of a pin', () => {
@@ -189,7 +189,7 @@ describe('stored formats', () => {
     expect(decodePin(bytes)).toEqual(samples.pin);
     const text = bytes.toString('utf8');
     for (const wrong of [text.replace('"live"', '"odd"'), text.replace('pin"', 'pen"')])
-      expect(() => decodePin(Buffer.from(wrong))).toThrow('volume row');
+      expect(() => decodePin(Buffer.from(wrong))).toThrow("volume's metadata");
   });
 
   it('the draft of a pin', () => {
@@ -207,7 +207,7 @@ describe('stored formats', () => {
     const read = decodeBackupObject(bytes, { volume, number: 3 });
     expect(read.data.equals(samples.data)).toBe(true);
     expect(read.entries.count).toBe(5);
-    expect(() => decodeBackupObject(bytes, { volume, number: 4 })).toThrow('not valid');
+    expect(() => decodeBackupObject(bytes, { volume, number: 4 })).toThrow('is corrupt');
     for (let at = 0; at < bytes.length; at += 97) {
       const bad = Buffer.from(bytes);
       bad[at] = (bad[at] ?? 0) ^ 4;

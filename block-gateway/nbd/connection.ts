@@ -52,7 +52,13 @@ export class Connection {
     const known = client.local || client.host !== undefined;
     const hurry = () =>
       clock.after(settings.handshakeTimeoutMs, () =>
-        this.fail(new Failure('invalid', 'nbd-handshake-slow', 'The NBD handshake took too long')),
+        this.fail(
+          new Failure(
+            'invalid',
+            'nbd-handshake-slow',
+            'The NBD handshake timed out. Reconnect, or raise gateway.handshakeTimeoutMs',
+          ),
+        ),
       );
     let timer = hurry();
     try {
@@ -105,7 +111,8 @@ export class Connection {
     try {
       if (this.transmission === undefined) {
         if (this.input.push(bytes)) return true;
-        throw new Failure('invalid', 'nbd-handshake', 'The NBD handshake is too long');
+        const message = 'The NBD handshake exceeds the size limit. Send fewer or shorter options';
+        throw new Failure('invalid', 'nbd-handshake', message);
       }
       return this.feed(bytes);
     } catch (error) {
@@ -119,7 +126,7 @@ export class Connection {
     this.options.ended();
     if (this.closed) return;
     this.closed = true;
-    this.input.end(new Failure('closed', 'nbd-gone', 'The NBD client is gone'));
+    this.input.end(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
     this.transmission?.end();
     this.attachment?.release();
     this.attachment = undefined;
@@ -168,7 +175,7 @@ export class Connection {
 
   private fail(error: unknown): void {
     const { log } = this.options;
-    if (!this.closed) log.info({ reason: messageOf(error) }, 'an NBD connection was cut');
+    if (!this.closed) log.info({ reason: messageOf(error) }, 'closed an NBD connection');
     this.link.destroy();
     this.end();
     if (!(error instanceof Failure) || error.kind === 'bug') throw error;
@@ -178,5 +185,6 @@ export class Connection {
 /** Whatever OpenSSL complains of, the client is to blame for. */
 function brokenTls(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error)) return error;
-  return new Failure('invalid', 'nbd-tls', 'The TLS handshake failed', { cause: error });
+  const message = "The NBD TLS handshake failed. Check the client's certificate or pre-shared key";
+  return new Failure('invalid', 'nbd-tls', message, { cause: error });
 }

@@ -368,7 +368,6 @@ function reply(code: number, type: number, data: Buffer = Buffer.alloc(0)): Buff
 }
 
 function badHandshake(reason: string): Failure {
-  return new Failure('invalid', 'nbd-handshake', 'The NBD handshake is not valid', {
-    facts: { reason },
-  });
+  const message = 'Invalid NBD handshake. Use a client that supports fixed newstyle negotiation';
+  return new Failure('invalid', 'nbd-handshake', message, { facts: { reason } });
 }

@@ -91,7 +91,9 @@ export class Link {
     await new Promise<void>((resolve, reject) => {
       secured.once('secure', resolve);
       secured.once('error', reject);
-      secured.once('close', () => reject(new Failure('closed', 'nbd-gone', 'The client is gone')));
+      secured.once('close', () =>
+        reject(new Failure('closed', 'nbd-gone', 'The NBD client disconnected')),
+      );
     });
     secured.on('data', this.hear);
     const subject = secured.authorized ? subjectOf(secured) : undefined;

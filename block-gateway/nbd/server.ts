@@ -42,7 +42,10 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
 
   const accept = (accepted: Socket, client: Pick<NbdClient, 'local' | 'host'>) => {
     if (connections.size >= settings.connectionsMax || handshakes >= settings.handshakesMax) {
-      log.warn({ connections: connections.size, handshakes }, 'an NBD connection is one too many');
+      log.warn(
+        { connections: connections.size, handshakes },
+        'rejected an NBD connection: connection limit reached',
+      );
       accepted.destroy();
       return;
     }
@@ -74,7 +77,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       server.on('error', (error) => log.error({ err: error }, 'an NBD listener failed'));
       servers.push(server);
       const bound = server.address();
-      log.info({ address: renderAddress(address) }, 'NBD is served');
+      log.info({ address: renderAddress(address) }, 'NBD listener started');
       return typeof bound === 'object' && bound !== null ? bound.port : 0;
     },
     async close() {

@@ -8,8 +8,10 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
     find: (name, client) => exports.find(name, client),
     list: (client) => exports.list(client),
     attach: async (name, options) => {
-      if (!shares.tryTake(name))
-        throw new Failure('busy', 'too-many-connections', 'The export has too many connections');
+      if (!shares.tryTake(name)) {
+        const message = 'The NBD export has too many connections. Disconnect a client first';
+        throw new Failure('busy', 'too-many-connections', message);
+      }
       try {
         const attachment = await exports.attach(name, options);
         return {

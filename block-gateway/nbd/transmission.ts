@@ -428,7 +428,6 @@ function parseRequest(bytes: Buffer, at: number): Request {
 }
 
 function badRequest(reason: string): Failure {
-  return new Failure('invalid', 'nbd-request', 'The NBD client does not speak the protocol', {
-    facts: { reason },
-  });
+  const message = 'Malformed NBD request. Check the client and reconnect';
+  return new Failure('invalid', 'nbd-request', message, { facts: { reason } });
 }

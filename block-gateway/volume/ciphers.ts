@@ -19,7 +19,8 @@ export const noKeyStore: KeyStore = {
 };
 
 function missingStore(): Failure {
-  return new Failure('invalid', 'no-key-store', 'This gateway has no key store');
+  const message = 'This gateway has no key store. Use a gateway that has one for encrypted volumes';
+  return new Failure('invalid', 'no-key-store', message);
 }
 
 export class Ciphers {

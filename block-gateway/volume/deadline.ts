@@ -7,7 +7,11 @@ export async function withinDeadline(
   volumeId: string,
   work: (givenUp: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const late = new Failure('unreachable', 'close-timeout', 'The store took too long');
+  const late = new Failure(
+    'unreachable',
+    'close-timeout',
+    'Closing the volume timed out. Check the devices with `pileus status`',
+  );
   const givingUp = new AbortController();
   await new Promise<void>((resolve, reject) => {
     const timer = clock.after(settings.closeTimeoutMs, () => {
@@ -19,7 +23,7 @@ export async function withinDeadline(
         if (!givingUp.signal.aborted) return reject(error);
         if (error === late) return;
         const level = isFailure(error) && error.kind !== 'bug' ? 'warn' : 'error';
-        log[level]({ err: error, volumeId }, 'closing a volume failed after it was given up');
+        log[level]({ err: error, volumeId }, 'closing a volume failed after its timeout');
       })
       .finally(() => timer.cancel());
   });

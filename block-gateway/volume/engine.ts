@@ -116,15 +116,13 @@ function buffersMaxOf({ settings, memoryBytes = Number.POSITIVE_INFINITY }: Engi
 function checkSettings(settings: BlockGatewaySettings): void {
   const { segmentBytes, logFileBytes } = settings;
   if (segmentBytes % sectorBytes !== 0 || logFileBytes % pageBytes !== 0) {
-    throw new Failure(
-      'invalid',
-      'bad-settings',
-      'segmentBytes must be whole sectors and logFileBytes whole pages',
-      { facts: { segmentBytes, logFileBytes } },
-    );
+    const message =
+      'gateway.segmentBytes must be a multiple of 512, and gateway.logFileBytes of 4096';
+    throw new Failure('invalid', 'bad-settings', message, {
+      facts: { segmentBytes, logFileBytes },
+    });
   }
   if (logFileBytes >= batchBytes(1, segmentBytes)) return;
-  throw new Failure('invalid', 'bad-settings', 'A segment must fit in a write-log file', {
-    facts: { segmentBytes, logFileBytes },
-  });
+  const message = 'A segment does not fit in a write-log file. Raise gateway.logFileBytes';
+  throw new Failure('invalid', 'bad-settings', message, { facts: { segmentBytes, logFileBytes } });
 }

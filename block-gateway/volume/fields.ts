@@ -81,16 +81,15 @@ export function parseObject(text: string): Json {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw new Failure('corrupt', 'volume-head-corrupt', 'A volume row is not JSON', {
-      cause: error,
-    });
+    const message = "The volume's metadata is not valid JSON. Restore the volume from a backup";
+    throw new Failure('corrupt', 'volume-head-corrupt', message, { cause: error });
   }
   if (!isObject(value)) throw headFailure('document');
   return value;
 }
 
 export function headFailure(field: string): Failure {
-  return new Failure('corrupt', 'volume-head-corrupt', 'A volume row cannot be understood', {
-    facts: { field },
-  });
+  const message =
+    "The volume's metadata has an invalid field. Check that all nodes run compatible releases";
+  return new Failure('corrupt', 'volume-head-corrupt', message, { facts: { field } });
 }

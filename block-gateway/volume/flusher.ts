@@ -114,7 +114,10 @@ export class Flusher implements SegmentListener {
     // "Can Applications Recover from fsync Failures?", 2020).
     this.logBroken = true;
     const { context, volumeId } = this.options;
-    context.log.error({ err: error, volumeId }, 'the write log failed; FLUSH waits for the store');
+    context.log.error(
+      { err: error, volumeId },
+      'write log failed; FLUSH now waits for segment uploads',
+    );
     return false;
   }
 
@@ -179,7 +182,7 @@ export class Flusher implements SegmentListener {
       await putBatch(context.blobs, { volume: volumeId, number, epoch }, index, chunks);
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug' || error.kind === 'denied') throw error;
-      context.log.warn({ err: error, volumeId }, 'storage nodes did not take the tail of the log');
+      context.log.warn({ err: error, volumeId }, 'could not replicate the write log');
       throw new TailFailure(error);
     }
   }
@@ -207,7 +210,10 @@ export class Flusher implements SegmentListener {
       (error: unknown) => {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         // The segment is in the store, so nothing reads them again; recovery of this epoch or deletion finds them.
-        context.log.warn({ err: error, volumeId, number }, 'batches of the log stay behind');
+        context.log.warn(
+          { err: error, volumeId, number },
+          'could not delete replicated write-log batches',
+        );
       },
     );
   }

@@ -21,7 +21,6 @@ export function roundUp(value: number, unit: number): number {
 export function checkRange(offset: number, length: number, sizeBytes: number): void {
   const whole = offset % sectorBytes === 0 && length % sectorBytes === 0;
   if (whole && offset >= 0 && length >= 0 && offset + length <= sizeBytes) return;
-  throw new Failure('invalid', 'bad-range', 'The range is not made of sectors of this volume', {
-    facts: { offset, length, sizeBytes },
-  });
+  const message = 'The range must be sector-aligned and within the volume';
+  throw new Failure('invalid', 'bad-range', message, { facts: { offset, length, sizeBytes } });
 }

@@ -71,9 +71,9 @@ describe('a volume', () => {
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
     const buffer = Buffer.alloc(4096);
-    await expect(volume.write(100, buffer, 0, 512)).rejects.toThrow('sectors');
-    await expect(volume.read(0, 100, buffer, 0)).rejects.toThrow('sectors');
-    await expect(volume.read(mib - 512, 1024, buffer, 0)).rejects.toThrow('sectors');
+    await expect(volume.write(100, buffer, 0, 512)).rejects.toThrow('sector-aligned');
+    await expect(volume.read(0, 100, buffer, 0)).rejects.toThrow('sector-aligned');
+    await expect(volume.read(mib - 512, 1024, buffer, 0)).rejects.toThrow('sector-aligned');
   });
 
   it('makes a FLUSH survive the loss of power, without the store', async () => {

@@ -412,7 +412,7 @@ export class Volume {
       if (!isFailure(error)) throw error;
       // What is not in the store is in the log; the next opening on this host finds it.
       const facts = { err: error, volumeId: this.id };
-      this.context.log.warn(facts, 'a volume is closed before the store has all of it');
+      this.context.log.warn(facts, 'closing a volume with segments that are not uploaded yet');
       if (this.failed === undefined && !this.backlog.isPending) await this.secure();
     }
     await this.end();
@@ -435,7 +435,7 @@ export class Volume {
   }
 
   private async end(): Promise<void> {
-    this.queue.end(new Failure('closed', 'volume-closed', 'The volume is closed'));
+    this.queue.end(new Failure('closed', 'volume-closed', 'The volume is closed. Reconnect to it'));
     await this.uploader.idle();
     await this.flusher.idle();
     await this.freer.idle();
@@ -483,9 +483,8 @@ export class Volume {
     const { failure } = this.queue;
     if (failure !== undefined) throw failure;
     if (this.closing !== undefined) {
-      throw new Failure('closed', 'volume-closed', 'The volume is being closed', {
-        facts: { volumeId: this.id },
-      });
+      const message = 'The volume is being closed. Retry the request';
+      throw new Failure('closed', 'volume-closed', message, { facts: { volumeId: this.id } });
     }
     checkRange(offset, length, this.sizeBytes);
   }

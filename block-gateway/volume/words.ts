@@ -34,7 +34,6 @@ export function corruptFormat(
   reason: string,
   facts: Readonly<Record<string, string | number>> = {},
 ): Failure {
-  return new Failure('corrupt', 'volume-data-corrupt', 'Stored bytes of a volume are not valid', {
-    facts: { reason, ...facts },
-  });
+  const message = "The volume's stored data is corrupt. Check `pileus status`, or restore a backup";
+  return new Failure('corrupt', 'volume-data-corrupt', message, { facts: { reason, ...facts } });
 }

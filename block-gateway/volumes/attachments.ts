@@ -45,12 +45,10 @@ export class Attachments {
   async attach(request: AttachRequest): Promise<AttachmentCredentials> {
     const { tables, clock, random } = this.options;
     const { volume, mode = 'rw', note = '', id = randomUuid(random) } = request;
-    if (!idPattern.test(id) || note.length > 1024)
-      throw new Failure(
-        'invalid',
-        'bad-attachment',
-        'An attachment id has letters, digits, - and _',
-      );
+    if (!idPattern.test(id) || note.length > 1024) {
+      const message = 'An attachment ID may contain only letters, digits, - and _';
+      throw new Failure('invalid', 'bad-attachment', message);
+    }
     const row: AttachmentRow = {
       id,
       volume,
@@ -191,9 +189,14 @@ const noncesOf = ({ nonce, next }: AttachmentRow): string[] =>
   next === undefined ? [nonce] : [nonce, next];
 
 const missingAttachment = (volumeId: string, attachment: string) =>
-  new Failure('missing', 'attachment-missing', 'There is no such attachment', {
-    facts: { volumeId, attachment },
-  });
+  new Failure(
+    'missing',
+    'attachment-missing',
+    'Attachment not found. List attachments with `pileus volume attachments`',
+    {
+      facts: { volumeId, attachment },
+    },
+  );
 
 function told(row: AttachmentRow): Attachment {
   const { nonce: _secret, next: _other, ...rest } = row;

@@ -98,7 +98,7 @@ export class Attempts {
     } catch (error) {
       if (!isFailure(error)) throw error;
       // It is listed as half made and can be deleted later.
-      log.warn({ err: error, volumeId: made.id }, 'a half-made volume stays behind');
+      log.warn({ err: error, volumeId: made.id }, 'could not delete a partly created volume');
       return false;
     }
   }
@@ -123,9 +123,8 @@ function mayReplace(present: VolumeHead | undefined): void {
 }
 
 function beingMade(volumeId: string): Failure {
-  return new Failure('busy', 'volume-being-made', 'Another request is making this volume', {
-    facts: { volumeId },
-  });
+  const message = 'Another request is creating this volume. Retry later';
+  return new Failure('busy', 'volume-being-made', message, { facts: { volumeId } });
 }
 
 function lentTo({ parent, hold, former = [] }: VolumeHead): readonly Lent[] {

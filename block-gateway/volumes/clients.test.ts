@@ -242,7 +242,7 @@ print("ok")`;
       printed += text.toString();
     });
     while (!printed.includes('ready')) await new Promise((resolve) => setTimeout(resolve, 20));
-    await expect(world.volumes.extend(id, 8 * mib)).rejects.toThrow('smaller');
+    await expect(world.volumes.extend(id, 8 * mib)).rejects.toThrow('cannot shrink');
     await world.volumes.extend(id, 32 * mib);
     child.stdin.end('\n');
     await new Promise((resolve) => child.on('close', resolve));

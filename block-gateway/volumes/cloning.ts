@@ -97,7 +97,8 @@ export class Cloning {
   private async finish(wanted: NewContent, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
     const { options, attempts } = this.parts;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? pin.sizeBytes);
-    if (sizeBytes < pin.sizeBytes) throw badVolume('The volume is smaller than its source');
+    if (sizeBytes < pin.sizeBytes)
+      throw badVolume('The volume is smaller than its source. Request a larger size');
     if (sizeBytes !== head.sizeBytes) await putIndex(options.tables, { ...head, sizeBytes });
     return await attempts.finish(head, { sizeBytes, ...sharedManifest(pin) });
   }

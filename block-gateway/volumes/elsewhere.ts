@@ -12,7 +12,9 @@ function isElsewhere(head: VolumeHead, gateway: string): boolean {
 
 export function checkOurs(head: VolumeHead, gateway: string): void {
   if (!isElsewhere(head, gateway)) return;
-  throw new Failure('conflict', 'volume-open-elsewhere', 'Another gateway has the volume open', {
+  const message =
+    'Another gateway has the volume open. Detach it there, or use `pileus volume detach --force`';
+  throw new Failure('conflict', 'volume-open-elsewhere', message, {
     facts: { volumeId: head.id, gateway: head.gateway },
   });
 }

@@ -21,9 +21,14 @@ export async function fillVolume(volume: Volume, source: SparseBytes): Promise<n
   for await (const bytes of source) {
     const length = lengthOfRun(bytes);
     if (offset + filled + length > volume.sizeBytes) {
-      throw new Failure('invalid', 'image-too-large', 'The image is larger than the volume', {
-        facts: { sizeBytes: volume.sizeBytes },
-      });
+      throw new Failure(
+        'invalid',
+        'image-too-large',
+        'The image is larger than the volume. Request a larger size',
+        {
+          facts: { sizeBytes: volume.sizeBytes },
+        },
+      );
     }
     for (let at = 0; at < length; ) {
       if (typeof bytes === 'number' && filled === 0) {

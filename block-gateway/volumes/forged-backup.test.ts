@@ -96,7 +96,7 @@ describe('a forged backup', () => {
       const data = Buffer.alloc(kind === dataEntry ? count * 512 : 0);
       const object = { volume: record.volume, number: 1, entries, data };
       store.objects.set(objectName('v/b', 1), Buffer.concat(encodeBackupObject(object)));
-      await expect(restore(record, null)).rejects.toThrow('a range that its volume lacks');
+      await expect(restore(record, null)).rejects.toThrow('a range beyond the end of its volume');
     }
     const manifest = JSON.parse(String(store.objects.get(manifestName('v/b'))));
     const endless = { ...manifest, objects: Number.MAX_SAFE_INTEGER };

@@ -17,7 +17,7 @@ export function exposeVolumes(
       },
     });
   gauge('pileus_volumes_open', 'Volumes open in this gateway', () => open.count);
-  gauge('pileus_volume_cache_bytes', 'Memory of the read cache', () => cache.bytes);
-  gauge('pileus_volume_cache_hits', 'Line reads served by the cache', () => cache.hits);
-  gauge('pileus_volume_cache_misses', 'Line reads that missed the cache', () => cache.misses);
+  gauge('pileus_volume_cache_bytes', 'Size of the volume read cache', () => cache.bytes);
+  gauge('pileus_volume_cache_hits', 'Volume read cache hits', () => cache.hits);
+  gauge('pileus_volume_cache_misses', 'Volume read cache misses', () => cache.misses);
 }

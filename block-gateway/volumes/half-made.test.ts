@@ -182,7 +182,7 @@ describe('a volume that another controller has made under the same id', () => {
     await clock.advance(60_000);
     goOn();
     for (let at = 0; at < 50; at++) await clock.advance(1000);
-    expect(await first).toContain('Another gateway has this volume');
+    expect(await first).toContain('Another gateway has taken over');
     expect(await firstByte(two, 2 * blockBytes)).toBe(0x99);
     expect((await two.list('p')).entries.map((entry) => entry.id)).toEqual([id]);
     await one.close();
@@ -217,7 +217,7 @@ describe('a volume that another controller has made under the same id', () => {
     const { volume, release } = await two.open(id);
     await volume.write(0, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);
     goOn();
-    expect(await first).toContain('There is no such volume');
+    expect(await first).toContain('Volume not found');
     // Whoever lost a volume finds out within its lease.
     for (let at = 0; at < 50; at++) await clock.advance(1000);
     await volume.write(blockBytes, Buffer.alloc(blockBytes, 0x99), 0, blockBytes);

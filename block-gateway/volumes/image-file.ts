@@ -49,12 +49,10 @@ export async function inspectImage(
     const qcow = got >= 104 && start.readUInt32BE(0) === qcowMagic;
     const virtualBytes = qcow ? checkQcow2(start) : await file.size();
     if (virtualBytes > settings.importBytesMax) throw badImage('size', String(virtualBytes));
-    if (qcow && !(await disk.exists(qemuImg)))
-      throw new Failure(
-        'missing',
-        'qemu-img-missing',
-        `A qcow2 image needs ${qemuImg}: install it (${installAdvice('images')}), or use a raw image`,
-      );
+    if (qcow && !(await disk.exists(qemuImg))) {
+      const message = `A qcow2 image needs ${qemuImg}: install it (${installAdvice('images')}), or use a raw image`;
+      throw new Failure('missing', 'qemu-img-missing', message);
+    }
     if (qcow) await checkByTool(path, settings);
     return { format: qcow ? 'qcow2' : 'raw', virtualBytes };
   } finally {
@@ -175,7 +173,7 @@ function localFile(path: string): string {
 }
 
 function badImage(what: string, value: string): Failure {
-  return new Failure('invalid', 'bad-image', 'This image cannot become a volume', {
-    facts: { [what]: value },
-  });
+  const message =
+    'The image cannot be imported as a volume. Use a raw or standalone, unencrypted qcow2 image within gateway.importBytesMax';
+  return new Failure('invalid', 'bad-image', message, { facts: { [what]: value } });
 }

@@ -57,9 +57,8 @@ export async function settleIndex(
     });
     if (isSame) return;
   }
-  throw new Failure('conflict', 'update-contended', 'Too many change this volume at once', {
-    facts: { volumeId: id },
-  });
+  const message = 'Too many concurrent changes to the volume. Retry the request';
+  throw new Failure('conflict', 'update-contended', message, { facts: { volumeId: id } });
 }
 
 export interface IndexPage {

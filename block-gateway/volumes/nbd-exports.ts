@@ -170,7 +170,7 @@ class VolumeExports implements NbdExports {
     const points = new Map<string, OpenPoint>();
     const ending = new AbortController();
     const end = () => {
-      ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client is gone'));
+      ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
       release();
       for (const point of points.values()) void letGo(point);
     };

@@ -10,13 +10,13 @@ export async function newKey(
   { id, encryption: before }: VolumeHead,
   keyId: string,
 ): Promise<(head: VolumeHead) => VolumeHead> {
-  if (before === undefined) throw badVolume('The volume is not encrypted');
+  if (before === undefined)
+    throw badVolume('The volume is not encrypted, so it has no key to change');
   if (before.keyId === keyId) return (head) => head;
   const encryption = { ...before, keyId, keys: await rewrap(keys, before, keyId) };
   return (head) => {
     if (head.encryption?.keyId === before.keyId) return { ...head, encryption };
-    throw new Failure('conflict', 'volume-rekeyed', 'The volume was given a key meanwhile', {
-      facts: { volumeId: id },
-    });
+    const message = "Another request changed the volume's key. Retry the request";
+    throw new Failure('conflict', 'volume-rekeyed', message, { facts: { volumeId: id } });
   };
 }

@@ -32,7 +32,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   const from_ = source?.encryption;
   const keyId = wanted.encryption?.keyId ?? from_?.keyId;
   if (source !== undefined && (keyId === undefined) !== (from_ === undefined))
-    throw badVolume('A clone is encrypted when its source is');
+    throw badVolume('A clone must be encrypted if and only if its source is');
   const encryption =
     keyId === undefined
       ? undefined
@@ -63,27 +63,30 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
 
 export function checkWanted(wanted: Partial<CreateVolume>): void {
   const { id, name, qos, retentionS } = wanted;
-  if (id !== undefined && !isVolumeId(id)) throw badVolume('A volume id is a UUID');
+  if (id !== undefined && !isVolumeId(id)) throw badVolume('A volume ID must be a UUID');
   if (name !== undefined && (name.length === 0 || name.length > nameLengthMax))
     throw badVolume('A volume needs a name of at most 255 characters');
   if (qos !== undefined) {
     try {
       decodeQos({ ...qos });
     } catch (error) {
-      throw new Failure('invalid', 'bad-qos', 'Limits are positive numbers', { cause: error });
+      throw new Failure('invalid', 'bad-qos', 'QoS limits must be positive numbers', {
+        cause: error,
+      });
     }
   }
   const sane =
     retentionS === undefined ||
     (Number.isSafeInteger(retentionS) && retentionS >= 0 && retentionS <= retentionSMax);
-  if (!sane) throw badVolume('A retention is whole seconds, at most 366 days');
+  if (!sane)
+    throw badVolume('The retention period must be a whole number of seconds, at most 366 days');
 }
 
 export function wholeSize(wanted: number | undefined): number {
   if (wanted === undefined || !Number.isSafeInteger(wanted) || wanted <= 0)
     throw badVolume('A volume needs a size');
   const sizeBytes = Math.ceil(wanted / sectorBytes) * sectorBytes;
-  if (sizeBytes > volumeBytesMax) throw badVolume('The volume is too large');
+  if (sizeBytes > volumeBytesMax) throw badVolume('The volume is too large. Request at most 1 PiB');
   return sizeBytes;
 }
 
@@ -93,7 +96,9 @@ export function badVolume(message: string): Failure {
 
 export function checkSnapshot(id: string, name: string): void {
   if (/^[0-9a-zA-Z-]{1,64}$/.test(id) && name.length <= nameLengthMax) return;
-  throw new Failure('invalid', 'bad-snapshot', 'A snapshot id has letters, digits and -');
+  const message =
+    'A snapshot ID must have 1 to 64 letters, digits or -, and its name at most 255 characters';
+  throw new Failure('invalid', 'bad-snapshot', message);
 }
 
 /** The head with what a user wants changed. */

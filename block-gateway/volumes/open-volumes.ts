@@ -44,7 +44,7 @@ export class OpenVolumes {
   checkUnused(id: string): void {
     const users = this.held.get(id)?.clients ?? 0;
     if (users === 0) return;
-    throw new Failure('conflict', 'volume-in-use', 'The volume is in use', {
+    throw new Failure('conflict', 'volume-in-use', 'The volume is in use. Detach it first', {
       facts: { volumeId: id, users },
     });
   }
@@ -73,7 +73,8 @@ export class OpenVolumes {
   private async take(id: string): Promise<Held> {
     // Who could not be closed is open.
     while (this.closings.has(id)) await this.closings.get(id)?.catch(() => undefined);
-    if (this.closed) throw new Failure('closed', 'gateway-closed', 'The gateway is stopping');
+    if (this.closed)
+      throw new Failure('closed', 'gateway-closed', 'The gateway is stopping. Retry later');
     const held = this.held.get(id) ?? this.begin(id);
     held.users++;
     held.idle?.cancel();
@@ -96,9 +97,8 @@ export class OpenVolumes {
 
   private begin(id: string): Held {
     if (this.held.size >= this.options.settings.openVolumesMax) {
-      throw new Failure('busy', 'too-many-volumes', 'Too many volumes are open here', {
-        facts: { open: this.held.size },
-      });
+      const message = 'Too many volumes are open. Detach some, or raise gateway.openVolumesMax';
+      throw new Failure('busy', 'too-many-volumes', message, { facts: { open: this.held.size } });
     }
     const held: Held = {
       opening: this.options.open(id),

@@ -251,7 +251,7 @@ export class Points {
       const facts = { err: error, volumeId: volume };
       this.options.context.log.warn(
         facts,
-        'a deleted or failed snapshot keeps its room until the next opening',
+        'could not free a deleted or failed snapshot; retrying when the volume is next opened',
       );
     }
   }
@@ -421,7 +421,8 @@ export function requireHead(head: VolumeHead | undefined, id: string): VolumeHea
 
 export function checkReady(head: VolumeHead): void {
   if (head.state === 'ready') return;
-  throw new Failure('conflict', 'volume-not-ready', 'The volume is not ready', {
+  const message = 'The volume is not ready. Wait for its current operation to finish';
+  throw new Failure('conflict', 'volume-not-ready', message, {
     facts: { volumeId: head.id, state: head.state },
   });
 }

@@ -25,12 +25,14 @@ export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
   const { id, pin, before, closed, nowUs } = revert;
   const facts = { volumeId: present.id };
   if (revertsOf(present).includes(id)) return present;
-  if (present.revertedBy !== before.revertedBy)
-    throw new Failure('conflict', 'volume-reverted', 'The volume was reverted meanwhile', {
-      facts,
-    });
-  if (!isHeldBy(present, closed) || present.gateway !== '')
-    throw new Failure('conflict', 'volume-in-use', 'The volume was opened meanwhile', { facts });
+  if (present.revertedBy !== before.revertedBy) {
+    const message = 'Another request reverted the volume. Check its content before retrying';
+    throw new Failure('conflict', 'volume-reverted', message, { facts });
+  }
+  if (!isHeldBy(present, closed) || present.gateway !== '') {
+    const message = 'The volume was opened during the revert. Detach it and retry';
+    throw new Failure('conflict', 'volume-in-use', message, { facts });
+  }
   const earlier = revertsOf(present).slice(0, revertsKept - 1);
   return {
     ...revertedHead(present, pin, nowUs),

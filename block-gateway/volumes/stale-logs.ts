@@ -27,7 +27,7 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
       kept.release(volume, run?.end === undefined ? run?.epoch : undefined);
     } catch (error) {
       if (!isFailure(error)) throw error;
-      log.warn({ err: error, volume }, 'the write-log files of a volume are kept for now');
+      log.warn({ err: error, volume }, "could not check a volume's write-log files; keeping them");
     }
   }
 }

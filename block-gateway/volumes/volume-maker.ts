@@ -62,7 +62,8 @@ export class VolumeMaker {
   private async createOver(wanted: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
     const { random } = this.options;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? bytes.sizeBytes);
-    if (bytes.sizeBytes > sizeBytes) throw badVolume('The source is larger than the volume');
+    if (bytes.sizeBytes > sizeBytes)
+      throw badVolume('The source is larger than the volume. Request a larger size');
     const made = await this.newHead(wanted, sizeBytes);
     // What is encrypted is sealed with a key of the volume's own: the bytes have to be written again.
     const sharing = made.encryption === undefined && bytes.sizeBytes > 0;
@@ -119,7 +120,7 @@ export class VolumeMaker {
         : undefined;
     const sizeBytes = wholeSize(wanted.sizeBytes ?? image?.virtualBytes);
     if (image !== undefined && image.virtualBytes > sizeBytes)
-      throw badVolume('The image is larger than the volume');
+      throw badVolume('The image is larger than the volume. Request a larger size');
     const head = await this.attempts.begin(await this.newHead(wanted, sizeBytes));
     if (from === undefined) return head;
     return await this.fill(head, (volume) => this.copy(volume, from, image));
@@ -139,7 +140,8 @@ export class VolumeMaker {
     const { keys } = this.parts.engine.context;
     const manifest = await readManifest(request, record.prefix);
     const sizeBytes = wholeSize(request.sizeBytes ?? manifest.sizeBytes);
-    if (sizeBytes < manifest.sizeBytes) throw badVolume('The volume is smaller than its backup');
+    if (sizeBytes < manifest.sizeBytes)
+      throw badVolume('The volume is smaller than its backup. Restore to a larger volume');
     const { encryption } = manifest;
     const wanted: NewContent = {
       ...(id === undefined ? {} : { id }),

@@ -75,7 +75,7 @@ describe('the volumes service', () => {
     expect(store.contents.size).toBeGreaterThan(0);
     await volumes.delete(made.id);
     expect(store.contents.size).toBe(0);
-    await expect(volumes.get(made.id)).rejects.toThrow('no such volume');
+    await expect(volumes.get(made.id)).rejects.toThrow('Volume not found');
   });
 
   it('makes snapshots, clones and reverts by a few small writes, however much there is', async () => {
@@ -165,7 +165,7 @@ describe('the volumes service', () => {
       store.hook = () => Promise.resolve();
       await volumes
         .delete(made.id)
-        .catch((error: Error) => expect(error.message).toMatch('no such'));
+        .catch((error: Error) => expect(error.message).toMatch('not found'));
       expect(store.contents.size, `cut at ${cut}`).toBe(0);
     }
   });
@@ -221,7 +221,7 @@ describe('the volumes service', () => {
     execFileSync('qemu-img', ['create', '-q', '-f', 'vmdk', vmdk, '1M']);
     for (const file of [backed, split, vmdk])
       await expect(volumes.create({ name: 'x', project: 'p', from: { file } })).rejects.toThrow(
-        'cannot become',
+        'cannot be imported',
       );
     const small = { name: 'x', project: 'p', sizeBytes: 512, from: { file: base } };
     await expect(volumes.create(small)).rejects.toThrow('larger');

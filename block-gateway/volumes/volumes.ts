@@ -165,7 +165,8 @@ export class VolumesOfGateway implements Volumes {
     if (direct?.project === project && direct.state !== 'gone') return infoOf(direct);
     const [id, another] = await idsByName(tables, project, idOrName);
     if (another !== undefined) {
-      throw new Failure('conflict', 'volume-name-ambiguous', 'Several volumes have this name', {
+      const message = 'Several volumes have this name. Use the volume ID';
+      throw new Failure('conflict', 'volume-name-ambiguous', message, {
         facts: { name: idOrName },
       });
     }
@@ -193,7 +194,8 @@ export class VolumesOfGateway implements Volumes {
     // With the volume its snapshots go, wherever it is open.
     const [snapshot] = options.cascade === true ? [] : await this.points.snapshots(head.id);
     if (snapshot !== undefined) {
-      throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots', {
+      const message = 'The volume has snapshots. Delete them first';
+      throw new Failure('conflict', 'snapshot-in-use', message, {
         facts: { volumeId: id, snapshot: snapshot.id },
       });
     }
@@ -214,7 +216,8 @@ export class VolumesOfGateway implements Volumes {
     const sizeBytes = wholeSize(wantedBytes);
     const head = await this.heads.alter((await this.head(id)).id, (present) => {
       if (sizeBytes < present.sizeBytes) {
-        throw new Failure('invalid', 'shrink', 'A volume cannot become smaller', {
+        const message = 'A volume cannot shrink. Request at least its current size';
+        throw new Failure('invalid', 'shrink', message, {
           facts: { volumeId: id, sizeBytes: present.sizeBytes, wantedBytes: sizeBytes },
         });
       }

@@ -10,8 +10,10 @@ export function newBlobId(random: Random): string {
 }
 
 export function blobKeyOf(hasher: KeyHasher, id: string): BlobKey {
-  if (!idPattern.test(id))
-    throw new Failure('invalid', 'bad-blob-id', 'A blob id is 32 lower-case hexadecimal digits');
+  if (!idPattern.test(id)) {
+    const message = 'A blob ID must be 32 lower-case hexadecimal digits';
+    throw new Failure('invalid', 'bad-blob-id', message);
+  }
   return { id, hash: hasher.ofBlob(id) };
 }
 
@@ -23,7 +25,6 @@ export function bytesOf(chunks: readonly Buffer[]): number {
 
 export function checkBlobBytes(bytes: number): void {
   if (bytes <= blobBytesMax) return;
-  throw new Failure('invalid', 'blob-too-large', 'A blob is larger than blobs may be', {
-    facts: { bytes, blobBytesMax },
-  });
+  const message = 'The blob exceeds the maximum size. Split it into several';
+  throw new Failure('invalid', 'blob-too-large', message, { facts: { bytes, blobBytesMax } });
 }

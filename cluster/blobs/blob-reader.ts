@@ -108,7 +108,9 @@ function verdictOf(
       ({ error }) => isFailure(error, 'corrupt') || isFailure(error, 'missing'),
     );
     if (!allTold) return quorumFailure('blob', all);
-    return new Failure('corrupt', 'blob-corrupt', 'No good copy of this blob was found', {
+    const message =
+      'All replicas of the blob are corrupt. Restore the object or volume from a backup';
+    return new Failure('corrupt', 'blob-corrupt', message, {
       facts: { id: key.id },
       cause: bad.error,
     });
@@ -120,9 +122,8 @@ function verdictOf(
 }
 
 function missing(key: BlobKey): Failure {
-  return new Failure('missing', 'blob-missing', 'There is no such blob', {
-    facts: { id: key.id },
-  });
+  const message = 'Blob not found. Check whether its object or volume was deleted';
+  return new Failure('missing', 'blob-missing', message, { facts: { id: key.id } });
 }
 
 function checkRange(offset: number, length: number): void {
@@ -133,7 +134,6 @@ function checkRange(offset: number, length: number): void {
     length >= 0 &&
     length <= blobReadBytesMax;
   if (good) return;
-  throw new Failure('invalid', 'bad-range', 'A blob cannot be read at this place', {
-    facts: { offset, length },
-  });
+  const message = 'Invalid byte range for a blob read. Report this as a bug';
+  throw new Failure('invalid', 'bad-range', message, { facts: { offset, length } });
 }

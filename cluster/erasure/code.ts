@@ -35,14 +35,8 @@ export function codeOfId(id: string): Code | undefined {
     byteAt(id, stemDigits + 4),
   ];
   if (format === fragmentFormat && k >= 1 && m >= 1 && k + m <= fragmentsMax) return { k, m };
-  throw new Failure(
-    'invalid',
-    'bad-blob-id',
-    'A blob is stored in a way that this version does not know',
-    {
-      facts: { id, format, k, m },
-    },
-  );
+  const message = 'The blob has an unknown erasure coding format. Upgrade this node';
+  throw new Failure('invalid', 'bad-blob-id', message, { facts: { id, format, k, m } });
 }
 
 export function stemOf(id: string): string {

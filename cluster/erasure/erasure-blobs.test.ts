@@ -9,7 +9,7 @@ const mebibyte = 1_048_576;
 const code = { k: 4, m: 2 };
 
 function worldOf(devices = 8): World {
-  return new World({ devices, fragments: 6, settings: { asideMs: 10, asideMsMax: 10 } });
+  return new World({ devices, fragments: 6, settings: { suspendMs: 10, suspendMsMax: 10 } });
 }
 
 async function streamed(blobs: Blobs, data: Buffer, step: number): Promise<string> {

@@ -63,10 +63,10 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
   }
 
   async read(id: string, offset: number, length: number): Promise<Buffer> {
-    if (!(offset >= 0 && length >= 0 && length <= blobReadBytesMax))
-      throw new Failure('invalid', 'bad-range', 'A blob cannot be read at this place', {
-        facts: { offset, length },
-      });
+    if (!(offset >= 0 && length >= 0 && length <= blobReadBytesMax)) {
+      const message = 'Invalid byte range for a blob read. Report this as a bug';
+      throw new Failure('invalid', 'bad-range', message, { facts: { offset, length } });
+    }
     const pieces: Buffer[] = [];
     for await (const piece of this.stream(id, offset, length)) pieces.push(piece);
     return Buffer.concat(pieces);
@@ -119,12 +119,10 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
   }
 
   private newKey({ code, id, fence }: BlobOptions): CodedKey {
-    if (code === undefined || id !== undefined || fence !== undefined)
-      throw new Failure(
-        'invalid',
-        'bad-code',
-        'Blobs with an id or a fence are not stored in fragments',
-      );
+    if (code === undefined || id !== undefined || fence !== undefined) {
+      const message = 'A blob with a preset ID or a fence cannot be erasure-coded. Use replication';
+      throw new Failure('invalid', 'bad-code', message);
+    }
     const stem = newBlobId(this.core.random);
     return { id: codedId(stem, code), code, hash: this.core.hasher.ofBlob(stem) };
   }
@@ -132,7 +130,9 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
   private keyOf(id: string): CodedKey {
     const code = codeOfId(id);
     if (code === undefined || !/^[0-9a-f]{38}$/.test(id))
-      throw new Failure('invalid', 'bad-blob-id', 'This is no id of a blob', { facts: { id } });
+      throw new Failure('invalid', 'bad-blob-id', 'Invalid blob ID. Report this as a bug', {
+        facts: { id },
+      });
     return { id, code, hash: this.core.hasher.ofBlob(stemOf(id)) };
   }
 
@@ -225,4 +225,9 @@ function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure 
 }
 
 const missing = ({ id }: CodedKey): Failure =>
-  new Failure('missing', 'blob-missing', 'There is no such blob', { facts: { id } });
+  new Failure(
+    'missing',
+    'blob-missing',
+    'Blob not found. Check whether its object or volume was deleted',
+    { facts: { id } },
+  );

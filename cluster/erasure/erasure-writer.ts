@@ -151,7 +151,9 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   }
 
   private ensureOpen(): void {
-    if (this.over)
-      throw new Failure('closed', 'blob-writer-closed', 'This blob was committed or aborted');
+    if (this.over) {
+      const message = 'The blob was already committed or aborted';
+      throw new Failure('closed', 'blob-writer-closed', message);
+    }
   }
 }

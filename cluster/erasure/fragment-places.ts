@@ -31,9 +31,9 @@ export function fragmentsOver(ring: object): PlaceFragments {
       const { primariesOf: formerOf } = fragmentPlacement(before, width);
       return { ...now, formerOf };
     }
-    throw new Failure('invalid', 'fragment-ring-missing', 'Nothing says where fragments belong', {
-      facts: { fragments: width },
-    });
+    const message =
+      'No fragment placement is configured for this erasure code. Report this as a bug';
+    throw new Failure('invalid', 'fragment-ring-missing', message, { facts: { fragments: width } });
   };
 }
 

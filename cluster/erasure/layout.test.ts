@@ -55,7 +55,7 @@ describe('the layout of a coded blob', () => {
     expect(codeOfId(id)).toEqual({ k: 8, m: 4 });
     expect(codeOfId(stem)).toBeUndefined();
     expect(fragmentOf(fragmentId(id, 11))).toEqual({ blobId: id, index: 11 });
-    expect(() => codeOfId(`${stem}020804`)).toThrow(/does not know/);
+    expect(() => codeOfId(`${stem}020804`)).toThrow(/unknown erasure coding format/);
     expect(fragmentsToWrite({ k: 4, m: 2 })).toBe(5);
     expect(fragmentsToWrite({ k: 8, m: 4 })).toBe(10);
   });
@@ -77,10 +77,10 @@ describe('the trailer of a fragment', () => {
   it('is read back, and refused under any other name', () => {
     const bytes = encodeTrailer(trailer);
     expect(decodeTrailer(bytes, blobId, code, 5)).toEqual(trailer);
-    expect(() => decodeTrailer(bytes, blobId, code, 4)).toThrow(/not what its name says/);
+    expect(() => decodeTrailer(bytes, blobId, code, 4)).toThrow(/does not match its ID/);
     const other = codedId(stem.replace('0', 'f'), code);
-    expect(() => decodeTrailer(bytes, other, code, 5)).toThrow(/not what its name says/);
+    expect(() => decodeTrailer(bytes, other, code, 5)).toThrow(/does not match its ID/);
     bytes[33] = 0;
-    expect(() => decodeTrailer(bytes, blobId, code, 5)).toThrow(/not what its name says/);
+    expect(() => decodeTrailer(bytes, blobId, code, 5)).toThrow(/does not match its ID/);
   });
 });

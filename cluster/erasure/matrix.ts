@@ -70,7 +70,8 @@ function takePivot(rows: Uint8Array[], column: number): Uint8Array {
     rows[column] = row;
     return row;
   }
-  throw new Failure('bug', 'fragments-repeat', 'The same fragment was given twice');
+  const message = 'Erasure decoding received a duplicate fragment. Report this as a bug';
+  throw new Failure('bug', 'fragments-repeat', message);
 }
 
 function scale(row: Uint8Array, factor: number): void {

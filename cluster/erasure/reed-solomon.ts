@@ -13,10 +13,10 @@ export class ReedSolomon {
   private readonly remembered = new Map<string, readonly Uint8Array[]>();
 
   constructor(k: number, m: number) {
-    if (!(Number.isInteger(k) && Number.isInteger(m) && k >= 1 && m >= 1 && k + m <= 255))
-      throw new Failure('invalid', 'bad-code', 'A code has k ≥ 1, m ≥ 1 and k + m ≤ 255', {
-        facts: { k, m },
-      });
+    if (!(Number.isInteger(k) && Number.isInteger(m) && k >= 1 && m >= 1 && k + m <= 255)) {
+      const message = 'An erasure code must have k ≥ 1, m ≥ 1 and k + m ≤ 255';
+      throw new Failure('invalid', 'bad-code', message, { facts: { k, m } });
+    }
     this.k = k;
     this.m = m;
     this.parity = parityRows(k, m);
@@ -36,15 +36,12 @@ export class ReedSolomon {
     length: number,
   ): Buffer[] {
     const chosen = [...present.keys()].sort((a, b) => a - b).slice(0, this.k);
-    if (chosen.length < this.k)
-      throw new Failure(
-        'bug',
-        'fragments-lacking',
-        'A stripe was to be made from too few fragments',
-        {
-          facts: { present: chosen.length, k: this.k },
-        },
-      );
+    if (chosen.length < this.k) {
+      const message = 'Erasure decoding received too few fragments. Report this as a bug';
+      throw new Failure('bug', 'fragments-lacking', message, {
+        facts: { present: chosen.length, k: this.k },
+      });
+    }
     const outputs = wanted.map(() => Buffer.allocUnsafeSlow(length));
     const inputs = chosen.map((index) => present.get(index) ?? []);
     sumFragments(inputs, this.factorsOf(chosen, wanted), outputs);

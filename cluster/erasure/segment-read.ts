@@ -220,21 +220,20 @@ class SegmentRead {
 /** Missing only when all say so. */
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {
   const facts = { id: key.id };
-  if (failures.every(({ error }) => isFailure(error, 'missing')))
-    return new Failure('missing', 'blob-missing', 'There is no such blob', { facts });
+  if (failures.every(({ error }) => isFailure(error, 'missing'))) {
+    const message = 'Blob not found. Check whether its object or volume was deleted';
+    return new Failure('missing', 'blob-missing', message, { facts });
+  }
   const bad = failures.find(({ error }) => isFailure(error, 'corrupt'));
   const others = failures.filter(
     ({ error }) => !isFailure(error, 'corrupt') && !isFailure(error, 'missing'),
   );
   if (bad === undefined || others.length > 0) return quorumFailure('blob', failures);
-  return new Failure('corrupt', 'blob-corrupt', 'Too few good fragments of this blob were found', {
-    facts,
-    cause: bad.error,
-  });
+  const message = 'The blob has too few intact fragments. Check the devices with `pileus status`';
+  return new Failure('corrupt', 'blob-corrupt', message, { facts, cause: bad.error });
 }
 
 function cutShort({ id }: CodedKey, { index }: Run): Failure {
-  return new Failure('corrupt', 'blob-corrupt', 'A fragment ends too early', {
-    facts: { id, index },
-  });
+  const message = 'A fragment of the blob is truncated. Check the devices with `pileus status`';
+  return new Failure('corrupt', 'blob-corrupt', message, { facts: { id, index } });
 }

@@ -42,10 +42,11 @@ export function decodeTrailer(bytes: Buffer, blobId: string, code: Code, index: 
     codedId(stem, { k: bytes[9] ?? 0, m: bytes[10] ?? 0 }) === blobId &&
     bytes[11] === index &&
     bytes.readUInt32LE(12) === segmentBytes;
-  if (!good)
-    throw new Failure('corrupt', 'blob-corrupt', 'A fragment is not what its name says', {
-      facts: { blobId, index },
-    });
+  if (!good) {
+    const message =
+      "A fragment's trailer does not match its ID. Check the devices with `pileus status`";
+    throw new Failure('corrupt', 'blob-corrupt', message, { facts: { blobId, index } });
+  }
   return {
     blobId,
     code,

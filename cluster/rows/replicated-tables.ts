@@ -152,10 +152,12 @@ export class ReplicatedTables implements Tables {
 
   async list(request: ListRequest): Promise<ListPage> {
     const { limit, table, partition } = request;
-    if (!Number.isInteger(limit) || limit < 1 || limit > scanRowsMax)
-      throw new Failure('invalid', 'bad-limit', 'A listing needs a limit within bounds', {
+    if (!Number.isInteger(limit) || limit < 1 || limit > scanRowsMax) {
+      const message = 'The listing limit is out of range. Use 1 to limitMax';
+      throw new Failure('invalid', 'bad-limit', message, {
         facts: { limit, limitMax: scanRowsMax },
       });
+    }
     const hash = this.core.hasher.ofPartition(table, partition);
     const { epochs, hasher } = this.core;
     const scan = (one: ScanRequest) => epochs.within(() => this.scan.page(one));

@@ -52,10 +52,12 @@ export function writeOf(key: RowKey, version: Version, value: RowValue | undefin
 /** The write that makes another replica hold the same row; it must have been read with its body. */
 export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
   const body = row.body ?? noBytes;
-  if (body.length !== row.bodyLength)
-    throw new Failure('bug', 'row-without-body', 'A row to be copied came without its body', {
+  if (body.length !== row.bodyLength) {
+    const message = 'A row to be replicated has no body. Report this as a bug';
+    throw new Failure('bug', 'row-without-body', message, {
       facts: { table: key.table, bodyLength: row.bodyLength },
     });
+  }
   return { key, version, deleted: row.deleted, meta: row.meta, bytes: row.bytes, body };
 }
 
@@ -72,7 +74,6 @@ function checkSize(value: RowValue): void {
   const metaBytes = value.meta.length;
   const bodyBytes = value.body.length;
   if (metaBytes <= rowMetaBytesMax && bodyBytes <= rowBodyBytesMax) return;
-  throw new Failure('invalid', 'row-too-large', 'A row is larger than rows may be', {
-    facts: { metaBytes, bodyBytes },
-  });
+  const message = 'The row exceeds the maximum size. Store less metadata';
+  throw new Failure('invalid', 'row-too-large', message, { facts: { metaBytes, bodyBytes } });
 }

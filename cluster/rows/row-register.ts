@@ -99,7 +99,7 @@ export class RowRegister {
       if (attempted.outcome !== undefined) return attempted.outcome;
       if (attempted.open !== undefined) past.open.push(attempted.open);
     }
-    throw contended('It lost too often against other changes', key);
+    throw contended('Too many concurrent changes to the row. Retry the request', key);
   }
 
   /** Makes sure that a majority holds the newest row, and returns it. A read waits for this, so it may use the reserve. */
@@ -115,7 +115,8 @@ export class RowRegister {
       return { ...present, version: againVersion(present, ballot) };
     }
     // Who only reads has no part in what the others contend for.
-    throw new Failure('unreachable', 'no-quorum', 'Its present state could not be settled', {
+    const message = "No quorum agreed on the row's current value. Retry the request";
+    throw new Failure('unreachable', 'no-quorum', message, {
       facts: { what: 'read', table: key.table },
     });
   }
@@ -133,7 +134,7 @@ export class RowRegister {
       const again = copyOf(key, newest, againVersion(newest, promised.ballot));
       if ((await this.accept(again, promised)).verdict === 'enough') return;
     }
-    throw contended('It lost too often against other changes', key);
+    throw contended('Too many concurrent changes to the row. Retry the request', key);
   }
 
   /**
@@ -151,7 +152,8 @@ export class RowRegister {
       )
         return true;
     }
-    if (last) throw contended('It changes too often to be moved', key);
+    if (last)
+      throw contended('The row changes too often to be moved to another shard. Retry later', key);
     return false;
   }
 
@@ -169,10 +171,16 @@ export class RowRegister {
     const { open } = past;
     const ours = open.find(({ ballot }) => sameVersion(ballot, promised.present?.version));
     if (ours?.decision !== undefined && ours.decision < past.decisions)
-      throw contended('An earlier decision of this change may have taken effect', key);
+      throw contended(
+        'An earlier attempt of the update may have taken effect. Read the current state before retrying',
+        key,
+      );
     if (ours !== undefined) return this.finish(key, promised, ours);
     if (open.some(({ ballot }) => isNewer(promised.present?.version, ballot)))
-      throw contended('It cannot be known whether this change took effect', key);
+      throw contended(
+        'The outcome of the update is unknown. Read the current state before retrying',
+        key,
+      );
 
     past.decisions += 1;
     const present = liveRow(promised.present);

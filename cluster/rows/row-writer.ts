@@ -56,7 +56,8 @@ export class RowWriter {
       if (verdict === 'hopeless' && mode === 'strict')
         return this.resolveOpen(key, allowed(value, allow), { version, frees });
     }
-    throw new Failure('unreachable', 'no-quorum', 'A write lost too often against newer ones', {
+    const message = 'The write repeatedly conflicted with newer writes. Retry the request';
+    throw new Failure('unreachable', 'no-quorum', message, {
       facts: { what: 'write', table: key.table },
     });
   }
@@ -86,8 +87,10 @@ export class RowWriter {
           ? Promise.reject(putAside(replica.device))
           : replica.call('row', bytes, (device) => device.acceptRow(write)),
       sort: (replica, reply) => {
-        if (mode === 'strict' && reply.outcome === 'ok' && reply.refilling === true)
-          throw new Failure('unreachable', 'taken-unseen', 'This device is being refilled');
+        if (mode === 'strict' && reply.outcome === 'ok' && reply.refilling === true) {
+          const message = 'The device is being refilled and does not count towards a quorum yet';
+          throw new Failure('unreachable', 'taken-unseen', message);
+        }
         sortAccept(quorum, replica, reply);
       },
     });
@@ -121,7 +124,8 @@ export function allowed(value: RowValue | undefined, allow: WriteOptions['allow'
 /** To the caller of a plain write, "cannot be known" and "too few answer" are one and the same. */
 export function plainFailure(error: unknown, { table }: RowKey): unknown {
   if (!isFailure(error, 'conflict') || error.code === 'row-moved') return error;
-  return new Failure('unreachable', 'no-quorum', 'This write may have taken effect or not', {
+  const message = 'The outcome of the write is unknown. Read the current state before retrying';
+  return new Failure('unreachable', 'no-quorum', message, {
     facts: { what: 'write', table },
     cause: error,
   });

@@ -24,7 +24,6 @@ export function againVersion(present: Row | undefined, ballot: Version): Version
 
 /** The row is at another partition key, and whoever asked goes by an older shard map. */
 export function rowMoved({ table }: RowKey): Failure {
-  return new Failure('conflict', 'row-moved', 'The row has moved to another partition key', {
-    facts: { table },
-  });
+  const message = 'The row has moved to another shard. Retry the request';
+  return new Failure('conflict', 'row-moved', message, { facts: { table } });
 }

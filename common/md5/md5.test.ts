@@ -97,6 +97,6 @@ test('memory that was taken away too early is noticed', () => {
   const piece = Buffer.alloc(70_000, 1);
   sum.update(piece);
   structuredClone(piece.buffer, { transfer: [piece.buffer] });
-  expect(() => sum.digest()).toThrow('taken away');
+  expect(() => sum.digest()).toThrow('released before');
   sum.drop();
 });

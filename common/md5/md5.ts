@@ -152,7 +152,7 @@ export class Md5 implements Lane {
 }
 
 const nothing = Buffer.alloc(0);
-const isGone = 'the memory of a piece was taken away before its sum';
+const isGone = 'a buffer was released before it was hashed';
 
 /** This one first. */
 function companyOf(one: Md5): readonly Md5[] {

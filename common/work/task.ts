@@ -52,9 +52,8 @@ export async function loadTask<Input, Output, Host>(
   const exported: Readonly<Record<string, unknown>> = await import(module);
   if (typeof exported[name] === 'function')
     return exported[name] as TaskFunction<Input, Output, Host>;
-  throw new Failure('bug', 'task-missing', 'The module has no such task', {
-    facts: { module, name },
-  });
+  const message = 'The worker module does not export the task. Report this as a bug';
+  throw new Failure('bug', 'task-missing', message, { facts: { module, name } });
 }
 
 export const taskAborted = (signal: AbortSignal): Failure =>

@@ -139,7 +139,7 @@ export class BlobGarbage {
         if (!live.has(blob.id) && (await this.shares.giveUp(blob.id, entry.borrower)))
           await this.options.blobs.delete(blob.id);
     } catch (error) {
-      this.options.log.info({ reason: messageOf(error) }, 'blobs left to reclaim');
+      this.options.log.info({ reason: messageOf(error) }, 'blobs left to garbage collection');
     }
   }
 

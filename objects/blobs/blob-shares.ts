@@ -98,8 +98,10 @@ const keyOf = ({ table: of, partition, sort }: RowRef) =>
 function refAt(key: string): RowRef {
   const parts: unknown = JSON.parse(key);
   const [of, partition, sort] = Array.isArray(parts) ? parts.map(String) : [];
-  if (of === undefined || partition === undefined || sort === undefined)
-    throw objectFailure('row-malformed', 'A note of lent bytes names no row', { facts: { key } });
+  if (of === undefined || partition === undefined || sort === undefined) {
+    const message = 'A shared blob has an invalid reference. Report this as a bug';
+    throw objectFailure('row-malformed', message, { facts: { key } });
+  }
   return { table: of, partition: containerAt(partition), sort };
 }
 

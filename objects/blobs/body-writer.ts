@@ -86,11 +86,13 @@ export async function storeBody(
 function checkBody(request: BodyRequest, stored: StoredBody): void {
   if (request.length !== undefined && stored.size < request.length) {
     const facts = { expected: request.length, got: stored.size };
-    throw objectFailure('body-too-short', 'The body ended early', { facts });
+    const message = 'The body is shorter than its Content-Length. Upload it again';
+    throw objectFailure('body-too-short', message, { facts });
   }
   if (request.expectedMd5 !== undefined && request.expectedMd5.toLowerCase() !== stored.md5) {
     const facts = { expected: request.expectedMd5, got: stored.md5 };
-    throw objectFailure('md5-mismatch', 'The body has another MD5 than was said', { facts });
+    const message = 'The body does not match the MD5 that was sent. Upload it again';
+    throw objectFailure('md5-mismatch', message, { facts });
   }
 }
 
@@ -102,14 +104,15 @@ export function stopwatch(clock: Clock): () => number {
 
 export function tooSlow({ bodyDurationMsMax }: Pick<BodySettings, 'bodyDurationMsMax'>): Error {
   const facts = { bodyDurationMsMax };
-  return objectFailure('body-timeout', 'The body took too long to arrive', { facts });
+  return objectFailure('body-timeout', 'The upload timed out. Send the object in smaller parts', {
+    facts,
+  });
 }
 
 function tooLarge(settings: BodySettings): Error {
   const facts = { max: settings.objectBytesMax };
-  return objectFailure('body-too-large', 'The body is larger than one request may bring', {
-    facts,
-  });
+  const message = 'The body is too large for one request. Upload it in parts';
+  return objectFailure('body-too-large', message, { facts });
 }
 
 class BodyWriter {
@@ -155,7 +158,8 @@ class BodyWriter {
     if (this.size > this.settings.objectBytesMax) throw tooLarge(this.settings);
     if (this.length !== undefined && this.size > this.length) {
       const facts = { expected: this.length };
-      throw objectFailure('body-too-long', 'The body goes on past its length', { facts });
+      const message = 'The body exceeds its Content-Length. Correct the header';
+      throw objectFailure('body-too-long', message, { facts });
     }
     this.pending.push(chunk);
     this.pendingBytes += chunk.length;

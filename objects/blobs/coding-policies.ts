@@ -71,11 +71,8 @@ export class CodingPolicies {
     if (coding === undefined || this.fits(policy)) return;
     const needed = coding.code.k + coding.code.m;
     const devices = this.deviceCount();
-    throw objectFailure(
-      'policy-unavailable',
-      `The storage policy ${policy} needs ${needed} devices, and there are ${devices}`,
-      { facts: { policy, needed, devices } },
-    );
+    const message = `The storage policy ${policy} needs ${needed} devices, and there are ${devices}. Add devices or use another policy`;
+    throw objectFailure('policy-unavailable', message, { facts: { policy, needed, devices } });
   }
 
   private fits(policy: string): boolean {

@@ -96,7 +96,8 @@ export async function checkSame(
 ): Promise<void> {
   const now = (await currentRow(context, source)).blobs;
   if (now.length === blobs.length && now.every(({ id }, at) => id === blobs[at]?.id)) return;
-  throw objectFailure('segment-changed', 'The object was replaced while it was shared', {
+  const message = 'The source object was replaced while it was being linked. Retry the request';
+  throw objectFailure('segment-changed', message, {
     facts: { container: source.container.name, object: source.name },
   });
 }

@@ -50,9 +50,8 @@ export async function changeContainer(
     if (!step.isPrepared) return step.next;
     wasPrepared = true;
   }
-  throw objectFailure('version-contended', 'Others change this container at the same time', {
-    facts: { container: name },
-  });
+  const message = 'Too many concurrent changes to the container. Retry the request';
+  throw objectFailure('version-contended', message, { facts: { container: name } });
 }
 
 async function takeStep(
@@ -95,7 +94,7 @@ function withVersioningSince(context: ObjectContext, next: Container): Container
 }
 
 export function containerMissing(account: string, name: string): Error {
-  return objectFailure('container-missing', 'There is no such container', {
+  return objectFailure('container-missing', 'Container not found. Check its name', {
     facts: { account, container: name },
   });
 }

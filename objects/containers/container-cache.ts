@@ -113,7 +113,9 @@ export class ContainerCache {
     if (writers.deleting || this.gone.has(container.id)) {
       if (writers.count === 0 && !writers.deleting) this.writers.delete(container.id);
       const facts = { container: container.name };
-      throw objectFailure('container-missing', 'The container was deleted', { facts });
+      throw objectFailure('container-missing', 'The container was deleted. Create it again', {
+        facts,
+      });
     }
     writers.count += 1;
     try {
@@ -132,7 +134,9 @@ export class ContainerCache {
     const writers = this.writersOf(container.id);
     if (writers.deleting) {
       const facts = { container: container.name };
-      throw objectFailure('container-deleting', 'The container is being deleted', { facts });
+      throw objectFailure('container-deleting', 'The container is being deleted. Retry later', {
+        facts,
+      });
     }
     writers.deleting = true;
     try {

@@ -93,7 +93,7 @@ async function resolveContainer(
 function checkName(name: string): void {
   const good = name.length > 0 && Buffer.byteLength(name) <= nameBytesMax && !/[/\0]/.test(name);
   if (good && name.isWellFormed()) return;
-  throw objectFailure('name-invalid', 'This cannot be the name of a container', {
+  throw objectFailure('name-invalid', 'Invalid container name. Check its length and characters', {
     facts: { length: name.length },
   });
 }
@@ -107,10 +107,10 @@ async function createContainer(
   context.coding.check(request.policy ?? defaultPolicy);
   // The shared name first: a bucket whose name cannot be had must not come into being.
   const owner = await names.claim(request.name, request.account);
-  if (request.globalName === true && owner !== request.account)
-    throw objectFailure('container-name-taken', 'Another account has this name', {
-      facts: { container: request.name },
-    });
+  if (request.globalName === true && owner !== request.account) {
+    const message = 'Another account owns this bucket name. Choose another name';
+    throw objectFailure('container-name-taken', message, { facts: { container: request.name } });
+  }
   // Each try has an id of its own: what an earlier one made may have been deleted since.
   const ours = new Set<string>();
   const container = await untilKnown(() => insertContainer(context, request, ours));
@@ -144,7 +144,7 @@ async function insertContainer(
     if (present === undefined) return encodeContainer(fresh, false);
     container = decodeContainer(request.account, present);
     if (request.exclusive === true && !ours.has(container.id))
-      throw objectFailure('container-exists', 'There is such a container already', {
+      throw objectFailure('container-exists', 'The container already exists. Choose another name', {
         facts: { container: request.name },
       });
     return 'keep';

@@ -70,18 +70,19 @@ async function removeBesideOthers(context: ObjectContext, container: Container):
     }
     if (await removeRow(context, container, (now) => sameVersion(now, marked.version))) return;
   }
-  throw objectFailure('container-deleting', 'Others use the container while it is being deleted', {
-    facts: { container: container.name },
-  });
+  const message = 'The container was written to during its deletion. Stop its writers and retry';
+  throw objectFailure('container-deleting', message, { facts: { container: container.name } });
 }
 
 async function checkEmpty(context: ObjectContext, container: Container): Promise<void> {
   const usage = await countContainer(context, container);
   const { objects } = usage;
-  if (!(await isEmpty(context, container, usage)))
-    throw objectFailure('container-not-empty', 'There are objects in the container', {
+  if (!(await isEmpty(context, container, usage))) {
+    const message = 'The container is not empty. Delete its objects first';
+    throw objectFailure('container-not-empty', message, {
       facts: { container: container.name, objects },
     });
+  }
 }
 
 /** False when it is there and may not go. */

@@ -32,7 +32,7 @@ class ContainerChanged extends Error {}
 
 /** For who meets what cannot be there by what is known of the container, or finds it changed. */
 export function containerChanged(): Error {
-  return new ContainerChanged('The container was changed meanwhile');
+  return new ContainerChanged("The container's settings changed. Retry the request");
 }
 
 export async function byPresentContainer<T>(
@@ -50,7 +50,8 @@ export async function byPresentContainer<T>(
     } catch (error) {
       if (!(error instanceof ContainerChanged)) throw error;
     }
-  throw objectFailure('version-contended', 'The container changes too often to be written to', {
+  const message = "The container's settings kept changing during the write. Retry the request";
+  throw objectFailure('version-contended', message, {
     facts: { container: container.name, object: name },
   });
 }
@@ -90,9 +91,8 @@ export async function setMark(
 }
 
 function deletedMeanwhile({ name }: Container): Error {
-  return objectFailure('container-missing', 'The container was deleted meanwhile', {
-    facts: { container: name },
-  });
+  const message = 'The container was deleted during the write. Create it again';
+  return objectFailure('container-missing', message, { facts: { container: name } });
 }
 
 function present(context: ObjectContext, container: Container, asked: Asked): PresentContainer {

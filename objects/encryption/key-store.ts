@@ -110,10 +110,10 @@ export class KeyStore {
     const known = this.known.get(`${version} ${name}`);
     if (known !== undefined) return known;
     const row = await this.options.tables.get(refOf(name, version));
-    if (row === undefined)
-      throw objectFailure('encryption-key-missing', 'The master key of an object is gone', {
-        facts: { name, version },
-      });
+    if (row === undefined) {
+      const message = "The object's master key is missing. Check it with `pileus key show`";
+      throw objectFailure('encryption-key-missing', message, { facts: { name, version } });
+    }
     return this.remember(this.decode(name, row));
   }
 
@@ -145,10 +145,10 @@ export class KeyStore {
 }
 
 function checkName(name: string): void {
-  if (!nameForm.test(name))
-    throw objectFailure('encryption-key-missing', 'This cannot be the name of a key', {
-      facts: { length: name.length },
-    });
+  if (!nameForm.test(name)) {
+    const message = 'Invalid master key name. Check its length and characters';
+    throw objectFailure('encryption-key-missing', message, { facts: { length: name.length } });
+  }
 }
 
 function refOf(name: string, version: number): RowRef {
@@ -162,7 +162,10 @@ function seal(under: Buffer, secret: Buffer, random: Random): string {
 
 function unseal(under: Buffer, text: string): Buffer {
   const key = decryptGcm(under, Buffer.from(text, 'base64url'));
-  if (key === undefined)
-    throw objectFailure('encryption-key-missing', 'A sealed key does not open');
+  if (key === undefined) {
+    const message =
+      'A stored key cannot be decrypted. Check that secrets/salt belongs to this cluster';
+    throw objectFailure('encryption-key-missing', message);
+  }
   return key;
 }

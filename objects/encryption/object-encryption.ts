@@ -111,28 +111,29 @@ export class ObjectEncryption {
     const kind = system[encryptionField];
     if (kind === undefined) {
       if (customerKey === undefined) return undefined;
-      throw objectFailure(
-        'encryption-key-unwanted',
-        'The object is not encrypted with a key of yours',
-      );
+      const message = 'The object is not encrypted with a customer key. Omit the SSE-C headers';
+      throw objectFailure('encryption-key-unwanted', message);
     }
     if (kind !== 'SSE-C') {
-      if (customerKey !== undefined)
-        throw objectFailure(
-          'encryption-key-unwanted',
-          'The object is not encrypted with a key of yours',
-        );
+      if (customerKey !== undefined) {
+        const message = 'The object is not encrypted with a customer key. Omit the SSE-C headers';
+        throw objectFailure('encryption-key-unwanted', message);
+      }
       return await this.keys.openKey(
         system[keyNameField] ?? defaultKeyName,
         system[sealedField] ?? '',
       );
     }
-    if (customerKey === undefined)
-      throw objectFailure('encryption-key-needed', 'The object is encrypted with a key of yours');
+    if (customerKey === undefined) {
+      const message = 'The object is encrypted with a customer key. Send it in the SSE-C headers';
+      throw objectFailure('encryption-key-needed', message);
+    }
     const proof = Buffer.from(proofOf(customerKey, system[ivField] ?? ''));
     const kept = Buffer.from(system[customerProofField] ?? '');
-    if (proof.length !== kept.length || !timingSafeEqual(proof, kept))
-      throw objectFailure('encryption-key-wrong', 'This is not the key of the object');
+    if (proof.length !== kept.length || !timingSafeEqual(proof, kept)) {
+      const message = 'Wrong customer key. Send the key that the object was uploaded with';
+      throw objectFailure('encryption-key-wrong', message);
+    }
     return customerKey;
   }
 }

@@ -43,20 +43,25 @@ export function openMetadata<T extends Sealable>(fields: T, key: Buffer): T {
 }
 
 function unseal(raw: Buffer, key: Buffer): Fields {
-  if (raw[0] !== version)
-    throw objectFailure('row-malformed', 'Sealed metadata is of no known version', {
-      facts: { version: raw[0] ?? -1 },
-    });
+  if (raw[0] !== version) {
+    const message = "The object's encrypted metadata has an unknown version. Upgrade this node";
+    throw objectFailure('row-malformed', message, { facts: { version: raw[0] ?? -1 } });
+  }
   const json = decryptGcm(metadataKey(key), raw.subarray(1));
-  if (json === undefined) throw objectFailure('row-malformed', 'Sealed metadata does not open');
+  if (json === undefined) {
+    const message = "The object's metadata cannot be decrypted. Upload the object again";
+    throw objectFailure('row-malformed', message);
+  }
   return textsOf(JSON.parse(json.toString()));
 }
 
 function textsOf(parsed: unknown): Fields {
   const isObject = typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed);
   const entries = isObject ? Object.entries(parsed) : undefined;
-  if (entries?.every(([, value]) => typeof value === 'string') !== true)
-    throw objectFailure('row-malformed', 'Sealed metadata holds what it should not');
+  if (entries?.every(([, value]) => typeof value === 'string') !== true) {
+    const message = "The object's encrypted metadata is malformed. Upload the object again";
+    throw objectFailure('row-malformed', message);
+  }
   return Object.freeze(Object.fromEntries(entries));
 }
 

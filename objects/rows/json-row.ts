@@ -75,8 +75,8 @@ export class JsonRow {
   }
 
   private malformed(why: string): Error {
-    return objectFailure('row-malformed', 'A row cannot be read', {
-      facts: { row: this.letter, why },
-    });
+    const message =
+      'A metadata row cannot be decoded. Check that all nodes run compatible releases';
+    return objectFailure('row-malformed', message, { facts: { row: this.letter, why } });
   }
 }

@@ -193,9 +193,8 @@ function blobBytesOf(meta: Buffer): number {
 }
 
 function malformed(row: StoredRow, why: string): Error {
-  return objectFailure('row-malformed', 'An object row cannot be read', {
-    facts: { name: row.sort, why },
-  });
+  const message = 'An object row cannot be decoded. Check that all nodes run compatible releases';
+  return objectFailure('row-malformed', message, { facts: { name: row.sort, why } });
 }
 
 function check(row: StoredRow): Buffer {
@@ -399,7 +398,8 @@ function parseTail(row: StoredRow, text: string): Tail {
   try {
     tail = JSON.parse(text);
   } catch (cause) {
-    throw objectFailure('row-malformed', 'An object row cannot be read', {
+    const message = 'An object row cannot be decoded. Check that all nodes run compatible releases';
+    throw objectFailure('row-malformed', message, {
       facts: { name: row.sort, why: 'tail' },
       cause,
     });

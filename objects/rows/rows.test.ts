@@ -230,7 +230,7 @@ describe('other rows', () => {
   test('of another kind, version or shape are refused', () => {
     expect(new JsonRow('c', Buffer.from('c\u0001{"id":"x"}')).text('id')).toBe('x');
     for (const bytes of ['a\u0001{}', 'c\u0002{}', 'c\u0001{', 'c\u0001[]x', 'c'])
-      expect(() => new JsonRow('c', Buffer.from(bytes))).toThrow(/cannot be read/);
+      expect(() => new JsonRow('c', Buffer.from(bytes))).toThrow(/cannot be decoded/);
     expect(() => new JsonRow('c', Buffer.from('c\u0001{"id":5}')).text('id')).toThrow(/id/);
   });
 });

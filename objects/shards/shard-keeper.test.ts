@@ -72,7 +72,7 @@ test('who wants another number of shards may think better of it until rows move'
   expect((await service.shards.spread(container, 1)).moving).toBe(undefined);
   await service.shards.spread(container, 8);
   await pass(10);
-  await expect(service.shards.spread(container, 2)).rejects.toThrow('moved already');
+  await expect(service.shards.spread(container, 2)).rejects.toThrow('already being resharded');
   await expect(service.shards.spread(container, 257)).rejects.toThrow('between 1 and 256');
 });
 

@@ -73,31 +73,27 @@ export class ShardKeeper {
 
   /** From now on the container is on its way to so many shards. */
   async want(place: Place, count: number): Promise<ShardRow> {
-    if (!Number.isInteger(count) || count < 1 || count > shardsMax)
-      throw new Failure('invalid', 'shards-invalid', 'A container has between 1 and 256 shards', {
-        facts: { shards: count },
-      });
+    if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
+      const message = 'A container must have between 1 and 256 shards';
+      throw new Failure('invalid', 'shards-invalid', message, { facts: { shards: count } });
+    }
     const [older] = this.parts.withoutShards() ?? [];
-    if (older !== undefined)
-      throw new Failure(
-        'conflict',
-        'shards-unknown',
-        `${older} runs an older version, which would not find the rows of a spread container: upgrade it first`,
-        { facts: { container: place.name, node: older } },
-      );
+    if (older !== undefined) {
+      const message = `${older} runs an older version, which cannot read sharded containers: upgrade it first`;
+      throw new Failure('conflict', 'shards-unknown', message, {
+        facts: { container: place.name, node: older },
+      });
+    }
     let row: ShardRow = { ...place, map: wholeMap };
     await this.parts.tables.update(shardMapRef(place.id), (present) => {
       const { map } = present === undefined ? { map: wholeMap } : decodeShardRow(present);
       row = { ...place, map };
-      if (map.move !== undefined)
-        throw new Failure(
-          'conflict',
-          'shards-moving',
-          'The rows of the container are being moved already',
-          {
-            facts: { container: place.name, shards: map.move.to.count },
-          },
-        );
+      if (map.move !== undefined) {
+        const message = 'The container is already being resharded. Wait until that finishes';
+        throw new Failure('conflict', 'shards-moving', message, {
+          facts: { container: place.name, shards: map.move.to.count },
+        });
+      }
       const { wanted, ...still } = map;
       if (count === (wanted ?? map.now.count)) return 'keep';
       row = { ...place, map: count === map.now.count ? still : { ...still, wanted: count } };
@@ -144,7 +140,7 @@ export class ShardKeeper {
       await work();
     } catch (error) {
       if (!isFailure(error) || error.kind === 'closed' || error.kind === 'bug') throw error;
-      this.parts.log.warn({ container: name, err: error }, 'its shards must wait');
+      this.parts.log.warn({ container: name, err: error }, 'container resharding was postponed');
       this.lastError = error;
     }
   }
@@ -185,7 +181,7 @@ export class ShardKeeper {
       await this.want(place, wanted);
     } catch (error) {
       if (!isFailure(error, 'conflict')) throw error;
-      log.info({ container: place.name }, `its shards stay as they are: ${messageOf(error)}`);
+      log.info({ container: place.name }, `the container was not resharded: ${messageOf(error)}`);
     }
   }
 }

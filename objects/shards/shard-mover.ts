@@ -197,7 +197,7 @@ export class ShardMover {
     this.now.set(row.id, { epoch, sinceMs, progress, progressMs: nowMs, isOurs: true });
     if (isSame) return;
     const told = { container: row.name, shards: move?.to.count ?? next.now.count };
-    log.info({ ...told, step: move?.step ?? 'done' }, 'a container is spread anew');
+    log.info({ ...told, step: move?.step ?? 'done' }, 'container resharding');
   }
 }
 

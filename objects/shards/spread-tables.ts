@@ -164,9 +164,7 @@ export async function sumOf(
 }
 
 function outlived(): Failure {
-  return new Failure(
-    'unreachable',
-    'no-quorum',
-    'The container was spread anew while this took longer than it should',
-  );
+  const message =
+    'The container was resharded during the request, so the outcome is unknown. Retry the request';
+  return new Failure('unreachable', 'no-quorum', message);
 }

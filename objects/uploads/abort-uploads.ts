@@ -14,7 +14,10 @@ export async function abortUploadsOf(context: ObjectContext, container: Containe
   const { tables, locks, log, settings } = context;
   const report = (error: unknown) => {
     if (isFailure(error, 'missing')) return;
-    log.info({ container: container.name, reason: messageOf(error) }, 'uploads left to reclaim');
+    log.info(
+      { container: container.name, reason: messageOf(error) },
+      'multipart uploads left to garbage collection',
+    );
   };
   try {
     const page = await tables.list({

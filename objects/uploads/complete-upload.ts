@@ -130,9 +130,8 @@ function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {
   const tookMs = stopwatch(context.clock);
   return () => {
     if (context.soleCoordinator === true || tookMs() <= claimUsedMs) return;
-    throw objectFailure('version-contended', 'The completion took too long; try it again', {
-      facts: { object: name },
-    });
+    const message = 'Completing the multipart upload timed out. Retry the request';
+    throw objectFailure('version-contended', message, { facts: { object: name } });
   };
 }
 
@@ -217,6 +216,9 @@ async function dropParts(
     );
     const failed = outcomes.find((outcome) => outcome.status === 'rejected');
     if (failed !== undefined)
-      context.log.info({ reason: messageOf(failed.reason) }, 'part rows left to reclaim');
+      context.log.info(
+        { reason: messageOf(failed.reason) },
+        'part rows left to garbage collection',
+      );
   }
 }

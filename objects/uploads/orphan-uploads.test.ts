@@ -51,7 +51,7 @@ describe.each([true, false])('deleting a container (sole coordinator: %s)', (isS
     const container = await create(service, 'box');
     for (let count = 0; count < 40; count++) await upload(service, container);
     await service.objects.put({ container, name: 'o', body: Buffer.from('x') });
-    await expect(service.containers.delete('a', 'box')).rejects.toThrow('There are objects');
+    await expect(service.containers.delete('a', 'box')).rejects.toThrow('not empty');
     expect(rowCount()).toBe(80);
     await service.objects.delete({ container, name: 'o' });
     await service.containers.delete('a', 'box');

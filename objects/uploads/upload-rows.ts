@@ -36,15 +36,15 @@ export interface PartRow {
 const noBytes = Buffer.alloc(0);
 
 export function uploadMissing(ref: UploadRef): Error {
-  return objectFailure('upload-missing', 'There is no such upload', {
+  const message = 'Multipart upload not found. Check its ID, or start a new upload';
+  return objectFailure('upload-missing', message, {
     facts: { container: ref.container.name, object: ref.name, upload: ref.uploadId },
   });
 }
 
 export function completing(ref: UploadRef): Error {
-  return objectFailure('upload-completing', 'The upload is being completed', {
-    facts: { upload: ref.uploadId },
-  });
+  const message = 'The multipart upload is being completed. Retry later';
+  return objectFailure('upload-completing', message, { facts: { upload: ref.uploadId } });
 }
 
 export function decodeUpload(row: StoredRow): UploadRow {

@@ -114,7 +114,7 @@ async function createUpload(
 async function putPart(context: ObjectContext, request: PutPart): Promise<UploadedPart> {
   const { number } = request;
   if (!Number.isInteger(number) || number < 1 || number > partNumberMax)
-    throw objectFailure('part-number-invalid', 'Parts are numbered from 1 to 10000', {
+    throw objectFailure('part-number-invalid', 'The part number must be from 1 to 10000', {
       facts: { number },
     });
   const { upload, state } = await getUpload(context, request);

@@ -159,7 +159,7 @@ async function commit(
     if (!isFailure(error)) throw error;
     context.log.info(
       { object: ref.name, reason: messageOf(error) },
-      'a change will be finished later',
+      'a version change will be completed later',
     );
     context.unfinished.add(ref);
   });

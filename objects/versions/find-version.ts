@@ -66,7 +66,8 @@ async function objectOf(
   if (found === undefined) throw versionMissing({ ...ref, versionId });
   if (found.version.kind === 'object') return found;
   const { info } = found;
-  throw objectFailure('delete-marker', 'The version is a delete marker', {
+  const message = 'The object version is a delete marker. Request another version';
+  throw objectFailure('delete-marker', message, {
     facts: {
       object: name,
       versionId: info.versionId,
@@ -77,7 +78,7 @@ async function objectOf(
 }
 
 export function versionMissing(ref: VersionedRef): Error {
-  return objectFailure('version-missing', 'There is no such version', {
+  return objectFailure('version-missing', 'Object version not found. Check the version ID', {
     facts: { object: ref.name, version: ref.versionId },
   });
 }

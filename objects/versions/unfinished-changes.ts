@@ -21,7 +21,7 @@ export class UnfinishedChanges {
       await finish(ref).catch((error: unknown) => {
         if (tries < triesMax) return this.add(ref, tries + 1);
         const facts = { object: ref.name, reason: messageOf(error) };
-        log.warn(facts, 'a change of an object stays unfinished until it is read or listed');
+        log.warn(facts, 'a version change stays incomplete until the object is read or listed');
       });
     });
   }

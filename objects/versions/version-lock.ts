@@ -34,7 +34,9 @@ export function isLocked(info: ObjectInfo, nowUs: number, bypassGovernance = fal
 
 export function checkUnlocked(info: ObjectInfo, nowUs: number, bypassGovernance = false): void {
   if (!isLocked(info, nowUs, bypassGovernance)) return;
-  throw objectFailure('version-locked', 'The version is locked', {
+  const message =
+    'The object version is locked. Wait for its retention to end, or remove its legal hold';
+  throw objectFailure('version-locked', message, {
     facts: { object: info.name, version: info.versionId },
   });
 }

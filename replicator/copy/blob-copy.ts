@@ -23,7 +23,7 @@ export async function copyBlob(
     }
   }
   if (failed !== undefined) return { outcome: 'failed', error: failed };
-  if (corrupt) return { outcome: 'irreparable', reason: 'no good copy of the blob' };
+  if (corrupt) return { outcome: 'irreparable', reason: 'no intact replica of the blob' };
   // Deleted meanwhile.
   return { outcome: 'copied', bytes: 0, written: 0 };
 }

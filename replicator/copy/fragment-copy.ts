@@ -131,7 +131,10 @@ class Sources {
   /** Of what was in reach too little is good; what was out of reach may have more. */
   verdict(): CopyOutcome {
     if (this.away !== undefined) return { outcome: 'failed', error: this.away };
-    return { outcome: 'irreparable', reason: `fewer than ${this.code.k} good fragments are left` };
+    return {
+      outcome: 'irreparable',
+      reason: `fewer than ${this.code.k} intact fragments are left`,
+    };
   }
 
   private async readOne({ index, peer }: FragmentSource, offset: number, length: number) {

@@ -181,9 +181,9 @@ export class Mender {
       behind.add(device);
       if (outcome.outcome === 'irreparable') {
         irreparable.add({ what, name, device, reason: outcome.reason, sinceUs: nowUs() });
-        log.warn({ what, name, device, reason: outcome.reason }, 'no good copy was found');
+        log.warn({ what, name, device, reason: outcome.reason }, 'no intact replica found');
       } else {
-        log.debug({ what, name, device, err: outcome.error }, 'a copy failed');
+        log.debug({ what, name, device, err: outcome.error }, 'could not copy a replica');
         if (isLasting(outcome.error)) this.lastError = outcome.error;
       }
     }

@@ -82,9 +82,9 @@ async function heldBy(
 }
 
 function heldUp(key: RowKey): Failure {
-  return new Failure('busy', 'row-promised', 'A device has promised to take nothing so old', {
-    facts: { table: key.table },
-  });
+  const message =
+    'A device rejected the row because it promised a newer ballot. The next pass retries';
+  return new Failure('busy', 'row-promised', message, { facts: { table: key.table } });
 }
 
 async function readFirst(
@@ -104,7 +104,8 @@ async function readFirst(
     }
   }
   if (failed !== undefined) return { outcome: 'failed', error: failed };
-  if (corrupt !== undefined) return { outcome: 'irreparable', reason: 'no good copy of the row' };
+  if (corrupt !== undefined)
+    return { outcome: 'irreparable', reason: 'no intact replica of the row' };
   // Gone from all in the meantime: nothing is left to copy.
   return { outcome: 'copied', bytes: 0, written: 0 };
 }

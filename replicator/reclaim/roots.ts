@@ -86,10 +86,10 @@ async function readRow(
   row: ReferringRow,
 ): Promise<void> {
   const references = Object.hasOwn(referrers, row.table) ? referrers[row.table] : undefined;
-  if (references === undefined)
-    throw new Failure('bug', 'table-unregistered', 'Nobody says which blobs a table refers to', {
-      facts: { table: row.table },
-    });
+  if (references === undefined) {
+    const message = 'Garbage collection found an unknown table. Finish the upgrade';
+    throw new Failure('bug', 'table-unregistered', message, { facts: { table: row.table } });
+  }
   onRow(row);
   // Whatever else looks like a blob's id counts as well: better to keep too much.
   const text = row.meta.toString('latin1');

@@ -77,7 +77,10 @@ export class Tombstones {
       return true;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      this.parts.log.warn({ err: error }, 'old tombstones stay: a device did not take the fence');
+      this.parts.log.warn(
+        { err: error },
+        'tombstones were not purged: a device did not accept the fence',
+      );
       return false;
     }
   }

@@ -128,7 +128,7 @@ export class World {
       coordinator: this.coordinators,
       clock: systemClock,
       random: this.random,
-      settings: { ...defaultsOf(clusterSettings), asideMs: 10, asideMsMax: 10 },
+      settings: { ...defaultsOf(clusterSettings), suspendMs: 10, suspendMsMax: 10 },
       log: silentLogger,
       metrics: createMetrics(),
     });

@@ -127,6 +127,6 @@ export class Heal {
       const info = await other.call((service) => service.statBlob(blob));
       if (info !== undefined) return copyBlob(info, [other], peer, wait);
     }
-    return { outcome: 'irreparable', reason: 'no good copy of the blob' };
+    return { outcome: 'irreparable', reason: 'no intact replica of the blob' };
   }
 }

@@ -72,10 +72,10 @@ export class Moves {
   private async bringFencesTo(device: number, moves: readonly Move[]): Promise<void> {
     const { layout } = this;
     const [target] = layout.peersOf([device]);
-    if (target === undefined)
-      throw new Failure('unreachable', 'device-unknown', 'There is no way to this device', {
-        facts: { device },
-      });
+    if (target === undefined) {
+      const message = 'The device has no known address. Check that its node has joined';
+      throw new Failure('unreachable', 'device-unknown', message, { facts: { device } });
+    }
     const heard = new Set<number>();
     let failure: unknown;
     for (const peer of layout.peersOf([...new Set(moves.flatMap(({ before }) => before))])) {

@@ -115,7 +115,7 @@ export class Reclaim {
       this.blocked = messageOf(error);
       const isWaiting = error.code === 'reclaim-waits' || error.kind === 'unreachable';
       this.lastError = isWaiting ? undefined : error;
-      log.info({ reason: this.blocked }, 'nothing was reclaimed in this pass');
+      log.info({ reason: this.blocked }, 'garbage collection pass skipped');
     }
     const endedMs = clock.monotonicMs();
     const restMs = Math.max(settings.reclaimEveryMs, (endedMs - startedMs) * 2);
@@ -167,14 +167,16 @@ export class Reclaim {
 
   private report(blobs: readonly BlobKey[]): void {
     const ids = blobs.slice(0, reportedMax).map(({ id }) => id);
-    if (ids.length > 0) this.parts.log.info({ count: blobs.length, ids }, 'blobs without a row');
+    if (ids.length > 0) this.parts.log.info({ count: blobs.length, ids }, 'unreferenced blobs');
   }
 
   /** So much garbage at once is more likely a mistake of ours. */
   private checkShare(due: number, lookedAt: number): void {
     const { reclaimShareMax } = this.parts.settings;
     if (due <= dueAlways || due * 100 <= lookedAt * reclaimShareMax) return;
-    throw new Failure('busy', 'reclaim-share', 'Too large a share of all blobs would be deleted', {
+    const message =
+      'Too large a share of all blobs would be deleted. If that is intended, raise replicator.reclaimShareMax';
+    throw new Failure('busy', 'reclaim-share', message, {
       facts: { due, lookedAt, reclaimShareMax },
     });
   }
@@ -203,7 +205,7 @@ export class Reclaim {
       if (quarantined.some(({ row }) => row !== undefined))
         throw notHome('holds a row that cannot be read', device);
       // Bad blobs may hide bad rows behind them.
-      if (quarantined.length === 1000) throw notHome('holds too much that is bad', device);
+      if (quarantined.length === 1000) throw notHome('holds too many corrupt records', device);
     }
     for (let partition = 0; partition < layout.partitionCount; partition++)
       for (const device of layout.primariesOf(partition))
@@ -260,9 +262,11 @@ export class Reclaim {
 }
 
 function ringChanged(): Failure {
-  return new Failure('busy', 'reclaim-waits', 'The ring is being changed');
+  const message = 'A ring change is in progress. Garbage collection resumes after it';
+  return new Failure('busy', 'reclaim-waits', message);
 }
 
 function notHome(why: string, device: number): Failure {
-  return new Failure('busy', 'reclaim-waits', `A device ${why}`, { facts: { device } });
+  const message = `A device ${why}. Garbage collection resumes when it is healthy`;
+  return new Failure('busy', 'reclaim-waits', message, { facts: { device } });
 }

@@ -85,9 +85,8 @@ export class LevelFiles {
 }
 
 function damaged(path: string): Failure {
-  return new Failure('corrupt', 'index-corrupt', 'A file of the index is damaged', {
-    facts: { path },
-  });
+  const message = 'A file of the device index is damaged. The index will be rebuilt';
+  return new Failure('corrupt', 'index-corrupt', message, { facts: { path } });
 }
 
 /** LevelDB turns its checksums, so that bytes which hold checksums do not have that of zeros. */

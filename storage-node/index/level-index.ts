@@ -53,11 +53,16 @@ function indexFailure(error: unknown, path: string): Failure {
       return new Failure(
         'conflict',
         'device-in-use',
-        'Another process has this device open',
+        'Another process has this device open. Stop it first',
         options,
       );
     case 'LEVEL_CORRUPTION':
-      return new Failure('corrupt', 'index-corrupt', 'The index is damaged', options);
+      return new Failure(
+        'corrupt',
+        'index-corrupt',
+        'The device index is damaged and will be rebuilt',
+        options,
+      );
     case 'LEVEL_IO_ERROR':
       return ioFailure(error, path);
     default:
@@ -70,10 +75,13 @@ function ioFailure(error: unknown, path: string): Failure {
   const options = { facts: { path }, cause: error };
   const text = String(error instanceof Error ? (error.cause ?? error) : error);
   if (/No space left|Disk quota/.test(text))
-    return new Failure('busy', 'disk-full', 'The disk is full', options);
-  if (/Read-only file system/.test(text))
-    return new Failure('busy', 'disk-read-only', 'The disk is read-only', options);
-  return new Failure('unreachable', 'disk-error', 'The index cannot be read or written', options);
+    return new Failure('busy', 'disk-full', 'The disk is full. Free some space', options);
+  if (/Read-only file system/.test(text)) {
+    const message = 'The disk is read-only. Check it and remount it';
+    return new Failure('busy', 'disk-read-only', message, options);
+  }
+  const message = 'I/O on the device index failed. Check the disk';
+  return new Failure('unreachable', 'disk-error', message, options);
 }
 
 export function levelIndex(disk: Disk, path: string, options: LevelOptions): IndexPlace {
@@ -91,8 +99,10 @@ export function levelIndex(disk: Disk, path: string, options: LevelOptions): Ind
         writeBufferSize: options.writeBufferBytes,
       });
       // What `level` is outside browsers.
-      if (!(database instanceof ClassicLevel))
-        throw new Failure('bug', 'not-leveldb', 'The index is not LevelDB');
+      if (!(database instanceof ClassicLevel)) {
+        const message = 'The device index is not LevelDB. Report this as a bug';
+        throw new Failure('bug', 'not-leveldb', message);
+      }
       const index = new LevelIndex(path, database, files, options.onDamage);
       await index.openWith(listed?.error);
       return index;
@@ -210,7 +220,7 @@ class LevelIndex implements IndexStore {
     // It does not tell of a failure, but then the log behind that table is still there.
     const left = await this.files.logs();
     if (written.some((name) => left.includes(name)))
-      throw ioFailure('the memory table was not written out', this.path);
+      throw ioFailure('LevelDB did not flush its memtable', this.path);
   }
 
   async reopen(): Promise<void> {

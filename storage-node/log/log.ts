@@ -375,7 +375,8 @@ export function checkLogHeader(header: Buffer, path: string): void {
   if (header.length < logHeaderBytes || header.toString('latin1', 0, 8) !== logMagic) return;
   const version = header.readUInt16LE(8);
   if (crc32c(header.subarray(0, 60)) === header.readUInt32LE(60) && version > logVersion) {
-    throw new Failure('invalid', 'newer-format', 'The log was written by a newer version', {
+    const message = 'The device log was written by a newer version. Upgrade this node';
+    throw new Failure('invalid', 'newer-format', message, {
       facts: { path, version, known: logVersion },
     });
   }

@@ -134,7 +134,7 @@ export class MemoryBlobWriter implements BlobWriter {
     if (onReleased !== undefined) this.releases.push(onReleased);
     for (const chunk of chunks) this.length += chunk.length;
     if (this.length > blobBytesMax)
-      throw badRequest('The blob is too large', { length: this.length });
+      throw badRequest('The blob is too large. Split it', { length: this.length });
     this.chunks.push(...chunks);
   }
 
@@ -152,6 +152,6 @@ export class MemoryBlobWriter implements BlobWriter {
   }
 
   private checkOpen(): void {
-    if (!this.open) throw badRequest('The blob writer was used up', { length: this.length });
+    if (!this.open) throw badRequest('The blob writer is already closed', { length: this.length });
   }
 }

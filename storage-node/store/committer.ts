@@ -115,7 +115,8 @@ export class Committer {
     if (this.closed) throw new Failure('closed', 'device-closed', 'The device was closed');
     if (this.waitingBytes > this.options.waitingBytesMax) {
       const facts = { waitingBytes: this.waitingBytes };
-      throw new Failure('busy', 'too-many-waiting', 'Too much is waiting to be written', { facts });
+      const message = "The device's write queue is full. Retry later";
+      throw new Failure('busy', 'too-many-waiting', message, { facts });
     }
   }
 
@@ -305,5 +306,7 @@ export class Committer {
 
 function asFailure(error: unknown): Failure {
   if (isFailure(error)) return error;
-  return new Failure('bug', 'commit-failed', 'A commit failed unexpectedly', { cause: error });
+  return new Failure('bug', 'commit-failed', 'A device log commit failed. Report this as a bug', {
+    cause: error,
+  });
 }

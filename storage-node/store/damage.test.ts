@@ -190,10 +190,10 @@ test('a lost index is told in the log, and one that never was is not', async () 
   expect(told).toEqual([]);
   await world.index.wipe();
   await (await open({ ...world, log })).close();
-  expect(told).toMatchObject([{ msg: expect.stringContaining('made anew from the log') }]);
+  expect(told).toMatchObject([{ msg: expect.stringContaining('rebuilding it from the log') }]);
 });
 
-test('an index deleted by hand is made anew from the log', async () => {
+test('an index deleted by hand is rebuilding it from the log', async () => {
   const world = newWorld();
   let device = await open(world);
   await fill(device);

@@ -9,15 +9,15 @@ export interface WatchedDevice {
 }
 
 const shown = {
-  totalBytes: ['pileus_device_total_bytes', 'Size of the file system that the device lies on'],
-  freeBytes: ['pileus_device_free_bytes', 'Bytes that clients may still fill'],
+  totalBytes: ['pileus_device_total_bytes', "Size of the device's file system"],
+  freeBytes: ['pileus_device_free_bytes', 'Space available for new data'],
   usedBytes: ['pileus_device_used_bytes', 'Bytes of log and blob files'],
-  deadBytes: ['pileus_device_dead_bytes', 'Bytes that compaction will give back'],
+  deadBytes: ['pileus_device_dead_bytes', 'Space that compaction can free'],
   rows: ['pileus_device_rows', 'Rows that are not tombstones'],
   blobs: ['pileus_device_blobs', 'Blobs'],
   quarantined: [
     'pileus_device_quarantined',
-    'Copies that failed their checksum and wait for repair',
+    'Replicas that failed their checksum and await repair',
   ],
 } as const;
 

@@ -52,13 +52,11 @@ export async function ensureIdentity(
   const identity = parseIdentity(path, await readWhole(disk, path, 64 * 1024));
   refuseOther(path, 'device', identity.device, expected.device);
   if (identity.cluster !== '') refuseOther(path, 'cluster', identity.cluster, expected.cluster);
-  if (expected.mark !== undefined && identity.mark !== expected.mark)
-    throw new Failure(
-      'conflict',
-      'older-disk',
-      'Another disk has stood in the place of this one since, and what this one holds is out of date',
-      { facts: { path } },
-    );
+  if (expected.mark !== undefined && identity.mark !== expected.mark) {
+    const message =
+      'This disk was replaced and its data is stale. See docs/operator/disks.md before reusing it';
+    throw new Failure('conflict', 'older-disk', message, { facts: { path } });
+  }
   return identity;
 }
 
@@ -76,17 +74,21 @@ export async function hasIdentity(
 
 function refuseOther(path: string, what: string, found: string, expected?: string): void {
   if (expected === undefined || expected === found) return;
-  throw new Failure('conflict', 'other-device', `The folder belongs to another ${what}`, {
-    facts: { path, found, expected },
-  });
+  const message = `The folder belongs to another ${what}. Check which disk is mounted there`;
+  throw new Failure('conflict', 'other-device', message, { facts: { path, found, expected } });
 }
 
 function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
   const unreadable = (cause?: unknown) =>
-    new Failure('corrupt', 'device-file-corrupt', 'The device file cannot be read', {
-      facts: { path },
-      cause,
-    });
+    new Failure(
+      'corrupt',
+      'device-file-corrupt',
+      'device.json is corrupt. Replace the device (docs/operator/disks.md)',
+      {
+        facts: { path },
+        cause,
+      },
+    );
   let parsed: unknown;
   try {
     parsed = JSON.parse(bytes.toString());
@@ -102,7 +104,8 @@ function parseIdentity(path: string, bytes: Buffer): DeviceIdentity {
     ...parsed,
   };
   if (Number.isInteger(format) && format > deviceFormat) {
-    throw new Failure('invalid', 'newer-format', 'The device was written by a newer version', {
+    const message = 'The device was written by a newer version. Upgrade this node';
+    throw new Failure('invalid', 'newer-format', message, {
       facts: { path, format, known: deviceFormat },
     });
   }

@@ -24,7 +24,8 @@ const betweenMs = 60_000;
 const retryMs = 1000;
 
 function reindexing(): Failure {
-  return new Failure('busy', 'device-reindexing', 'The device makes its index anew');
+  const message = 'The device is rebuilding its index. Retry later';
+  return new Failure('busy', 'device-reindexing', message);
 }
 
 export class MendingDevice implements DeviceStore {
@@ -49,7 +50,7 @@ export class MendingDevice implements DeviceStore {
   /** To be told of everything in the index that cannot be right. */
   damaged(reason: string): void {
     if (this.stop.signal.aborted || this.mending !== undefined) return;
-    this.parts.logger.error({ reason }, 'the index is damaged and is made anew from the log');
+    this.parts.logger.error({ reason }, 'the index is damaged; rebuilding it from the log');
     this.mending = this.mend(reason)
       .catch((error: unknown) => {
         if (isFailure(error, 'unreachable'))
@@ -84,7 +85,7 @@ export class MendingDevice implements DeviceStore {
     // Opening a folder that was emptied or unmounted would create a new device in it.
     this.now?.checkFiles();
     const foundAt = new Date(clock.nowUs() / 1000).toISOString();
-    this.notice = `its index was damaged (${reason}) at ${foundAt} and is made anew`;
+    this.notice = `its index was damaged (${reason}) at ${foundAt} and is being rebuilt`;
     const { now } = this;
     this.now = undefined;
     if (now !== undefined) this.lastStatus = { ...now.statusNow(), state: 'failed' };
@@ -94,13 +95,13 @@ export class MendingDevice implements DeviceStore {
         this.now = await this.parts.open(true);
         break;
       } catch (error) {
-        logger.error({ err: error }, 'the device does not open again');
+        logger.error({ err: error }, 'could not reopen the device');
         await clock.sleep(retryMs, signal);
       }
     }
     this.mendedMs = clock.monotonicMs();
-    this.notice = `its index was damaged (${reason}) at ${foundAt} and was made anew`;
-    logger.info({}, 'the index was made anew');
+    this.notice = `its index was damaged (${reason}) at ${foundAt} and was rebuilt`;
+    logger.info({}, 'the index was rebuilt');
   }
 
   /** What was under way when the device was closed is told why. */

@@ -211,7 +211,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   );
   if (recovered.gaps > 0 && options.hasPeers) await refill.begin();
   if (recovered.records > 0)
-    options.log.info({ folder, records: recovered.records }, 'the index was brought up to the log');
+    options.log.info({ folder, records: recovered.records }, 'replayed the log into the index');
   await log.resume(recovered.end);
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
@@ -335,7 +335,7 @@ async function correct(
   committer: Committer,
   logger: Logger,
 ): Promise<boolean> {
-  logger.info({}, 'what an earlier version counted in the index is counted anew');
+  logger.info({}, 'recounting the index statistics of an earlier version');
   const counted = await recount(index, ledger);
   if (counted === undefined) return false;
   await committer.note(counted);

@@ -61,10 +61,10 @@ export async function openIndex(
     const found = await believe(index);
     if (found !== undefined) return found;
     await index.close();
-    if (hasLog) logger.warn({}, 'the index is missing or incomplete and is made anew from the log');
+    if (hasLog) logger.warn({}, 'the index is missing or incomplete; rebuilding it from the log');
   } catch (error) {
     if (!isFailure(error, 'corrupt')) throw error;
-    logger.error({ err: error }, 'the index is damaged and is made anew from the log');
+    logger.error({ err: error }, 'the index is damaged; rebuilding it from the log');
   }
   return beginAnew();
 }

@@ -150,7 +150,7 @@ async function replayFile(
     if (found.kind === 'gap') {
       if (found.offset + found.length === range.end && (await isZero(file, found))) continue;
       const facts = { file: file.number, offset: found.offset, bytes: found.length };
-      options.logger.error(facts, 'a stretch of the log cannot be read');
+      options.logger.error(facts, 'part of the device log is unreadable');
       gaps++;
       continue;
     }

@@ -7,7 +7,7 @@ import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';
 
 const fileName = 'refilling';
-const text = 'This device lacks what it held. It answers no reader until it is refilled.\n';
+const text = 'This device has lost data. It serves no reads until it is refilled.\n';
 /** Longer than any write waits for its answer, and far shorter than tombstones are kept. */
 const lateUs = 3_600_000_000;
 

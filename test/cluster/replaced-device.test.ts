@@ -111,7 +111,7 @@ test('a disk that was replaced is refused when it comes back, since it has misse
   fs.renameSync(path('d1.old'), path('d1'));
   await cloud.restart();
   const { problems } = (await status()) as Status & { readonly problems: readonly string[] };
-  expect(problems.join()).toContain('Another disk has stood in the place of this one since');
+  expect(problems.join()).toContain('This disk was replaced and its data is stale');
   await expectAllThere();
   await cloud.down();
   fs.renameSync(path('d1'), path('d1.old'));

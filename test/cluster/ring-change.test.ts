@@ -111,7 +111,7 @@ function expectForetold(plan: Plan, moved: Progress): void {
 test('a device is added, drained and removed, and clients see none of it', async () => {
   await underLoad(async () => {
     const nowhere = ['ring', 'add-device', '/no/such/folder', '--zone', '5'];
-    await expect(cloud.pileus(nowhere)).rejects.toThrow('There is no folder');
+    await expect(cloud.pileus(nowhere)).rejects.toThrow('does not exist. Create it');
     const added = (await cloud.pileus(['ring', 'add-device', '--zone', '5'])).trim();
     expect(added).toBe('d5');
     const fill = await ring<Plan>('apply', '--weight', 'd5=100');

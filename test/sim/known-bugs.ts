@@ -261,7 +261,7 @@ export const bugs: readonly Bug[] = [
     name: 'writes of a cut connection go on',
     only: 'volumes',
     file: 'block-gateway/volumes/nbd-exports.ts',
-    from: "ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client is gone'));",
+    from: "ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));",
     to: '',
   },
   {

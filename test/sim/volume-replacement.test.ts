@@ -162,7 +162,7 @@ const faults: readonly Fault[] = [
   {
     kind: 'restore',
     when: 'an object is damaged',
-    says: 'not valid',
+    says: 'is corrupt',
     cause: ({ remains }) => {
       for (const [name, body] of remains.objects) if (name.endsWith('/00000001')) body.fill(9, 100);
     },
@@ -202,13 +202,13 @@ const faults: readonly Fault[] = [
   {
     kind: 'reimage',
     when: 'the image is deleted',
-    says: 'no such',
+    says: 'not found',
     cause: ({ remains }) => remains.imageVolumes.clear(),
   },
   {
     kind: 'reimage',
     when: "the image's disk is deleted",
-    says: 'no such volume',
+    says: 'Volume not found',
     cause: ({ remains, imageId }) => remains.imageVolumes.set(imageId, randomUuid(systemRandom)),
   },
   {

@@ -40,7 +40,10 @@ export class Asking {
         if (frame.kind === kinds.news) options.news?.(parsed(frame.payload));
         else if (frame.kind === kinds.bytes && options.to !== undefined)
           await written(options.to, frame.payload);
-        else throw new Failure('bug', 'unexpected-frame', `An unexpected frame from ${name}`);
+        else {
+          const message = `Unexpected RPC frame from ${name}. Report this as a bug`;
+          throw new Failure('bug', 'unexpected-frame', message);
+        }
       }
       throw gone();
     } catch (error) {
@@ -58,8 +61,10 @@ export class Asking {
       const { value: first } = await frames.next();
       if (first === undefined) throw gone();
       if (first.kind === kinds.failure) throw failureOf(first.payload);
-      if (first.kind !== kinds.answer)
-        throw new Failure('bug', 'unexpected-frame', `An unexpected frame from ${name}`);
+      if (first.kind !== kinds.answer) {
+        const message = `Unexpected RPC frame from ${name}. Report this as a bug`;
+        throw new Failure('bug', 'unexpected-frame', message);
+      }
     } catch (error) {
       stream.close();
       throw this.failure(error, undefined);

@@ -49,10 +49,10 @@ export async function* readFrames(from: Readable): AsyncGenerator<Frame, void> {
     held = held.length === 0 ? (chunk as Buffer) : Buffer.concat([held, chunk as Buffer]);
     while (held.length >= headerBytes) {
       const length = held.readUInt32BE(1);
-      if (length > payloadBytesMax)
-        throw new Failure('invalid', 'frame-too-long', 'A frame is longer than any may be', {
-          facts: { length },
-        });
+      if (length > payloadBytesMax) {
+        const message = 'An RPC frame exceeds the size limit. Send less data per call';
+        throw new Failure('invalid', 'frame-too-long', message, { facts: { length } });
+      }
       if (held.length < headerBytes + length) break;
       yield {
         kind: held.readUInt8(0),
@@ -61,7 +61,10 @@ export async function* readFrames(from: Readable): AsyncGenerator<Frame, void> {
       held = held.subarray(headerBytes + length);
     }
   }
-  if (held.length > 0) throw new Failure('unreachable', 'frame-torn', 'A stream ended in a frame');
+  if (held.length > 0) {
+    const message = 'The connection closed in the middle of an RPC frame. Retry the request';
+    throw new Failure('unreachable', 'frame-torn', message);
+  }
 }
 
 export const parsed = (payload: Buffer): unknown => JSON.parse(payload.toString('utf8')) as unknown;
@@ -84,6 +87,10 @@ export function failureFrame(error: unknown): Buffer {
 export function failureOf(payload: Buffer): Failure {
   const line = parsed(payload);
   if (!Value.Check(FailureLine, line))
-    return new Failure('bug', 'bad-answer', 'The other end failed and does not say how');
+    return new Failure(
+      'bug',
+      'bad-answer',
+      "The remote call failed without a reason. See the peer's log",
+    );
   return new Failure(line.kind, line.code, line.message);
 }

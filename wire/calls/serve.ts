@@ -61,12 +61,14 @@ async function answer(
   };
   let accepted = false;
   try {
-    if (handler === undefined)
-      throw new Failure('invalid', 'no-such-call', `There is no call ${name}`);
+    if (handler === undefined) {
+      const message = `There is no call ${name}. Check that all nodes run compatible releases`;
+      throw new Failure('invalid', 'no-such-call', message);
+    }
     const frames = readFrames(stream);
     const { value: first } = await frames.next();
     if (first?.kind !== kinds.arguments)
-      throw new Failure('invalid', 'no-arguments', 'A call begins with its arguments');
+      throw new Failure('invalid', 'no-arguments', 'An RPC call must begin with its arguments');
     const body = bodyOf({
       frames,
       send: (frame, done) => {
@@ -76,7 +78,12 @@ async function answer(
       drop: (error) => {
         if (error !== null) stream.close(http2.constants.NGHTTP2_CANCEL);
       },
-      other: () => new Failure('invalid', 'unexpected-frame', 'Only bytes follow the arguments'),
+      other: () =>
+        new Failure(
+          'invalid',
+          'unexpected-frame',
+          'Only data frames may follow the arguments of an RPC call',
+        ),
     });
     // Whether anybody listens is the handler's business.
     body.on('error', () => leave.abort());

@@ -66,11 +66,15 @@ export class Exchange {
       message: (message) => this.receive(message),
       ended: (why) => {
         const said =
-          why === undefined ? 'A node ended the connection' : 'The connection to a node broke';
+          why === undefined
+            ? 'A storage node closed the connection. See its log'
+            : 'The connection to a storage node was lost. Check the node and the network';
         this.lose(said, why);
       },
     });
-    this.handshake = clock.after(settings.handshakeMs, () => this.lose('A node did not greet'));
+    this.handshake = clock.after(settings.handshakeMs, () =>
+      this.lose('The handshake with a storage node timed out'),
+    );
     this.greet();
   }
 
@@ -117,7 +121,8 @@ export class Exchange {
     if (this.lost !== undefined) throw this.lost;
     const { inFlightMax, pendingBytesMax } = this.parts.settings;
     if (this.pending.size < inFlightMax && this.outbox.pendingBytes < pendingBytesMax) return;
-    throw new Failure('busy', 'too-many-waiting', 'Too much waits for this node already', {
+    const message = "The storage node's request queue is full. Retry later";
+    throw new Failure('busy', 'too-many-waiting', message, {
       facts: { inFlight: this.pending.size, bytes: this.outbox.pendingBytes },
     });
   }
@@ -133,13 +138,13 @@ export class Exchange {
     try {
       readFrames(message, (frame) => this.takeFrame(frame));
     } catch (error) {
-      this.lose('A node sent what cannot be read', error);
+      this.lose('A storage node sent a malformed message', error);
     }
   }
 
   private takeFrame({ id, kind, content, alone }: Frame): void {
     if (id === 0 && kind === frameKind.failed) {
-      this.lose('A node refused the connection', readFailed(content));
+      this.lose('A storage node refused the connection. See its log', readFailed(content));
       return;
     }
     if (!this.welcomed) {
@@ -156,13 +161,19 @@ export class Exchange {
   }
 
   private takeWelcome(kind: number, content: Decoder): void {
-    if (kind !== frameKind.welcome)
-      throw new Failure('invalid', 'bad-message', 'A node did not greet first');
+    if (kind !== frameKind.welcome) {
+      const message =
+        'A storage node skipped the handshake. Check that all nodes run compatible releases';
+      throw new Failure('invalid', 'bad-message', message);
+    }
     const greeting = readGreeting(kind, content);
-    if (greeting.protocol !== protocolVersion || greeting.cluster !== this.parts.cluster)
-      throw new Failure('denied', 'wrong-cluster', 'A node belongs to another cluster or version', {
+    if (greeting.protocol !== protocolVersion || greeting.cluster !== this.parts.cluster) {
+      const message =
+        'The node belongs to another cluster or protocol version. Check its address and release';
+      throw new Failure('denied', 'wrong-cluster', message, {
         facts: { protocol: greeting.protocol, cluster: greeting.cluster },
       });
+    }
     this.welcomed = true;
     this.handshake.cancel();
     this.parts.onWelcome(greeting);
@@ -183,9 +194,14 @@ export class Exchange {
       this.pending.delete(id);
       this.outbox.send(id, 0, (to) => writeEmpty(to, frameKind.cancel));
       pending.fail(
-        new Failure('unreachable', 'deadline-passed', 'A node did not answer in time', {
-          facts: { timeoutMs: this.parts.settings.callTimeoutMs },
-        }),
+        new Failure(
+          'unreachable',
+          'deadline-passed',
+          'A request to a storage node timed out. Check the node and the network',
+          {
+            facts: { timeoutMs: this.parts.settings.callTimeoutMs },
+          },
+        ),
       );
     }
   }

@@ -101,7 +101,8 @@ class Connection implements NodeClient {
   private current(): Exchange {
     if (this.exchange?.usable === true) return this.exchange;
     if (this.closed) throw new Failure('closed', 'connection-closed', 'The connection was closed');
-    throw new Failure('unreachable', 'node-unreachable', 'This node is out of reach', {
+    const message = 'The storage node is unreachable. Check that it is running';
+    throw new Failure('unreachable', 'node-unreachable', message, {
       facts: { said: messageOf(this.lastFailure) },
       cause: this.lastFailure,
     });

@@ -33,7 +33,7 @@ export class PartReader {
   }
 
   private add(data: Buffer, more: boolean): void {
-    if (this.length + data.length > this.lengthMax) throw badMessage('more than was asked for');
+    if (this.length + data.length > this.lengthMax) throw badMessage('more data than requested');
     if (this.target === undefined && !more) {
       this.first = data;
       return;

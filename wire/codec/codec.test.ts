@@ -158,9 +158,9 @@ describe('codecs', () => {
     writeFrame(encoder, 1, 3, (to) => to.end(to.begin(frameKind.done)));
     const before = encoder.length;
     for (const bad of [-1, 1.5, 2 ** 53, Number.NaN])
-      expect(() => writeFrame(encoder, 2, 3, (to) => to.uint(2, bad))).toThrow('cannot be sent');
+      expect(() => writeFrame(encoder, 2, 3, (to) => to.uint(2, bad))).toThrow('cannot be encoded');
     expect(() => writeFrame(encoder, 2, 3, (to) => to.string(1, '\ud800'))).toThrow(
-      'cannot be sent',
+      'cannot be encoded',
     );
     expect(encoder.length).toBe(before);
     expect(framesOf(encoder.finish())).toHaveLength(1);
@@ -180,7 +180,7 @@ describe('codecs', () => {
       blob(to);
       to.uint(3, -1);
     };
-    expect(() => writeFrame(encoder, 2, 3, failing)).toThrow('cannot be sent');
+    expect(() => writeFrame(encoder, 2, 3, failing)).toThrow('cannot be encoded');
     expect(encoder.length).toBe(before);
     writeFrame(encoder, 3, 3, (to) => to.end(to.begin(frameKind.done)));
     const pieces = encoder.pieces();

@@ -11,7 +11,8 @@ const lengthType = 2;
 const fixed32Type = 5;
 
 export function badMessage(why: string): Failure {
-  return new Failure('invalid', 'bad-message', `A message from another node is garbled: ${why}`);
+  const message = `Malformed message from another node: ${why}. Check that all nodes run compatible releases`;
+  return new Failure('invalid', 'bad-message', message);
 }
 
 export class Decoder {
@@ -121,7 +122,7 @@ export class Decoder {
 
   private take(length: number): number {
     const at = this.at;
-    if (length > this.end - at) throw badMessage('cut short');
+    if (length > this.end - at) throw badMessage('truncated');
     this.at = at + length;
     return at;
   }
@@ -132,7 +133,7 @@ export class Decoder {
     let scale = 1;
     for (let count = 0; count < 8; count++) {
       const byte = this.at < end ? buffer[this.at++] : undefined;
-      if (byte === undefined) throw badMessage('cut short');
+      if (byte === undefined) throw badMessage('truncated');
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (value > Number.MAX_SAFE_INTEGER) throw badMessage('number too large');

@@ -164,8 +164,10 @@ export class Encoder {
   }
 
   private fillLength(at: number, length: number): void {
-    if (length > lengthMax)
-      throw new Failure('invalid', 'bad-request', 'A message is larger than messages may be');
+    if (length > lengthMax) {
+      const message = 'A message to another node exceeds the size limit. Report this as a bug';
+      throw new Failure('invalid', 'bad-request', message);
+    }
     const { buffer } = this;
     buffer[at] = (length & 0x7f) | 0x80;
     buffer[at + 1] = ((length >>> 7) & 0x7f) | 0x80;
@@ -193,7 +195,6 @@ export class Encoder {
 }
 
 function unfit(field: number): Failure {
-  return new Failure('invalid', 'bad-request', 'A request holds a value that cannot be sent', {
-    facts: { field },
-  });
+  const message = 'A device request has a value that cannot be encoded. Report this as a bug';
+  return new Failure('invalid', 'bad-request', message, { facts: { field } });
 }

@@ -228,7 +228,7 @@ export function readAggregate(from: Decoder): Aggregate {
 export function writeBlobKey(to: Encoder, field: number, key: BlobKey): void {
   const start = to.begin(field);
   if (!blobIdPattern.test(key.id))
-    throw new Failure('invalid', 'bad-request', 'A blob id is 32 or 40 lower-case hex digits');
+    throw new Failure('invalid', 'bad-request', 'A blob ID must be 32 or 40 lower-case hex digits');
   to.bytes(1, Buffer.from(key.id, 'hex'));
   to.fixed32(2, key.hash);
   to.end(start);

@@ -176,7 +176,7 @@ function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): Sur
       return { what, from: fields.from, until: fields.until, limit, ...rest };
     }
     case 'versions':
-      if (partition === undefined) throw badMessage('versions of nothing');
+      if (partition === undefined) throw badMessage('a version survey without partition');
       return {
         what,
         of: partition,
@@ -249,7 +249,7 @@ export function readSurveyReply(from: Decoder): SurveyReply {
   }
   const longest = Math.max(partitions.length, versions.length, quarantined.length, fences.length);
   if (longest > surveyEntriesMax || digests.length > 2 * digestBytes * digestsMax)
-    throw badMessage('too much in a survey');
+    throw badMessage('too many survey entries');
   return { digests, partitions, versions, quarantined, fences, next, records, bytes, bad };
 }
 

@@ -29,12 +29,18 @@ export class OpenWriters {
   }
 
   async open(id: number, device: DeviceService, opening: BlobOpening): Promise<void> {
-    if (this.isLeaving)
-      throw new Failure('unreachable', 'node-leaving', 'This node takes no new blobs: it ends');
-    if (this.writers.size >= this.writersMax)
-      throw new Failure('busy', 'too-many-waiting', 'Too many blobs are being written already');
-    if (this.writers.has(id))
-      throw new Failure('invalid', 'bad-message', 'A blob writer was opened twice');
+    if (this.isLeaving) {
+      const message = 'The storage node is shutting down. Retry later';
+      throw new Failure('unreachable', 'node-leaving', message);
+    }
+    if (this.writers.size >= this.writersMax) {
+      const message = 'Too many concurrent blob writes. Retry, or raise wire.blobWritersMax';
+      throw new Failure('busy', 'too-many-waiting', message);
+    }
+    if (this.writers.has(id)) {
+      const message = 'A blob writer was opened twice. Report this as a bug';
+      throw new Failure('invalid', 'bad-message', message);
+    }
     const opened = device.openBlob(opening.key, opening.options);
     this.writers.set(id, { opened, tail: opened });
     try {
@@ -78,7 +84,8 @@ export class OpenWriters {
   private find(id: number): OpenWriter {
     const entry = this.writers.get(id);
     if (entry !== undefined) return entry;
-    throw new Failure('invalid', 'no-such-writer', 'This blob is not being written');
+    const message = 'The blob writer is not open. Restart the write';
+    throw new Failure('invalid', 'no-such-writer', message);
   }
 
   /** After a step that failed, so do all that follow. */

@@ -219,7 +219,6 @@ function writeInfos(to: Encoder, kind: number, infos: readonly BlobInfo[]): void
 }
 
 function noDevice(device: number): Failure {
-  return new Failure('unreachable', 'device-unknown', 'This node does not serve this device', {
-    facts: { device },
-  });
+  const message = 'The node does not serve this device. Check `pileus node list`';
+  return new Failure('unreachable', 'device-unknown', message, { facts: { device } });
 }

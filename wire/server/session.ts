@@ -70,13 +70,19 @@ export class Session {
       drained: () => this.pace(),
     });
     this.handshake = clock.after(settings.handshakeMs, () =>
-      this.refuse(new Failure('unreachable', 'deadline-passed', 'No greeting came')),
+      this.refuse(
+        new Failure(
+          'unreachable',
+          'deadline-passed',
+          "The peer's handshake timed out. Check the network",
+        ),
+      ),
     );
     link.start({
       message: (message) => this.receive(message),
       ended: (why) => {
         if (!this.greeted)
-          parts.log.warn({ err: why, peer: link.peer }, 'a connection ended before its greeting');
+          parts.log.warn({ err: why, peer: link.peer }, 'a connection closed before its handshake');
         this.finish();
       },
     });
@@ -107,7 +113,8 @@ export class Session {
 
   private staleness(): Failure {
     const facts = { epoch: this.ringEpoch, least: this.parts.ringEpochs.least };
-    return new Failure('denied', 'stale-ring', 'The ring has changed since', { facts });
+    const message = "The client's ring is out of date. Check its connection to the controller";
+    return new Failure('denied', 'stale-ring', message, { facts });
   }
 
   /** Ends the stream from this side. */
@@ -142,8 +149,10 @@ export class Session {
       if (this.ids.has(frame.id)) this.cancelled.add(frame.id);
       return;
     }
-    if (frame.id === 0 || this.ids.has(frame.id))
-      throw new Failure('invalid', 'bad-message', 'A request number is used twice');
+    if (frame.id === 0 || this.ids.has(frame.id)) {
+      const message = 'The peer reused a request ID. Report this as a bug';
+      throw new Failure('invalid', 'bad-message', message);
+    }
     const { length } = frame.content;
     this.ids.set(frame.id, length);
     this.heldBytes += length;
@@ -152,7 +161,7 @@ export class Session {
 
   private takeHello({ kind, content }: Frame): void {
     if (kind !== frameKind.hello)
-      throw new Failure('invalid', 'bad-message', 'The stream does not begin with a greeting');
+      throw new Failure('invalid', 'bad-message', 'The connection must begin with a handshake');
     const { cluster } = this.parts;
     const hello = readGreeting(kind, content);
     const mismatch = mismatchOf(hello, cluster);
@@ -192,7 +201,7 @@ export class Session {
       (reply) => this.reply(frame.id, reply),
       (error: unknown) => {
         if (!(error instanceof Failure))
-          this.parts.log.error({ err: error, kind: frame.kind }, 'a device request went wrong');
+          this.parts.log.error({ err: error, kind: frame.kind }, 'a device request failed');
         this.reply(frame.id, (to) => writeFailed(to, error));
       },
     );
@@ -262,7 +271,7 @@ export class Session {
     this.handshake.cancel();
     this.outbox.close();
     this.writers.abortAll().catch((error: unknown) => {
-      this.parts.log.error({ err: error }, 'a blob could not be called off');
+      this.parts.log.error({ err: error }, 'could not abort a blob write');
     });
     this.parts.onEnd(this);
   }
@@ -271,5 +280,5 @@ export class Session {
 function mismatchOf(hello: Greeting, cluster: string): string | undefined {
   if (hello.protocol !== protocolVersion)
     return `This node speaks protocol ${protocolVersion}, not ${hello.protocol}`;
-  return hello.cluster === cluster ? undefined : 'This node is of another cluster';
+  return hello.cluster === cluster ? undefined : 'This node belongs to another cluster';
 }

@@ -40,7 +40,7 @@ export async function listenSockets(parts: ListenParts): Promise<Listener> {
   if ('path' in address) await listenPrivately(server, address.path);
   else await systemNet.listen(server, address);
   server.on('error', (error) => log.error({ err: error }, 'a listener for nodes failed'));
-  server.on('drop', () => log.warn('a connection of a node is one too many'));
+  server.on('drop', () => log.warn('rejected a node connection: wire.connectionsMax reached'));
   const bound = server.address();
   const port = typeof bound === 'object' && bound !== null ? bound.port : 0;
   return {
@@ -77,7 +77,7 @@ function createServer(parts: ListenParts, links: Set<SocketLink>): nodeNet.Serve
   });
   server.on('tlsClientError', (error, socket) => {
     const from = socket.remoteAddress;
-    parts.log.warn({ err: error, from }, 'a stranger tried to connect as a node');
+    parts.log.warn({ err: error, from }, 'rejected a connection from an unauthenticated peer');
   });
   return server;
 }

@@ -68,7 +68,7 @@ describe('messages from a socket', () => {
   it('larger than may be are refused before memory is taken', () => {
     for (const head of ['ffffffff', '00030d41']) {
       const refused = () => readerInto([]).push(Buffer.from(head, 'hex'));
-      expect(refused).toThrow('larger than messages may be');
+      expect(refused).toThrow('exceeds the size limit');
     }
   });
 

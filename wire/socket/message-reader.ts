@@ -77,7 +77,7 @@ export class MessageReader {
 
   private begin(length: number): void {
     if (length === 0) return;
-    if (length > this.parts.bytesMax) throw badMessage('larger than messages may be');
+    if (length > this.parts.bytesMax) throw badMessage('exceeds the size limit');
     this.filled = 0;
     this.message =
       length < ownMemoryMin

@@ -44,10 +44,12 @@ describe('the greeting of a socket', () => {
     const server = endOf('server');
     const stranger = endOf('client', Buffer.alloc(32, 9));
     stranger.proof.push(Buffer.from(golden.serverHello, 'hex'));
-    expect(() => server.proof.push(stranger.sent[0] ?? Buffer.alloc(0))).toThrow('the secret');
+    expect(() => server.proof.push(stranger.sent[0] ?? Buffer.alloc(0))).toThrow(
+      'the cluster secret',
+    );
     const client = endOf('client');
     client.proof.push(Buffer.from(golden.serverHello, 'hex'));
-    expect(() => client.proof.push(systemRandom.bytes(32))).toThrow('the secret');
+    expect(() => client.proof.push(systemRandom.bytes(32))).toThrow('the cluster secret');
   });
 
   it('cannot be answered with what was heard before', () => {
@@ -55,7 +57,7 @@ describe('the greeting of a socket', () => {
     // An old hello was made for another nonce of the server's.
     const old = Buffer.from(golden.clientHello, 'hex');
     old[old.length - 1] = (old.at(-1) ?? 0) ^ 1;
-    expect(() => server.proof.push(old)).toThrow('the secret');
+    expect(() => server.proof.push(old)).toThrow('the cluster secret');
   });
 
   it('names a strange protocol and another version', () => {
@@ -63,6 +65,6 @@ describe('the greeting of a socket', () => {
     expect(() => endOf('server').proof.push(http)).toThrow('does not speak');
     const newer = Buffer.from(golden.serverHello, 'hex');
     newer[7] = 2;
-    expect(() => endOf('client').proof.push(newer)).toThrow('another version');
+    expect(() => endOf('client').proof.push(newer)).toThrow('another protocol version');
   });
 });

@@ -63,20 +63,27 @@ export class Proof {
 
   private readHello(): void {
     const { collected } = this;
-    if (!collected.subarray(0, magic.length - 1).equals(magic.subarray(0, -1)))
-      throw new Failure('invalid', 'bad-message', 'The other end does not speak this protocol');
+    if (!collected.subarray(0, magic.length - 1).equals(magic.subarray(0, -1))) {
+      const message =
+        'The peer does not speak the storage protocol. Check its address and wire.transport';
+      throw new Failure('invalid', 'bad-message', message);
+    }
     const version = collected[magic.length - 1];
-    if (version !== magic.at(-1))
-      throw new Failure('invalid', 'other-version', 'The other end speaks another version', {
+    if (version !== magic.at(-1)) {
+      const message = 'The peer uses another protocol version. Upgrade the older node';
+      throw new Failure('invalid', 'other-version', message, {
         facts: { version, ours: magic.at(-1) },
       });
+    }
     this.peerNonce = Buffer.from(collected.subarray(magic.length, helloBytes));
   }
 
   private check(proof: Buffer): void {
     const expected = this.prove(this.parts.side === 'server' ? 'client' : 'server');
     if (timingSafeEqual(expected, proof)) return;
-    throw new Failure('denied', 'bad-proof', 'The other end does not know the secret');
+    const message =
+      'The peer does not know the cluster secret. Check that it belongs to this cluster';
+    throw new Failure('denied', 'bad-proof', message);
   }
 
   /** What `prover` must show: it knows the secret, and has seen the other's nonce. */

@@ -81,9 +81,9 @@ function reasonOf({ bytes }: Heard): string {
 
 describe('a framed socket tells why it ends', () => {
   const cases: readonly [string, Buffer, string][] = [
-    ['a length of 4 GiB', Buffer.from('ffffffff00', 'hex'), 'larger than messages may be'],
-    ['garbage', Buffer.from('0000000affffffffffffffffffff', 'hex'), 'garbled'],
-    ['no greeting', messageOf((to) => writeEmpty(to, frameKind.statusRequest)), 'greeting'],
+    ['a length of 4 GiB', Buffer.from('ffffffff00', 'hex'), 'exceeds the size limit'],
+    ['garbage', Buffer.from('0000000affffffffffffffffffff', 'hex'), 'Malformed'],
+    ['no greeting', messageOf((to) => writeEmpty(to, frameKind.statusRequest)), 'handshake'],
     ['another protocol', messageOf(hello(2)), 'protocol 1'],
     ['an unknown request', messageOf(hello(1), (to) => writeEmpty(to, 999)), 'unknown request'],
     [
@@ -116,7 +116,7 @@ describe('a framed socket', () => {
     within(nodePair({ settings: { handshakeMs: 100 } }), async (pair) => {
       await pair.device.status();
       for (const sends of [Buffer.alloc(0), Buffer.from('00000100aa', 'hex')])
-        expect(reasonOf(await stranger(pathOf(pair), sends))).toContain('No greeting');
+        expect(reasonOf(await stranger(pathOf(pair), sends))).toContain('handshake timed out');
     }));
 
   it('lets a client with the wrong secret do nothing', () =>
@@ -235,7 +235,7 @@ async function silentServer(upTo: 'nothing' | 'welcome') {
 
 describe('a server that falls silent', () => {
   it.each([
-    ['before its greeting', 'nothing', { handshakeMs: 100 }],
+    ['before its handshake', 'nothing', { handshakeMs: 100 }],
     ['after it', 'welcome', { keepaliveMs: 100 }],
   ] as const)('%s is given up', async (_, upTo, quick) => {
     const server = await silentServer(upTo);

@@ -32,7 +32,11 @@ const nonceBytes = 32;
 /** Intervals of silence after which the other end is given up. */
 const silenceMax = 2;
 const alive = Buffer.alloc(lengthBytes);
-const neverSent = new Failure('unreachable', 'connection-lost', 'The connection has ended');
+const neverSent = new Failure(
+  'unreachable',
+  'connection-lost',
+  'The connection to the node was closed',
+);
 
 export class SocketLink implements Link {
   readonly headBytes = lengthBytes;
@@ -191,7 +195,11 @@ export class SocketLink implements Link {
 
   private beat(): void {
     if (this.ending || this.quietRounds >= silenceMax) {
-      this.failure ??= new Failure('unreachable', 'peer-silent', 'The other end has fallen silent');
+      this.failure ??= new Failure(
+        'unreachable',
+        'peer-silent',
+        'The peer stopped responding. Check the node and the network',
+      );
       this.destroy();
       return;
     }

@@ -5,7 +5,7 @@ import { Failure, isFailure } from '#common';
 import { decodeHead, encodeHead, headRef, type VolumeHead } from './head.ts';
 
 export function missingVolume(volumeId: string): Failure {
-  return new Failure('missing', 'volume-missing', 'There is no such volume', {
+  return new Failure('missing', 'volume-missing', 'Volume not found. Check its name or ID', {
     facts: { volumeId },
   });
 }
@@ -74,13 +74,11 @@ export function changeThisHead(
 }
 
 export function sealedVolume(volumeId: string): Failure {
-  return new Failure('conflict', 'volume-sealed', 'The volume is sealed: it is only read', {
-    facts: { volumeId },
-  });
+  const message = 'The volume is read-only. Clone it to get a writable copy';
+  return new Failure('conflict', 'volume-sealed', message, { facts: { volumeId } });
 }
 
 export function lostVolume(volumeId: string, epoch: number, newer: number): Failure {
-  return new Failure('denied', 'fenced', 'Another gateway has this volume now', {
-    facts: { volumeId, epoch, newer },
-  });
+  const message = 'Another gateway has taken over the volume. Attach it again';
+  return new Failure('denied', 'fenced', message, { facts: { volumeId, epoch, newer } });
 }

@@ -44,7 +44,10 @@ export class OpenNotes {
       if (!isFailure(error)) throw error;
       // The volume works here all the same.
       const facts = { err: error, volumeId };
-      log.warn(facts, 'if this gateway fails now, no other one may open the volume before it');
+      log.warn(
+        facts,
+        'could not record the volume as open; after a crash this gateway must reopen it first',
+      );
     }
   }
 
@@ -55,7 +58,7 @@ export class OpenNotes {
     } catch (error) {
       if (!isFailure(error)) throw error;
       // The next start looks at the volume once more than it would have to.
-      this.options.log.debug({ err: error, volumeId }, 'the note of an open volume stays');
+      this.options.log.debug({ err: error, volumeId }, 'could not remove an open-volume marker');
     }
   }
 

@@ -78,7 +78,7 @@ export class Backlog implements SegmentListener {
       } catch (error) {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.kind === 'denied' || error.kind === 'missing') return queue.lose(error);
-        context.log.warn({ err: error, volumeId }, 'the recovery of a volume is not complete yet');
+        context.log.warn({ err: error, volumeId }, 'volume recovery is incomplete');
         await queue.sleep(context.settings.retryMsMax);
       }
     }

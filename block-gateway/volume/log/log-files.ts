@@ -138,7 +138,7 @@ export class LogFiles {
     } catch (error) {
       if (!isFailure(error)) throw error;
       // FLUSH falls back on the store, so a gateway with a full disk is slower and nothing worse.
-      log.warn({ err: error, path }, 'no write-log file could be made');
+      log.warn({ err: error, path }, 'could not create a write-log file');
       await this.abandon(path);
       return;
     }
@@ -155,7 +155,7 @@ export class LogFiles {
       await this.options.disk.remove(path);
     } catch (error) {
       if (!isFailure(error)) throw error;
-      this.options.log.warn({ err: error, path }, 'a half-made write-log file stays behind');
+      this.options.log.warn({ err: error, path }, 'could not remove an incomplete write-log file');
     }
   }
 
@@ -168,9 +168,8 @@ export class LogFiles {
     const label = got < pageBytes ? undefined : peekLabel(first);
     this.nextName = Math.max(this.nextName, Number(name.slice(4)) + 1);
     if (this.nextName > 99_999) {
-      throw new Failure('invalid', 'log-folder-full', 'The write-log folder has too many names', {
-        facts: { folder },
-      });
+      const message = 'The write-log folder has run out of file numbers. Report this as a bug';
+      throw new Failure('invalid', 'log-folder-full', message, { facts: { folder } });
     }
     const known: LogFile = { file, label };
     this.all.push(known);

@@ -248,7 +248,7 @@ class Recovery {
       const facts = { volumeId: before.id, number: at };
       context.log.error(
         facts,
-        'memory of the last process is not whole; only what was flushed counts',
+        'the previous process left incomplete shared memory; recovering flushed writes only',
       );
       return new Map();
     }
@@ -322,7 +322,8 @@ class Recovery {
       return await readSegmentData(context.blobs, header, ciphers.of(volumeId));
     } catch (cause) {
       if (!isFailure(cause, 'missing')) throw cause;
-      const sentence = 'A segment went out of reach while the volume was opened';
+      const sentence =
+        'A segment became unreachable while the volume was being opened. Retry the request';
       throw new Failure('unreachable', 'segment-away', sentence, {
         facts: { volumeId, number },
         cause,

@@ -113,7 +113,7 @@ export class Checkpointer implements SegmentListener {
     if (!isFailure(error) || error.kind === 'bug') throw error;
     const { context, volumeId } = this.options;
     // The next border tries again; until then recovery has more segments to look at, and nothing is lost.
-    context.log.warn({ err: error, volumeId }, 'a checkpoint failed');
+    context.log.warn({ err: error, volumeId }, 'volume checkpoint failed');
     reportFailure(context.log, checkpointOf(volumeId), error);
   }
 
@@ -182,10 +182,11 @@ export class Checkpointer implements SegmentListener {
       const { checkpoint: now } = present;
       // Asked again after an answer was lost, the head may hold this checkpoint already.
       if (now !== undefined && sameCheckpoint(now, checkpoint)) return present;
-      if (storeThrough < next - 1 && (present.retentionS ?? 0) > 0)
-        throw new Failure('conflict', 'retention-begun', 'The retained past needs all segments', {
-          facts: { volumeId },
-        });
+      if (storeThrough < next - 1 && (present.retentionS ?? 0) > 0) {
+        const message =
+          'The checkpoint cannot skip segments, because retention was enabled on the volume';
+        throw new Failure('conflict', 'retention-begun', message, { facts: { volumeId } });
+      }
       const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
       return rebase(present, { manifest, next, nowUs });
     });

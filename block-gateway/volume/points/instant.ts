@@ -29,7 +29,9 @@ export async function findInstant(
   const { atMs, nowMs, end } = wanted;
   const oldest = oldestInstantMs(head, nowMs);
   if (oldest === undefined || atMs < oldest) {
-    throw new Failure('conflict', 'not-in-retention', 'That instant is not kept', {
+    const message =
+      "The requested time is outside the volume's retention period. Choose a time within it";
+    throw new Failure('conflict', 'not-in-retention', message, {
       facts: { atMs, oldestMs: oldest ?? nowMs },
     });
   }

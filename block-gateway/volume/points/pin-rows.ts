@@ -235,7 +235,7 @@ export async function hasUsers(tables: Tables, volume: string, pin: string): Pro
 }
 
 export function missingSnapshot(volume: string, snapshot: string): Failure {
-  return new Failure('missing', 'snapshot-missing', 'There is no such snapshot', {
+  return new Failure('missing', 'snapshot-missing', 'Snapshot not found. Check its name or ID', {
     facts: { volumeId: volume, snapshot },
   });
 }

@@ -88,7 +88,8 @@ export class Pinning {
       return undefined;
     }
     if (meeting === undefined) return await tellOfPin(context.tables, known.volume, known.id);
-    throw new Failure('conflict', 'snapshot-exists', 'There is a snapshot of this id', {
+    const message = 'A snapshot with this ID already exists. Use another ID';
+    throw new Failure('conflict', 'snapshot-exists', message, {
       facts: { volumeId: known.volume, snapshot: known.id },
     });
   }
@@ -239,11 +240,11 @@ function checkpointOf(manifest: Manifest): Pick<Manifest, 'checkpoint'> {
 }
 
 export function contended(): Failure {
-  return new Failure('busy', 'snapshots-contended', 'Another request is making the same snapshots');
+  const message = 'Another request is creating the same snapshots. Retry later';
+  return new Failure('busy', 'snapshots-contended', message);
 }
 
 export function tooManyPins(count: number): Failure {
-  return new Failure('busy', 'too-many-snapshots', 'The volume has too many snapshots', {
-    facts: { count },
-  });
+  const message = 'The volume has too many snapshots. Delete some, or raise gateway.snapshotsMax';
+  return new Failure('busy', 'too-many-snapshots', message, { facts: { count } });
 }

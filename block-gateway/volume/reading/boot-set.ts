@@ -116,7 +116,10 @@ export class BootSet {
       await work();
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      this.options.log.debug({ err: error, volumeId: this.options.owner }, 'no boot set');
+      this.options.log.debug(
+        { err: error, volumeId: this.options.owner },
+        'could not load or save the boot prefetch list',
+      );
     }
   }
 }

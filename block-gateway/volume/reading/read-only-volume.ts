@@ -110,5 +110,6 @@ export class ReadOnlyVolume {
 }
 
 function readOnly(): Failure {
-  return new Failure('denied', 'read-only', 'This is for reading only');
+  const message = 'The export is read-only. Clone it to get a writable volume';
+  return new Failure('denied', 'read-only', message);
 }

@@ -76,7 +76,7 @@ export class KeptSegments implements SegmentMemory {
       if (!this.isShort)
         log.warn(
           { isLost: memory.isLost },
-          'there is no more memory that outlives this process: killed, it loses what was not flushed',
+          'shared memory is unavailable; unflushed writes will be lost if this process is killed',
         );
       this.isShort = true;
       if (!must && !memory.isLost) return undefined;
@@ -146,7 +146,8 @@ export class KeptSegments implements SegmentMemory {
     const got = this.options.memory?.read(name, whole, 0) ?? 0;
     const segment = decodeKept(whole.subarray(0, got));
     if (segment !== undefined) return segment;
-    throw new Failure('bug', 'memory-changed', 'Memory of an earlier process has changed');
+    const message = 'Shared memory changed during volume recovery. Report this as a bug';
+    throw new Failure('bug', 'memory-changed', message);
   }
 
   /** The volumes that earlier processes had open when they ended, as hexadecimal. */

@@ -24,7 +24,7 @@ describe('compression of what reclaim moved', () => {
     const { stored } = await packed(text);
     expect(stored.length).toBeLessThan(lineBytes / 8);
     expect(unpackLine(stored, lineBytes).equals(text)).toBe(true);
-    expect(() => unpackLine(stored, lineBytes - 512)).toThrow('not valid');
+    expect(() => unpackLine(stored, lineBytes - 512)).toThrow('is corrupt');
   });
 
   it('finds out by a sixteenth that a line cannot be, and stores it as it is', async () => {

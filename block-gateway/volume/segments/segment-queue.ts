@@ -198,9 +198,8 @@ export class SegmentQueue implements BufferOwner {
     }
     const open = this.begin(buffer, pooled !== undefined);
     if (!open.fits(bytes, fileBytes)) {
-      throw new Failure('bug', 'write-too-large', 'A write is larger than a segment', {
-        facts: { bytes },
-      });
+      const message = 'A volume write is larger than a segment. Report this as a bug';
+      throw new Failure('bug', 'write-too-large', message, { facts: { bytes } });
     }
     return open;
   }
@@ -394,7 +393,7 @@ export class SegmentQueue implements BufferOwner {
   lose(failure: Failure): void {
     if (this.failure !== undefined) return;
     const { context, volumeId } = this.options;
-    context.log.error({ err: failure, volumeId }, 'the volume is lost to this gateway');
+    context.log.error({ err: failure, volumeId }, 'this gateway lost its lease on the volume');
     this.end(failure);
   }
 

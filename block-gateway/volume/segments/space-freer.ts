@@ -120,7 +120,7 @@ export class SpaceFreer implements SegmentListener {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.kind === 'denied') this.options.queue.lose(error);
         if (error.kind !== 'closed')
-          log.warn({ err: error, volumeId }, 'the dead data of a volume could not be deleted yet');
+          log.warn({ err: error, volumeId }, "could not free a volume's dead data yet");
         this.isCompacting = false;
         next(settings.retryMsMax);
       },

@@ -73,4 +73,4 @@ export const isDeviceFull = (error: unknown): boolean =>
   isFailure(error, 'busy') && error.code === 'device-full';
 
 export const storeFull = () =>
-  new Failure('busy', 'store-full', 'The cluster has no room for what is written');
+  new Failure('busy', 'store-full', 'The cluster is full. Delete data or add a device');

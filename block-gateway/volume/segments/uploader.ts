@@ -141,7 +141,7 @@ export class Uploader implements SegmentListener {
     }
     if (pending.isDropped) return;
     const delayMs = Math.min(context.settings.retryMsMax, 20 * 2 ** Math.min(attempt, 20));
-    context.log.warn({ err: error, volumeId, number, delayMs }, 'a segment has to wait');
+    context.log.warn({ err: error, volumeId, number, delayMs }, 'segment upload failed; retrying');
     reportFailure(context.log, uploadOf(volumeId), error);
     if (context.storeRoom.noteFailed(error)) queue.noteFull(pending);
     await queue.sleep(delayMs);

@@ -130,7 +130,7 @@ describe('backups', () => {
     if (record === undefined) throw new Error('no backup');
     const name = { name: 'x', project: 'p' };
     await expect(elsewhere.restore({ record, store: broken, ...name })).rejects.toThrow(
-      'not valid',
+      'is corrupt',
     );
     expect((await elsewhere.list('p')).entries.filter((one) => one.name === 'x')).toEqual([]);
   });

@@ -54,7 +54,11 @@ async function withSoundParent(head: VolumeHead, request: BackupRequest): Promis
   const { parent: record, ...full } = request;
   if (record === undefined) return request;
   if (record.volume !== volumeIdOf(head))
-    throw new Failure('invalid', 'bad-backup', 'The parent is a backup of another volume');
+    throw new Failure(
+      'invalid',
+      'bad-backup',
+      'The parent backup belongs to another volume. Create a full backup',
+    );
   const { store, signal } = request;
   const keyId = head.encryption?.keyId ?? null;
   const fault = await findChainFault({ record, store, keyId, signal });

@@ -44,10 +44,10 @@ export async function findChainFault(chain: BackupChain): Promise<Failure | unde
 export async function readManifest(chain: BackupChain, prefix: string): Promise<BackupManifest> {
   const manifest = decodeManifestAt(await readObject(chain.store, manifestName(prefix)), prefix);
   const { keyId } = chain;
-  if (keyId !== undefined && keyId !== (manifest.encryption?.keyId ?? null))
-    throw new Failure('denied', 'backup-key', 'The backup is encrypted with another key', {
-      facts: { prefix },
-    });
+  if (keyId !== undefined && keyId !== (manifest.encryption?.keyId ?? null)) {
+    const message = 'The backup is encrypted with another key. Use another backup';
+    throw new Failure('denied', 'backup-key', message, { facts: { prefix } });
+  }
   return manifest;
 }
 
@@ -64,10 +64,8 @@ function decodeManifestAt(source: Buffer, prefix: string): BackupManifest {
     return decodeBackupManifest(source);
   } catch (error) {
     if (!isFailure(error, 'corrupt')) throw error;
-    throw new Failure('corrupt', 'backup-manifest', "The backup's manifest is damaged", {
-      facts: { prefix },
-      cause: error,
-    });
+    const message = "The backup's manifest is damaged. Use another backup";
+    throw new Failure('corrupt', 'backup-manifest', message, { facts: { prefix }, cause: error });
   }
 }
 
@@ -76,10 +74,6 @@ async function checkPresent(store: BackupStore, name: string): Promise<void> {
 }
 
 function missingObject(object: string, cause?: unknown): Failure {
-  return new Failure(
-    'missing',
-    'backup-missing',
-    'An object of the backup was deleted from its container; use another backup',
-    { facts: { object }, cause },
-  );
+  const message = 'An object of the backup was deleted from its container; use another backup';
+  return new Failure('missing', 'backup-missing', message, { facts: { object }, cause });
 }

@@ -48,9 +48,8 @@ function checkRanges({ entries, number }: BackupObject, sectorsMax: number): voi
     const kind = entries.kind(at);
     const end = entries.start(at) + entries.sectors(at);
     if ((kind === dataEntry || kind === zeroEntry) && end <= sectorsMax) continue;
-    throw new Failure('corrupt', 'backup-range', 'A backup names a range that its volume lacks', {
-      facts: { number, kind, end },
-    });
+    const message = 'The backup has a range beyond the end of its volume. Use another backup';
+    throw new Failure('corrupt', 'backup-range', message, { facts: { number, kind, end } });
   }
 }
 

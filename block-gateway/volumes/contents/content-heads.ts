@@ -103,7 +103,8 @@ export class ContentHeads {
     const { id } = before;
     this.held.checkUnused(id);
     checkReady(before);
-    if (before.sealed === true) throw badVolume('A sealed volume is never changed');
+    if (before.sealed === true)
+      throw badVolume('A read-only volume cannot be changed. Clone it first');
     if (revertId !== undefined && revertsOf(before).includes(revertId)) return before;
     const name = 'snapshot' in to ? to.snapshot : user;
     if ('atMs' in to)

@@ -56,7 +56,7 @@ export class StreamedBlob implements BlobWriter {
       this.gatheredBytes += chunk.length;
     }
     if (this.sums.length > blobBytesMax)
-      throw badRequest('The blob is too large', { length: this.sums.length });
+      throw badRequest('The blob is too large. Split it', { length: this.sums.length });
     const { gatherBytes, ownFileBytesMin, options } = this.how;
     const small = Math.max(this.sums.length, options.lengthHint ?? 0) < ownFileBytesMin;
     if (small || this.gatheredBytes < gatherBytes) return;
@@ -154,7 +154,7 @@ export class StreamedBlob implements BlobWriter {
   private checkOpen(): void {
     if (this.state === 'open') return;
     if (this.failure !== undefined) throw this.failure;
-    throw badRequest('The blob writer was used up or has failed', { id: this.key.id });
+    throw badRequest('The blob writer is closed or has failed', { id: this.key.id });
   }
 }
 

@@ -29,13 +29,11 @@ export async function checkLog(
   const lacksFiles = [...ledger.files.keys()].some((number) => log.find(number) === undefined);
   if (!isShort && !(refill.active && lacksFiles)) return 'matches';
   await log.close();
-  if (!hasPeers)
-    throw new Failure(
-      'corrupt',
-      'log-missing',
-      `Files of ${folder}/log are missing and there is no other replica. Put them back, or empty ${folder} to continue without its data`,
-    );
-  logger.error({ folder }, 'log files are missing: the device is refilled');
+  if (!hasPeers) {
+    const message = `Files of ${folder}/log are missing and there is no other replica. Put them back, or empty ${folder} to continue without its data`;
+    throw new Failure('corrupt', 'log-missing', message);
+  }
+  logger.error({ folder }, 'log files are missing; refilling the device');
   await refill.begin();
   return 'index-is-stale';
 }
