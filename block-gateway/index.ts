@@ -1,4 +1,4 @@
-/** Block volumes: the engine, the volumes service and the NBD server in front of it. */
+/** Block volumes: the engine, the volume service and the NBD server. */
 export type { NbdAttachment, NbdDevice, NbdExports } from './nbd/exports.ts';
 export { createNbdServer, type NbdServer, type NbdServerOptions } from './nbd/server.ts';
 export { createNbdTls, type NbdCertificates, type NbdTls } from './nbd/tls.ts';

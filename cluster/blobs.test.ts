@@ -76,7 +76,7 @@ describe('blobs over three devices', () => {
       expect(await thrownBy(blobs.read(id, offset, length))).toMatchObject({ code: 'bad-range' });
   });
 
-  it('puts the third copy on a stand-in when a primary is down, and finds it there', async () => {
+  it('puts the third copy on a handoff when a primary is down, and finds it there', async () => {
     const world = new World({ devices: 4 });
     const { blobs } = world.cluster();
     world.device(0).faults.down = true;
@@ -103,7 +103,7 @@ describe('blobs over three devices', () => {
     expect(await world.run(blobs.stat(id))).toBeUndefined();
   });
 
-  it('passes over a bad copy and mends it', async () => {
+  it('passes over a bad copy and repairs it', async () => {
     const world = new World();
     const cluster = world.cluster();
     const data = patterned(mebibyte + 5);

@@ -23,8 +23,8 @@ export interface BlobOptions {
   /** The blob is part of a deletion or trim, so a full device accepts it from its reserve. */
   readonly frees?: boolean;
   /**
-   * `put` only: called once, when every replica that was given the chunks has ended, those that a majority did not wait for included; it
-   * may be long after `put` has ended, or never while a device hangs. Whoever uses their memory again must wait for it.
+   * `put` only: called once, when all replicas have finished with the chunks, including those beyond the quorum. That may be long after `put` returns,
+   * or never if a device hangs. The chunks' memory must not be reused before.
    */
   readonly onReleased?: (how: Release) => void;
 }

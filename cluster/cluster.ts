@@ -37,7 +37,7 @@ export interface ClusterParts {
 
 export interface DeviceHealth {
   readonly device: number;
-  /** `aside`: it failed several times in a row and is not waited for at the moment. */
+  /** `aside`: suspended after consecutive failures. */
   readonly state: 'ok' | 'aside';
   readonly inFlight: number;
   readonly lastError: unknown;
@@ -45,7 +45,7 @@ export interface DeviceHealth {
 
 export interface ClusterHealth {
   readonly devices: readonly DeviceHealth[];
-  /** Copies that wait to be mended. */
+  /** Copies that wait to be repaired. */
   readonly repairsPending: number;
 }
 

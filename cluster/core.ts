@@ -1,4 +1,4 @@
-/** What every part of the cluster client shares: replicas by place, versions, deadlines, settings and counters. */
+/** Shared state of the cluster client: replicas, the version clock, deadlines, settings and counters. */
 import { type Clock, Counter, Failure, type Logger, type Metrics, type Random } from '#common';
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';

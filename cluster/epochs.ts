@@ -1,7 +1,4 @@
-/**
- * Counts what is under way by the placement that was in force when it began, so that who changes rings can tell when nobody goes by an older one
- * any more. What began by one ring may end by its neighbour, never by one after that.
- */
+/** Counts operations in flight per ring epoch, so that a ring change can wait for them. An operation may span two consecutive rings, but not three. */
 
 interface Epoch {
   underWay: number;

@@ -28,10 +28,7 @@ export interface Asked {
   readonly spare?: () => Replica | undefined;
 }
 
-/**
- * Replicas that are put aside are not asked while the others are a majority: then it is also certain that they did nothing.
- * When one of the others fails they are asked after all.
- */
+/** Suspended replicas are skipped while the others form a quorum, so it is certain that they did nothing. They are asked if another replica fails. */
 export function awakeFirst(replicas: readonly Replica[], quorum: Quorum<unknown>): Asked {
   const aside = replicas.filter((replica) => replica.aside);
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
@@ -79,7 +76,7 @@ export interface HedgedRequest<T> {
   readonly candidates: readonly Replica[];
   /** Answers wanted. */
   readonly needed: number;
-  /** `whole`: one is asked for everything, a body included, and whoever is asked in its stead; the others for the rest. */
+  /** `whole`: one replica, or its substitute, returns the body too; the others only metadata. */
   readonly send: (replica: Replica, whole: boolean) => Promise<T>;
   /** Settle for what has come after so long, even if it is nothing. */
   readonly patienceMs?: number;

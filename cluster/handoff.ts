@@ -1,8 +1,8 @@
 /**
- * Stand-ins for primaries that fail: the ring's handoffs in order, each asked once, those put aside left out.
+ * Handoffs for failed primaries, in ring order. Each is asked once, and suspended devices are skipped.
  *
- * A row has none for a primary that is `busy` (full, read-only): such a one goes on answering readers, and would outvote the
- * stand-in, so that an acknowledged row was not to be seen. Blobs are looked for on stand-ins as well.
+ * Rows are not handed off from a `busy` (full or read-only) primary: it still serves reads and would outvote the
+ * handoff, hiding an acknowledged row. Blob reads do check handoffs.
  */
 import { Failure, isFailure } from '#common';
 import type { Core } from './core.ts';
@@ -34,7 +34,7 @@ export function spareOf(
   };
 }
 
-/** Why a device with a stand-in ready was not even asked. */
+/** The failure of a suspended device that was skipped in favour of a handoff. */
 export function putAside(device: number): Failure {
   const facts = { device };
   const message = 'The device is suspended after repeated failures. Check `pileus status`';

@@ -1,12 +1,10 @@
 /**
- * The coordinator's hybrid logical clock: versions that always rise, follow wall time when it is sane, and are newer
- * than every version this process has met.
+ * The coordinator's hybrid logical clock. Versions always increase, follow wall time, and are newer than every version that this process has seen.
  *
- * Wall time jumping back: versions go on from the last one, a microsecond at a time. Jumping ahead: they jump along and
- * stay ahead until wall time catches up. Neither loses a write, since whoever is superseded observes and tries again.
+ * If wall time jumps back, versions advance by a microsecond each. If it jumps forward, they follow and stay ahead until it catches up.
+ * Neither loses a write, because a superseded writer observes the newer version and retries.
  *
- * Invariant: no two calls of `next` in a cluster return the same version; so `coordinator` must differ between
- * processes and between two starts of one process (wall time may have been set back in between).
+ * Invariant: versions are unique in the cluster, so `coordinator` must differ between processes and between restarts.
  */
 import { type Clock, Failure } from '#common';
 import type { Version } from '#wire';

@@ -1,7 +1,6 @@
 /**
- * One blob on its way to several devices at once. Each device is a chain of its own (open, append …, commit); whoever writes is
- * held back until enough of them have taken what it gave and none is further behind than `lagBytesMax`. A device
- * that fails or takes too long leaves the race; its copy is the replicator's to make good.
+ * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk and no device lags by more than `lagBytesMax`.
+ * A device that fails or times out is dropped, and the replicator repairs its copy.
  */
 import { Failure, isFailure } from '#common';
 import type { BlobKey, BlobWriteOptions, BlobWriter } from '#wire';

@@ -1,4 +1,4 @@
-/** How long one device usually takes: what a hedged read waits before it asks another. */
+/** Estimates a device's latency, which sets the delay of hedged reads. */
 
 export interface LatencyBounds {
   readonly floorMs: number;
@@ -7,7 +7,7 @@ export interface LatencyBounds {
 
 /**
  * Smoothed mean and mean deviation, as TCP estimates round trips (Jacobson, "Congestion Avoidance and Control", 1988).
- * Mean + 4 deviations lies a little beyond the 95th percentile of the delays met on disks.
+ * Mean + 4 deviations is a little beyond the 95th percentile of the delays met on disks.
  */
 export class Latency {
   private readonly bounds: LatencyBounds;

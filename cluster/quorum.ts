@@ -1,9 +1,8 @@
 /**
- * Counts answers of replicas one by one and says when enough is known. Pure: no device, no clock.
+ * Counts replica responses and decides when the outcome is known. Pure.
  *
- * Three tallies. `yes`: did it. `no`: did not, because it promised or accepted something newer. `failed`: mostly nobody
- * knows whether it did. What is done by one replica can spread from there (readers write back, a later ballot adopts it),
- * so an attempt without majority is dead, and may be made again, only when for certain no replica did it.
+ * `yes`: accepted. `no`: rejected because of a newer version or promise. `failed`: usually unknown. A value on even one replica can spread
+ * by write-back or a later ballot, so an attempt may be retried only if certainly no replica accepted it.
  */
 import { Failure, messageOf } from '#common';
 import type { Version } from '#wire';

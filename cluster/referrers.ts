@@ -1,7 +1,4 @@
-/**
- * Which blobs rows refer to. A blob that no row refers to is garbage, so whoever frees blobs must know every table there is:
- * each is registered by the room that owns it, and a row of a table that is not stops all freeing.
- */
+/** The blob references in rows. Garbage collection must know every table, so each module registers its own, and a row of an unknown table stops the collection. */
 import { Failure } from '#common';
 
 export interface ReferringRow {

@@ -1,12 +1,10 @@
 /**
- * One device as its callers here see it: every call bounded in number, bytes and time, and the device put aside while it
- * keeps failing.
+ * The client of one device: limits on concurrent requests, bytes and time, and a circuit breaker.
  *
- * A device is *aside* after `failuresMax` failures in a row, for `suspendMs` that doubles with each failed try. Meanwhile
- * nobody waits for it: callers ask others, or, when no quorum can be had without it, send it up to `probesMax` calls at
- * a time. After the rest one call at a time goes through as a probe, and the first answer ends it.
- * A connection made anew ends it as well: whoever has just come back may be needed at once, since another machine leaves next when all are updated.
- * It is *suspect* for reads as soon as it was overtaken by a hedge twice without an answer in between.
+ * After `failuresMax` consecutive failures the device is suspended for `suspendMs`, with exponential backoff. Callers then use other replicas,
+ * or send it up to `probesMax` requests if a quorum needs it. After the delay one probe at a time goes through, and the first reply ends the suspension.
+ * So does a reconnection, because a rolling upgrade needs each node as soon as the next one stops.
+ * The device is *suspect* for reads after losing two hedges without a reply in between.
  */
 import { type Clock, Failure, isFailure } from '#common';
 import type { DeviceService } from '#wire';
@@ -67,7 +65,7 @@ export class Replica {
     return this.inFlightCalls;
   }
 
-  /** Put aside after failures, and nobody need wait for it. */
+  /** Suspended after failures; callers need not wait for it. */
   get aside(): boolean {
     if (!this.isFailing) return false;
     // After its rest, a device with nothing in flight may have one call: the probe.

@@ -1,4 +1,4 @@
-/** What an operator may tune about talking to replicas. */
+/** Settings of the cluster client. */
 import { declareSettings, type SettingsOf } from '#common';
 
 export const clusterSettings = declareSettings({

@@ -181,7 +181,7 @@ describe('full devices', () => {
     expect(bodyOf(await tables.get(ref('a'), { body: true }))).toBe('acknowledged');
   });
 
-  it('get no stand-in for rows: what is acknowledged is read and listed, what is refused says why', async () => {
+  it('get no handoff for rows: what is acknowledged is read and listed, what is refused says why', async () => {
     const world = new World({ devices: 4 });
     const { tables } = world.cluster();
     await tables.put(ref('c'), value('all have it'));
@@ -213,7 +213,7 @@ describe('full devices', () => {
 });
 
 describe('a bad copy', () => {
-  it('is never served, counts as a failure, and is mended in the background', async () => {
+  it('is never served, counts as a failure, and is repaired in the background', async () => {
     const world = new World();
     const cluster = world.cluster();
     await cluster.tables.put(ref('a'), value('good'));

@@ -165,7 +165,7 @@ export interface PartitionTotals {
 /**
  * Failures: `unreachable` no-quorum (carries what each replica said), `conflict` update-contended (a compare-and-set lost
  * too often, or it cannot be known whether it took effect), `invalid` row-too-large, and whatever a `RowChange` throws.
- * `busy` device-full: from `update` nothing has changed; from `put` a device with room may have taken the row.
+ * `busy` device-full: from `update` nothing has changed; from `put` a device with space may have taken the row.
  */
 export interface Tables {
   /** The newest row a majority knows of; undefined when there is none. Bodies only with `body`. */

@@ -1,4 +1,4 @@
-/** Named limits on what may be in flight or wait. A full one answers `busy`; nothing grows to fit demand. */
+/** Semaphores and locks with bounded queues. A full queue fails as `busy`. */
 import { Failure } from './failure.ts';
 
 export interface GateOptions {
@@ -32,7 +32,7 @@ export class Gate {
     return this.waiters.length;
   }
 
-  /** Waits for room; throws `busy` when too many wait already. Every `enter` needs one `leave` of the same weight. */
+  /** Waits for space; throws `busy` when too many wait already. Every `enter` needs one `leave` of the same weight. */
   enter(weight = 1): Promise<void> {
     const units = Math.min(weight, this.options.inFlightMax);
     if (this.waiters.length === 0 && this.inFlight + units <= this.options.inFlightMax) {
@@ -52,7 +52,7 @@ export class Gate {
     });
   }
 
-  /** Enters only where there is room now. */
+  /** Enters only where there is space now. */
   tryEnter(weight = 1): boolean {
     const hasRoom = this.waiters.length === 0 && this.inFlight + weight <= this.options.inFlightMax;
     if (hasRoom) this.inFlight += weight;

@@ -424,5 +424,5 @@ export const systemDisk: Disk = {
     }),
 };
 
-/** Joins path parts; here so that rooms need no path library for the one thing they do with paths. */
+/** Joins path parts; here so that modules need no path library for the one thing they do with paths. */
 export const joinPath: (...parts: string[]) => string = join;

@@ -1,7 +1,4 @@
-/**
- * Memory that the kernel keeps for us: files of a memory file system, mapped. What is in it is there for the next process when this one was
- * killed, and gone when the machine lost power. Writing to it costs what writing to any memory costs.
- */
+/** Shared memory mapped from tmpfs files. It survives a process crash, but not a power loss. */
 import * as fs from 'node:fs';
 import { userInfo } from 'node:os';
 import type { Clock } from './clock.ts';
@@ -14,7 +11,7 @@ import { loadMapping, type Mapping } from './system/mapping.ts';
 export interface KeptMemory {
   /** The place was taken away while this process runs: nothing more is kept, and what was is not found. */
   readonly isLost: boolean;
-  /** New memory under a name that is free, all zeros; undefined when there is no room for it. */
+  /** New memory under a name that is free, all zeros; undefined when there is no space for it. */
   make(name: string, bytes: number): Buffer | undefined;
   /** Nobody finds it any more; who has it may go on using it. A name that is not there is fine. */
   remove(name: string): void;
@@ -134,7 +131,7 @@ function hold(path: string, folder: string, mapping: Mapping): number | undefine
   return file;
 }
 
-/** Memory of folders that were deleted, or that have other memory now, would stay until the machine is started anew. */
+/** Otherwise the shared memory of deleted or superseded folders would stay until a reboot. */
 function removeOrphans(place: string, mapping: Mapping, log: Logger): void {
   for (const name of fs.readdirSync(place).filter((one) => one.startsWith(prefix)))
     try {

@@ -54,7 +54,7 @@ test('small memory and what exceeds the bound are not kept', () => {
   expect(buffers.unusedBytes).toBe(128 * kib);
 });
 
-test('memory of others is let go when it is given back, unless something else lies in it', () => {
+test('memory of others is let go when it is given back, unless something else is stored in it', () => {
   const received = lendForeign(Buffer.alloc(64 * kib, 1));
   giveBack(received);
   expect(received.length).toBe(0);

@@ -1,13 +1,11 @@
 /**
- * Memory of large bodies that is used again, or let go at once. V8 answers every 64 MiB of new buffers with a mark through the
- * whole heap, so a server that leaves each body to the garbage collector spends more on that than on the body.
+ * A buffer pool for large bodies. V8 marks the whole heap after every 64 MiB of new buffers, which costs more than handling the bodies.
  *
- * 1. Whoever reads takes memory, fills it, and lends a view of it: an ordinary buffer to everybody else.
- * 2. Who is certain to be the last that looks at it gives that very view back. Nobody has to: what is never given back is
- *    garbage in the end, like any buffer.
+ * 1. A producer takes memory, fills it, and lends a view of it, which is an ordinary Buffer.
+ * 2. The last consumer returns that exact view. This is optional: a view that is never returned is garbage-collected.
  *
- * Invariant: memory is lent to one at a time. It comes back only by the view that was lent, or by all the parts that took its place
- * (`lendParts`), and by each only once; any other part of it (`subarray`), or a buffer of other origin, gives nothing back.
+ * Invariant: memory has one loan at a time. It returns once, through the lent view or through all of its parts (`lendParts`).
+ * Returning any other buffer, including a `subarray`, has no effect.
  */
 
 import { Buffer } from 'node:buffer';
@@ -38,7 +36,7 @@ export class LentBuffers implements Lender {
   private readonly free = new Map<number, Buffer[]>();
   private freeBytes = 0;
 
-  /** `freeBytesMax`: what may lie here unused. */
+  /** `freeBytesMax` limits the unused memory in the pool. */
   constructor(freeBytesMax: number) {
     this.freeBytesMax = freeBytesMax;
   }
@@ -61,7 +59,7 @@ export class LentBuffers implements Lender {
     return view;
   }
 
-  /** What was taken, when it was not lent and nobody can write to it any more. What there is no room for is let go. */
+  /** What was taken, when it was not lent and nobody can write to it any more. What there is no space for is let go. */
   keep(memory: Buffer): void {
     const size = memory.length;
     if (size < keptBytesMin) return;
@@ -89,7 +87,7 @@ export class LentBuffers implements Lender {
     return memory;
   }
 
-  /** What is asked for now is worth more room than what was asked for once. */
+  /** What is asked for now is worth more space than what was asked for once. */
   private makeRoom(size: number): void {
     for (const [other, unused] of this.free) {
       if (other === size) continue;
@@ -129,7 +127,7 @@ export interface TakenOver {
   readonly lender: Lender | undefined;
 }
 
-/** Whoever would give a view back may take its memory over instead. Undefined when it is not lent, or other parts of it are. */
+/** Takes ownership of a view's memory instead of returning it. Undefined if it is not lent, or other parts still are. */
 export function takeOver(view: Buffer): TakenOver | undefined {
   const loan = loans.get(view);
   const { buffer, byteOffset, length } = view;

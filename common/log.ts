@@ -1,4 +1,4 @@
-/** Structured logging: one pino logger, handed down as a component; children carry the room's name. */
+/** Structured logging: one pino logger, handed down as a component; children carry the module's name. */
 import * as fs from 'node:fs';
 import { type Logger as PinoLogger, pino } from 'pino';
 import { systemClock } from './clock.ts';
@@ -50,7 +50,7 @@ function boundedFile(file: string, bytesMax: number) {
   const look = () => {
     lookedMs = systemClock.monotonicMs();
     const now = stat();
-    // Before it was opened there is nothing to put aside.
+    // There is nothing to rotate before the file is open.
     if (known === undefined) return;
     if (now?.ino !== known.ino) return reopen();
     bytes = Math.max(bytes, now.size);

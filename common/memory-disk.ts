@@ -173,7 +173,7 @@ export class MemoryDisk implements Disk {
       use('write');
       const bytes = Buffer.concat(chunks);
       const lacking = this.lacking(position + bytes.length - inode.length);
-      // As much as there is room for is written.
+      // As much as there is space for is written.
       const fitting = bytes.subarray(0, Math.max(0, bytes.length - lacking));
       const change = { kind: 'write', position, bytes: fitting } as const;
       if (fitting.length > 0 || lacking === 0) inode.apply(change);
@@ -329,7 +329,7 @@ export class MemoryDisk implements Disk {
     return total;
   }
 
-  /** Of so many bytes more, those that the disk has no room for. */
+  /** Of so many bytes more, those that the disk has no space for. */
   private lacking(growth: number): number {
     const { capacityBytes } = this.faults;
     if (capacityBytes === undefined || growth <= 0) return 0;

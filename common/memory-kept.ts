@@ -1,10 +1,10 @@
-/** Kept memory for tests: `survivors` is what the next process finds when this one was killed now. */
+/** A test double of shared memory. `survivors` is the state that the next process would find after a kill. */
 import type { KeptMemory } from './kept-memory.ts';
 
 export class MemoryKept implements KeptMemory {
   isLost = false;
   private readonly there = new Map<string, Buffer>();
-  /** Beyond it there is no room. */
+  /** Beyond it there is no space. */
   bytesMax = Number.POSITIVE_INFINITY;
 
   get bytes(): number {

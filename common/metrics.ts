@@ -1,4 +1,4 @@
-/** Metrics in the Prometheus text format; each room declares its own on the registry it is handed. */
+/** Metrics in the Prometheus text format; each module declares its own on the registry it is handed. */
 import {
   Counter,
   collectDefaultMetrics,

@@ -39,10 +39,7 @@ export const systemNet: Net = {
 
 const ownerOnly = 0o600;
 
-/**
- * Listens on a unix socket that only this user may connect to. Removes what lies there: a file that a killed process left, which
- * the caller knows because it alone may use this folder.
- */
+/** Listens on a unix socket that only this user can connect to. Deletes a stale socket file, so the caller must have exclusive use of the folder. */
 export async function listenPrivately(server: nodeNet.Server, path: string): Promise<void> {
   fs.rmSync(path, { force: true });
   await systemNet.listen(server, { path });

@@ -1,7 +1,4 @@
-/**
- * Settings: each room declares its part (name, unit, default, range, one sentence); one document is parsed once
- * at start into frozen values. Everything wrong with it is said together, before anything listens.
- */
+/** Each module declares its settings. One document is parsed into frozen values at startup, and all its errors are reported together. */
 import { parseBytes, parseDuration } from './amounts.ts';
 import { Failure } from './failure.ts';
 
@@ -37,7 +34,7 @@ export interface SwitchSetting extends SettingBase {
 }
 export type Setting = IntegerSetting | NumberSetting | TextSetting | ChoiceSetting | SwitchSetting;
 
-/** A room's settings: names end in their unit (`timeoutMs`, `sizeBytes`) or limit (`inFlightMax`). */
+/** A module's settings: names end in their unit (`timeoutMs`, `sizeBytes`) or limit (`inFlightMax`). */
 export type SettingsDeclaration = Readonly<Record<string, Setting>>;
 
 type ValueOf<S extends Setting> = S extends { type: 'integer' | 'number' }
@@ -55,12 +52,12 @@ export function declareSettings<const D extends SettingsDeclaration>(declaration
   return declaration;
 }
 
-/** The declared defaults as frozen values: what a room runs with when nobody says otherwise. */
+/** The declared defaults as frozen values: what a module runs with when nobody says otherwise. */
 export function defaultsOf<D extends SettingsDeclaration>(declaration: D): SettingsOf<D> {
   return parseRoom('', declaration, {}, []);
 }
 
-/** Parses `{room: {name: value}}` against the rooms' declarations; throws one `invalid` Failure naming every problem. */
+/** Parses `{room: {name: value}}` against the modules' declarations; throws one `invalid` Failure naming every problem. */
 export function parseSettings<R extends Readonly<Record<string, SettingsDeclaration>>>(
   rooms: R,
   document: unknown,

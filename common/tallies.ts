@@ -1,4 +1,4 @@
-/** Counters and histograms of what happens ten thousand times a second: plain numbers, which become metrics when somebody asks. */
+/** Cheap counters and histograms for hot paths: plain numbers that are converted to metrics at each scrape. */
 import type { Counter, Histogram } from 'prom-client';
 import type { Metrics } from './metrics.ts';
 

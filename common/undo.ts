@@ -1,4 +1,4 @@
-/** A stack of undo steps: what was half made is taken back in reverse order unless `keep` was called. */
+/** A stack of undo steps, which run in reverse order unless `keep` was called. */
 
 export class Undo {
   private steps: (() => Promise<void> | void)[] = [];

@@ -2,7 +2,7 @@
 
 /**
  * Compares two well-formed strings by UTF-8 byte order. JavaScript's own `<` compares UTF-16 units, which
- * puts characters beyond U+FFFF before U+E000–U+FFFF; lifting surrogates above that range mends it.
+ * puts characters beyond U+FFFF before U+E000–U+FFFF; lifting surrogates above that range repairs it.
  * `from`: so many units are known to be the same.
  */
 export function compareUtf8(a: string, b: string, from = 0): number {

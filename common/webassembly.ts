@@ -1,7 +1,4 @@
-/**
- * WebAssembly modules that are written at run time, byte by byte: the words of the binary format that such writers share, and what
- * loads the result. A module with one function for each shape of its work needs no compiler and no binary in the repository.
- */
+/** Encodes and loads WebAssembly modules that are generated at run time, so the repository needs no compiler or binaries. */
 import { strict as assert } from 'node:assert';
 import { Buffer } from 'node:buffer';
 

@@ -1,4 +1,4 @@
-/** The certificate of the NBD server, signed by the cluster's authority; both are made at first start and kept in `secrets`. */
+/** The certificate of the NBD server, signed by the cluster's CA; both are made at first start and kept in `secrets`. */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import type { NbdCertificates } from '#block-gateway';
@@ -24,7 +24,7 @@ export async function nbdCertificates(
   return { ...server, authority: authority.certificate };
 }
 
-/** The cluster's own authority, made when it is first wanted. */
+/** The cluster's own CA, made when it is first wanted. */
 export function authorityOf(
   folder: DataFolder,
   random: Random,

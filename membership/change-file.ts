@@ -1,4 +1,4 @@
-/** A change of the ring that is under way, or was the last: `ring/change.json`. With the map in force it says all that is left to do. */
+/** `ring/change.json`: the current or last ring change. Together with the cluster map it determines the remaining steps. */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';

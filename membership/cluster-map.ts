@@ -1,7 +1,4 @@
-/**
- * Who is in the cluster and which ring is in force: what the controller says, and everybody goes by. Each change has an epoch of its own. Kept as
- * `ring/map.json` by the controller and by each node; `docs/formats/cluster-map.md` has the fields.
- */
+/** The cluster map: nodes and rings by epoch, issued by the controller (docs/formats/cluster-map.md). */
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
@@ -19,7 +16,7 @@ const Node = Type.Object({
   /** Its unix socket, where it may run on the controller's machine. */
   socket: Type.Optional(Type.String()),
   devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 })),
-  /** SHA-256 of the one certificate that counts; any of the cluster's authority when left out. */
+  /** SHA-256 of the one certificate that counts; any of the cluster's CA when left out. */
   fingerprint: Type.Optional(Type.String()),
 });
 export type ClusterNode = Static<typeof Node>;

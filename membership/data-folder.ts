@@ -1,5 +1,5 @@
 /**
- * The data folder of one cloud: where everything lies, which version wrote it, and who is running on it.
+ * The data folder of one cloud: where everything is, which version wrote it, and who is running on it.
  *
  *   pileus.json      format version, cluster id, port base    secrets/      keys and passwords, mode 0600
  *   settings.yaml    what the operator changed (optional)     ring/         placement of data on devices

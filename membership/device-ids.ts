@@ -1,7 +1,4 @@
-/**
- * The id of a device is given once. Another disk under an id that was used before would be taken for the one that has gone, and that one, when it comes back, for
- * a device that was here all the time: what was deleted meanwhile would be there again.
- */
+/** Device IDs are never reused. Otherwise a removed disk that returns would pass for a current device, and resurrect deleted data. */
 import * as fs from 'node:fs';
 import { decodeRingFile } from '#ring';
 import { changeIn } from './change-file.ts';

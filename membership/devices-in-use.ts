@@ -1,7 +1,4 @@
-/**
- * Which devices have been in use, and which disk each was last: `ring/devices-in-use`, a line for each, its name and the disk's mark. A device found empty has
- * been replaced and must be refilled; a disk with another mark is one that was replaced before, and knows nothing of what happened since.
- */
+/** `ring/devices-in-use` has a line per device with its name and its disk's mark. An empty device was replaced and must be refilled; a disk with another mark is stale. */
 import * as fs from 'node:fs';
 import { replaceWhole, systemDisk } from '#common';
 import type { DataFolder } from './data-folder.ts';

@@ -23,7 +23,7 @@ const prefix = 'pileus-join-1.';
 const Invitation = Type.Object({
   host: Type.String({ minLength: 1, maxLength: 255 }),
   port: Type.Integer({ minimum: 1, maximum: 65_535 }),
-  /** SHA-256 of the authority's certificate: whom to believe. */
+  /** SHA-256 of the CA certificate to trust. */
   authority: Type.String({ pattern: '^[0-9a-f]{64}$' }),
   secret: Type.String({ pattern: '^[0-9a-f]{32,64}$' }),
 });

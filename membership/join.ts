@@ -1,8 +1,8 @@
 /**
  * `pileus join TOKEN`: makes this machine a storage node.
  *
- *  1. The controller shows its authority's certificate, which must be the one that the token names. Nothing has been sent to it so far.
- *  2. Over a connection that this authority vouches for, the controller asks for the token's secret.
+ *  1. The controller shows its CA's certificate, which must be the one that the token names. Nothing has been sent to it so far.
+ *  2. Over a connection that this CA vouches for, the controller asks for the token's secret.
  *  3. It gives a name, ring ids for the devices and a certificate: they are written down with a settings file.
  */
 import * as fs from 'node:fs';

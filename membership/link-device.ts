@@ -30,7 +30,7 @@ export function linkDevice(
 /** Refuses a place that is not for a new device. */
 export function checkPlace({ clusterId, path, mounted = false }: NewPlace): void {
   const target = resolve(path);
-  // Before anything else is said of it: whoever may name disks only is told nothing of other folders.
+  // Checked first, so that a caller who may only add disks learns nothing about other folders.
   if (mounted && !isMounted(target))
     throw new Failure('invalid', 'not-mounted', `No disk is mounted on ${target}. Mount it first`);
   if (!fs.existsSync(target)) {

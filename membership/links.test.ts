@@ -11,7 +11,7 @@ import { abilities, version } from './version.ts';
 const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
 const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
 
-test('a front that does not say what it can is older than all that was added since', async () => {
+test('an API node that does not say what it can is older than all that was added since', async () => {
   const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] };
   const links = new Links({ map } as unknown as Membership, silentLogger);
   const parts = { clock: systemClock, log: silentLogger };

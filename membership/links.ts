@@ -1,5 +1,5 @@
 /**
- * Connections that storage nodes and other fronts have made to the controller: by them they are told of maps.
+ * Connections that storage nodes and other API nodes have made to the controller: by them they are told of maps.
  *
  *   pileus-node/1   a process of the cluster, with its certificate
  *   pileus-join/1   a machine with a token, which gets a certificate for it
@@ -81,7 +81,7 @@ export class Links implements Told {
     await this.tellOne(name, link, this.membership.map);
   }
 
-  /** First the fronts: nodes send away whoever goes by an older map. */
+  /** API nodes first: storage nodes reject clients with an older map. */
   async tell(map: ClusterMap): Promise<ReadonlySet<string>> {
     const names = new Set<string>();
     for (const role of ['front', 'storage'] as const) {
@@ -99,7 +99,7 @@ export class Links implements Told {
     return this.links.get(name);
   }
 
-  /** Fronts that run a program too old for something. */
+  /** API nodes whose release does not support a feature. */
   frontsWithout(ability: string): readonly string[] {
     return [...this.links].flatMap(([name, { role, abilities }]) =>
       role === 'front' && !abilities.includes(ability) ? [name] : [],

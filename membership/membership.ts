@@ -1,12 +1,11 @@
 /**
- * The cluster as the controller sees it: the map in force, a way to every device, and how all take up another map.
+ * The controller's view of the cluster: the current map, a client for each device, and the rollout of a new map.
  *
- *  1. It is kept; a controller that dies from here on goes on with it.
- *  2. This process's coordinator and replicator go by it, and nothing goes by the one before any more; other fronts are told and do the same.
- *  3. Storage nodes are told, and from then on refuse whoever goes by an older one.
+ *  1. The map is persisted, so that a restarted controller continues with it.
+ *  2. This process switches to it and drains operations on the old map; then the other API nodes do.
+ *  3. Storage nodes receive it, and reject clients with an older one.
  *
- * Invariant: of two maps in succession at most one replica of each partition differs, and the second step is done everywhere, or kept from whoever
- * did not do it by the third, before there is another map.
+ * Invariant: consecutive maps differ in at most one replica per partition. Before the next map, every client has completed step 2 or is fenced by step 3.
  */
 import { type Clock, Failure, type Logger } from '#common';
 import { JointRing, type RingView } from '#ring';

@@ -1,4 +1,4 @@
-/** What is mounted on this machine. */
+/** This host's mount points. */
 import * as fs from 'node:fs';
 
 /** Device, place, and what follows them in `/proc/mounts`. */

@@ -1,4 +1,4 @@
-/** A node's end of its connection to the controller: it connects, for ever, and is told of maps. */
+/** A node's connection to the controller, which reconnects indefinitely and receives cluster maps. */
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { type Logger, systemClock, type Undo, type WorkHealth } from '#common';
 import { nodeServerName, serveCalls, type TlsIdentity } from '#wire';

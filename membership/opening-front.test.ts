@@ -14,7 +14,7 @@ function opening() {
   return { adopted, front };
 }
 
-test('a front opens by the ring in force, and hears of the next when it is open', async () => {
+test('an API node opens by the ring in force, and hears of the next when it is open', async () => {
   const { adopted, front } = opening();
   const begun = front.begin(systemClock);
   expect(await front.takeUp(mapOf(7))).toBe(7);

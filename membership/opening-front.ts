@@ -1,6 +1,6 @@
 /**
- * A front that was away while the ring changed knows an old one, and storage nodes send away whoever goes by that. So it hears the controller before it
- * opens, when there is one, and what it is told while it opens waits until it has: its parts would miss it.
+ * Storage nodes reject an API node that missed a ring change. A starting API node therefore waits for the controller's map first.
+ * Maps that arrive during startup are deferred until it ends, since its components would miss them.
  */
 import type { Clock } from '#common';
 import type { ClusterMap } from './cluster-map.ts';

@@ -1,4 +1,4 @@
-/** Something that is tried again and again is reported when it goes, when the reason changes, and when it is back. */
+/** Logs an outage only when it starts, changes its cause, or ends. */
 import { messageOf } from '#common';
 
 interface Log {

@@ -1,4 +1,4 @@
-/** What an operator asks of a ring, the ring that it leads to, and what getting there moves. */
+/** Turns a requested ring change into a target ring and a plan of moves. */
 import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';

@@ -1,4 +1,4 @@
-/** Devices that count for no majority now, each with the reason: whoever is told "no" for their sake is told why. */
+/** Devices that cannot count towards a quorum, each with a reason for error messages. */
 import { messageOf } from '#common';
 import type { DeviceService } from '#wire';
 import { deviceName } from './device-ids.ts';

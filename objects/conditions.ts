@@ -1,4 +1,4 @@
-/** Whether a conditional write may go ahead, given what is there. Pure. */
+/** Evaluates the preconditions of a write. Pure. */
 import { objectFailure } from './failures.ts';
 import type { ObjectInfo, WriteConditions } from './object-service.ts';
 

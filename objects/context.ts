@@ -1,4 +1,4 @@
-/** What the parts of the object service share. */
+/** Shared dependencies of the object service. */
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, KeyedLocks, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';

@@ -31,7 +31,7 @@ export interface ObjectServiceOptions {
   readonly settings: ObjectSettings;
   /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
   readonly soleCoordinator?: boolean;
-  /** The cluster's secret that seals the keys of encrypted objects; without it they open in this process only. */
+  /** The cluster secret, which wraps the keys of encrypted objects. Without it, only this process can decrypt them. */
   readonly secret?: Buffer;
   /** How many devices there are to spread fragments over; unknown, policies with fragments are refused. */
   readonly deviceCount?: () => number;

@@ -1,4 +1,4 @@
-/** What becomes of the object that a row replaced. */
+/** Disposes of the object that a write replaced. */
 import type { RowRef, StoredRow } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import type { ObjectContext } from './context.ts';

@@ -1,7 +1,4 @@
-/**
- * Which containers background work has to look at: a row for each, so that nobody searches all accounts for the few that have rules; and
- * how far a round of such work has come, so that whoever goes on begins there.
- */
+/** An index of the containers that background workers must visit, which saves scanning all accounts, and each worker's cursor. */
 import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue } from '#cluster';
 import type { Container } from './containers/container-service.ts';

@@ -1,5 +1,5 @@
 /**
- * Objects whose bytes lie in other objects: static large objects (a manifest names the segments) and dynamic ones (all objects under
+ * Objects whose bytes are stored in other objects: static large objects (a manifest names the segments) and dynamic ones (all objects under
  * a prefix). Segments are found when they are read, so a segment that changed since ends the read rather than mixing versions.
  */
 import { Buffer } from 'node:buffer';
@@ -37,7 +37,7 @@ export interface AssembledObject {
 
 export interface AssembleOptions {
   readonly service: ReadableObjects;
-  /** Whose containers the segments lie in. */
+  /** The account of the segments' containers. */
   readonly account: string;
   /** Throws when the caller may not read objects of the container. */
   readonly mayRead: (container: Container, object: string) => void | Promise<void>;

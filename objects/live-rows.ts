@@ -1,4 +1,4 @@
-/** Names, and rows as what they say: an object that is there, or none, or none any more. */
+/** Validates object names, and interprets rows as live, absent or expired objects. */
 import type { StoredRow } from '#cluster';
 import type { Facts } from '#common';
 import type { ObjectContext } from './context.ts';

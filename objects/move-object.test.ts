@@ -151,7 +151,7 @@ it('leaves what somebody writes meanwhile, and keeps nothing of its own', async 
   let isWritten = false;
   const ref = { container, name: 'o' };
   const moving = service.objects.move(ref, (present) => {
-    // Decided twice: before the bytes are written anew, and as the row changes over.
+    // Decided twice: before the bytes are rewritten, and as the row changes over.
     if (!isWritten) {
       isWritten = true;
       const put = service.objects.put({ ...ref, body: newer, length: newer.length });

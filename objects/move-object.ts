@@ -1,6 +1,6 @@
 /**
- * Moves an object's bytes to where its storage class keeps them; what it is stays the same. The bytes are written anew as they lie, encrypted or not.
- * Then the row changes over, if it still refers to those that were read; until then, and whenever this fails, nothing is different.
+ * Transitions an object to the storage policy of its class. The stored bytes are copied as they are, encrypted or not.
+ * The row then switches to the copy if it still refers to the original. A failure changes nothing.
  */
 import { codeOfId } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';

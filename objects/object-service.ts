@@ -123,7 +123,7 @@ export interface PutObject extends ObjectRef, ObjectFields {
 /** An object found: what it is, and its bytes when they are asked for. */
 export interface StoredObject {
   readonly info: ObjectInfo;
-  /** The whole body when it is small enough to lie in the row. */
+  /** The whole body when it is small enough to be stored in the row. */
   readonly inline: Buffer | undefined;
   /** A range as a stream, read ahead by one; leaving the iteration early stops reading. */
   read(offset: number, length: number): AsyncIterable<Buffer>;
@@ -140,7 +140,7 @@ export interface CopyObject {
   readonly encryption?: WriteKey;
 }
 
-/** A run of an object's bytes, as it lies in the store. */
+/** A run of an object's bytes, as it is stored in the store. */
 export interface HeldBlob {
   readonly id: string;
   readonly length: number;
@@ -228,7 +228,7 @@ export interface ObjectOperations {
     change: (present: ObjectInfo) => ObjectFields,
     options?: UpdateOptions,
   ): Promise<ObjectInfo>;
-  /** The same, and its bytes are written anew where the storage class that it has then keeps them; fails `condition-failed` when others come meanwhile. */
+  /** The same, and its bytes are rewritten where the storage class that it has then keeps them; fails `condition-failed` when others come meanwhile. */
   move(
     ref: ObjectRef,
     change: (present: ObjectInfo) => ObjectFields,
@@ -241,20 +241,17 @@ export interface ObjectOperations {
   delete(ref: ObjectRef, options?: DeleteOptions): Promise<DeleteOutcome>;
   /** Makes an older version the current one, under its own id; fails `version-missing`. */
   restore(ref: ObjectRef, choice: Required<VersionChoice>): Promise<ObjectInfo>;
-  /** Server-side: the bytes are read and written anew. */
+  /** Server-side: the bytes are read and rewritten. */
   copy(request: CopyObject): Promise<PutOutcome>;
   /** A copy that shares the source's bytes, for deletions that move an object while the store is full. False where either container is versioned. */
   link(source: ObjectRef, target: ObjectRef): Promise<boolean>;
   /**
    * Makes the target of the sources' bytes by reference: nothing is copied, and it keeps them when the sources go. Undefined where that
-   * cannot be done (small bodies, which lie in rows; a key that the client keeps). Fails `object-missing`, or `segment-changed`
+   * cannot be done (small bodies, which are stored in rows; a key that the client keeps). Fails `object-missing`, or `segment-changed`
    * when a source is replaced meanwhile. Only for containers without versions.
    */
   lend(request: LendBlobs): Promise<ObjectInfo | undefined>;
-  /**
-   * The same for one who reads the blobs by himself: they are what the sources' bytes lie in, in order. Undefined for encrypted sources as well. Until the
-   * target is deleted they stay.
-   */
+  /** Like `lend`, but returns the blobs in order for a caller that reads them directly. They stay until the target is deleted. Also undefined for encrypted sources. */
   hold(request: LendBlobs): Promise<readonly HeldBlob[] | undefined>;
 }
 

@@ -97,7 +97,7 @@ async function findObject(
   return { row, body: stored?.body };
 }
 
-/** A body that will lie in its row is taken in one piece. */
+/** A body that will be stored in its row is taken in one piece. */
 async function inOnePiece({ settings }: ObjectContext, { body, length }: PutObject) {
   const { inlineBytesMax } = settings;
   const isSmall = length !== undefined && length <= inlineBytesMax;

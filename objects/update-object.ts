@@ -1,4 +1,4 @@
-/** Changes an object's fields, or where its bytes lie; never the bytes. */
+/** Changes an object's fields or blob references, but never its content. */
 import type { RowValue, StoredRow } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import {
@@ -102,16 +102,16 @@ function changedMeanwhile({ name }: ObjectRef): Error {
   return objectFailure('condition-failed', message, { facts: { object: name } });
 }
 
-/** Bytes that were written anew are nobody else's any more. */
+/** Rewritten data is no longer shared with another object. */
 function ownBytes(info: ObjectInfo): ObjectInfo {
   const { [borrowedField]: _, ...system } = info.system;
   return { ...info, system };
 }
 
-/** How often an object may be written anew, under yet another master key, between fetching a key and using it. */
+/** How often an object may be rewritten, under yet another master key, between fetching a key and using it. */
 const keyTriesMax = 5;
 
-/** A row is decided on without waiting. A key that is not at hand then is fetched, and it is decided anew. */
+/** A row is decided on without waiting. A key that is not at hand then is fetched, and it is decided again. */
 async function withKeyAtHand(
   { encryption }: ObjectContext,
   write: () => Promise<void>,

@@ -1,4 +1,4 @@
-/** Whether a device that is to go may go: whoever is told that it may pulls it. */
+/** Decides whether a drained device is empty. The operator unplugs it on this answer. */
 import { isFailure } from '#common';
 import type { Layout } from './layout.ts';
 import type { Peer } from './peer.ts';
@@ -19,7 +19,7 @@ export async function holdsAnything(layout: Layout, device: number): Promise<boo
   }
 }
 
-/** What went bad there and could not be made anew is of no use to anybody. */
+/** Corrupt records that could not be repaired are of no use. */
 async function hasGoodBlob(peer: Peer): Promise<boolean> {
   const { quarantined } = await peer.survey({ what: 'quarantined', limit: badMax });
   const bad = new Set(quarantined.map(({ blob }) => blob?.id));

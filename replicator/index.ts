@@ -1,4 +1,4 @@
-/** Keeps copies whole: compares, mends, hands back, refills, checks. */
+/** Replica repair, handoff cleanup, refill, scrubbing and garbage collection. */
 export { type CursorStore, memoryCursors } from './cursor.ts';
 export type { Irreparable } from './irreparable.ts';
 export {

@@ -30,7 +30,7 @@ export class IrreparableList {
     return this.entries.has(keyOf(entry));
   }
 
-  /** It was mended after all. */
+  /** It was repaired after all. */
   remove(entry: Pick<Irreparable, 'what' | 'name' | 'device'>): void {
     this.entries.delete(keyOf(entry));
   }

@@ -1,4 +1,4 @@
-/** Which devices there are and what each should hold, until another ring takes this one's place. */
+/** The devices and their partitions under the current ring. */
 
 import {
   type Code,
@@ -80,7 +80,7 @@ export class Layout {
     this.fragmentsMove = weightsOf(ring.before) !== weightsOf(ring.after);
   }
 
-  /** Two rings are in force, and whoever goes by the one may need what is strange to the other. */
+  /** Two rings are in use, and a primary in one may be a handoff in the other. */
   get isJoint(): boolean {
     return this.ring.before !== undefined;
   }

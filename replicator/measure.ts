@@ -1,7 +1,4 @@
-/**
- * What partitions weigh: the bytes of their rows and blobs, read from the index of one owner that can be asked (for blobs from all, since each may lack
- * some). It costs what listing them costs.
- */
+/** Measures partition sizes by listing indexes: rows from one reachable primary, and blobs from all, since each may be missing some. */
 import { Failure, isFailure } from '#common';
 import { type BlobInfo, type SurveyedPartition, surveyEntriesMax } from '#wire';
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';

@@ -99,7 +99,7 @@ describe('repair', () => {
 });
 
 describe('hand-back', () => {
-  test('a blob on a stand-in goes to its owner, and only then from the stand-in', async () => {
+  test('a blob on a handoff goes to its owner, and only then from the handoff', async () => {
     const world = new World();
     const cluster = world.cluster();
     world.away.add(2);
@@ -108,7 +108,7 @@ describe('hand-back', () => {
       kept.push((await cluster.blobs.put([Buffer.alloc(999, at)])).id);
     const replicator = world.replicator();
     await replicator.runOnce();
-    // Its owner is away: the stand-in's copy stays.
+    // Its owner is away: the handoff's copy stays.
     expect(replicator.status().handedBack).toBe(0);
     world.away.clear();
     await replicator.runOnce();
@@ -123,7 +123,7 @@ describe('hand-back', () => {
     }
   });
 
-  test('rows on a stand-in go to their owners, and only then from the stand-in', async () => {
+  test('rows on a handoff go to their owners, and only then from the handoff', async () => {
     const world = new World();
     const cluster = world.cluster();
     const refOf = (at: number) => ({ table: 't', partition: `p${at % 7}`, sort: `s${at}` });
@@ -162,7 +162,7 @@ describe('hand-back', () => {
     expect(world.calls.get('survey-partitions')).toBeUndefined();
   });
 
-  test('of a long partition key on a stand-in only what it holds is listed', async () => {
+  test('of a long partition key on a handoff only what it holds is listed', async () => {
     const world = new World({ devices: 4, power: 0 });
     const sortOf = (at: number) => String(at).padStart(6, '0');
     for (let at = 0; at < 5000; at++)
@@ -177,7 +177,7 @@ describe('hand-back', () => {
     expect(world.calls.get('readRow')).toBe(30);
   });
 
-  test('a stand-in keeps its blob while an owner has only a bad copy', async () => {
+  test('a handoff keeps its blob while an owner has only a bad copy', async () => {
     const world = new World({ devices: 4, power: 0 });
     const key = world.blobKey('ab'.repeat(16));
     const [one, two, three] = world.primariesOf(key.hash);
@@ -391,7 +391,7 @@ describe('random histories', () => {
   });
 });
 
-describe('what a stand-in keeps', () => {
+describe('what a handoff keeps', () => {
   test('goes although it holds exactly what the owners do', async () => {
     const world = new World();
     const key = keyIn(world, 'p', 's');
@@ -692,7 +692,7 @@ describe('reclaim', () => {
     expect(await held()).toBe(0);
     expect(replicator.status().forgottenRows).toBe(1);
     const old = rowWrite(key, version.timeUs - 1);
-    // A stand-in too, which would hand it back.
+    // A handoff too, which would hand it back.
     for (const device of world.memories)
       expect(await device.acceptRow(old)).toMatchObject({ outcome: 'superseded' });
     await cluster.tables.put(ref, { meta: Buffer.from('again'), bytes: 1, body: nothing });

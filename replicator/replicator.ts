@@ -75,15 +75,15 @@ export interface Replicator {
   status(): ReplicatorStatus;
   /** Everything once, now; for tests and operators who will not wait. */
   runOnce(signal?: AbortSignal): Promise<void>;
-  /** One whole comparison, with what it finds mended. */
+  /** One complete pass that compares and repairs replicas. */
   repairOnce(signal?: AbortSignal): Promise<void>;
-  /** One look at all fragments, with what is amiss mended. */
+  /** One complete pass that checks and repairs fragments. */
   rebuildOnce(signal?: AbortSignal): Promise<void>;
   /** One search for what nothing refers to. */
   reclaimOnce(signal?: AbortSignal): Promise<void>;
   /** Goes by another ring, over these devices. Resolves when nothing is done by the one before any more. */
   follow(ring: ReplicatorRing, devices: ReadonlyMap<number, DeviceService>): Promise<void>;
-  /** Whether something that can be read lies on this device; false when it does not answer. */
+  /** Whether something that can be read is stored on this device; false when it does not answer. */
   holds(device: number): Promise<boolean>;
   /** The erasure codes of the blobs on the devices that answer; lists every blob. */
   storedCodes(): Promise<readonly Code[]>;

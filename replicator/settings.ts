@@ -1,4 +1,4 @@
-/** What an operator may tune about keeping copies whole. */
+/** Settings of replication, scrubbing and garbage collection. */
 import { declareSettings, type SettingsOf } from '#common';
 
 export const replicatorSettings = declareSettings({

@@ -1,4 +1,4 @@
-/** What was done since the start, for metrics and status. */
+/** Counters since startup, for metrics and status. */
 export class Tally {
   rows = 0;
   blobs = 0;
@@ -6,7 +6,7 @@ export class Tally {
   /** Of them, what was brought to devices that are being given partitions. */
   movedBytes = 0;
   handedBack = 0;
-  /** Fragments made anew from others. */
+  /** Reconstructed fragments. */
   rebuilt = 0;
   /** Bad copies that a good one replaced. */
   healed = 0;

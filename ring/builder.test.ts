@@ -206,7 +206,7 @@ describe('a changed ring', () => {
     );
   });
 
-  test('empties a device even where another replica lies in a more crowded domain', () => {
+  test('empties a device even where another replica is stored in a more crowded domain', () => {
     const weights = [
       ...[505, 2145, 200, 200, 100, 0.5, 0.5, 100, 200, 1, 255, 64, 1999, 0.5, 2132, 36, 50, 100],
       ...[1505, 100, 0.5, 100, 100, 200],
@@ -229,7 +229,7 @@ describe('a changed ring', () => {
     for (const row of ring.rows) expect(row.includes(11)).toBe(false);
   });
 
-  test('comes to rest at the balance of a ring built anew, give or take two partitions', () => {
+  test('comes to rest at the balance of a ring built again, give or take two partitions', () => {
     fc.assert(
       fc.property(anyChange, ({ before, after }) => {
         let ring = buildRing(before).ring;

@@ -1,7 +1,6 @@
 /**
- * Two rings of which one follows the other, as one: while a replica of a partition moves, its owners are those of both. A partition has then one
- * owner more than before, and majorities of n, of n + 1 and of n owners meet one after the other (as in Raft's changes of a single server), so
- * whoever reads by one of two neighbours in this row sees what was written by the other.
+ * The transitional ring between two others: a moving partition has the primaries of both. Quorums of n, n + 1 and n primaries overlap pairwise,
+ * as in Raft's single-server changes, so a reader on one ring sees the writes made on its neighbour.
  */
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';

@@ -1,4 +1,4 @@
-/** What changing from one ring to another moves: the plan shown before it is applied. */
+/** The replica moves between two rings. */
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';
 import type { Ring } from './placement.ts';

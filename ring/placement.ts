@@ -1,7 +1,4 @@
-/**
- * The ring as a value: which devices hold a partition, and who stands in for them.
- * Read-only typed arrays; the order of handoffs is Swift's, device for device.
- */
+/** An immutable ring: the primaries and handoffs of each partition. Handoffs are in the same order as in Swift. */
 import { createHash } from 'node:crypto';
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';

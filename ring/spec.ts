@@ -1,4 +1,4 @@
-/** What an operator asks for: the ring's size, and the devices with their weights. */
+/** The ring spec: part power, replica count and weighted devices. */
 import { Failure } from '#common';
 import { asRecord, number, parseDevice, type RingDevice, whole } from './device.ts';
 import {

@@ -85,7 +85,7 @@ export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Arr
     });
     const wanted = targets[spot] as number;
     const most = bounds.reduce((sum, bound) => sum + bound.most, 0);
-    // Too few devices to keep the ceilings: all are reached, and what is left goes where there is room.
+    // Too few devices to keep the ceilings: all are reached, and what is left goes where there is space.
     const crowded = bounds.map((bound) => ({ ...bound, least: bound.most, most: bound.room }));
     const shares = shareOut(most < wanted - epsilon ? crowded : bounds, wanted);
     for (const [index, child] of children.entries()) targets[child] = shares[index] as number;
@@ -158,7 +158,7 @@ export function shareOut(claims: readonly Claim[], total: number): number[] {
   return settle(claims, shares, total);
 }
 
-/** Puts the last rounding error of the sum onto the shares that have room for it. */
+/** Puts the last rounding error of the sum onto the shares that have space for it. */
 function settle(claims: readonly Claim[], shares: number[], total: number): number[] {
   let rest = total - shares.reduce((sum, share) => sum + share, 0);
   for (const [index, claim] of claims.entries()) {

@@ -1,4 +1,4 @@
-/** Random specs and rings for the tests of this room. */
+/** Random specs and rings for the tests of this module. */
 import fc from 'fast-check';
 import { buildRing } from './builder.ts';
 import type { RingDevice } from './device.ts';

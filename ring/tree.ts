@@ -1,7 +1,7 @@
 /**
  * The failure domains as a tree in arrays: root, regions, zones, nodes, devices.
  *
- * Tree nodes ("spots") are numbered breadth first, so the children of one lie side by side and the parent
+ * Tree nodes ("spots") are numbered breadth first, so the children of one are side by side and the parent
  * of any has a smaller number: one upward or downward pass is a plain loop.
  */
 import { Failure } from '#common';
@@ -120,7 +120,7 @@ export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
   }
 }
 
-/** An invariant of the builder: what breaks it is a mistake in this room, never in its input. */
+/** An invariant of the builder: what breaks it is a mistake in this module, never in its input. */
 export function must(truth: boolean, what: string): asserts truth {
   if (!truth) {
     const message = `Broken ring invariant: ${what}. Report this as a bug`;

@@ -53,7 +53,7 @@ export function lanesOfBlob(id: string): Lanes {
   return lanesOfRow(id, blobVersion);
 }
 
-/** Adds to a sum that lies in bytes: low lane, then high, little-endian. */
+/** Adds to an encoded sum: low lane, then high, little-endian. */
 export function addLanes(to: Buffer, at: number, { low, high }: Lanes): void {
   to.writeUInt32LE((to.readUInt32LE(at) + low) >>> 0, at);
   to.writeUInt32LE((to.readUInt32LE(at + 4) + high) >>> 0, at + 4);

@@ -1,4 +1,4 @@
-/** Every way a device says no, in one place, so that the disk store and its memory twin say it alike. */
+/** Device failures, shared by the disk and in-memory implementations. */
 import { type Facts, Failure } from '#common';
 import type { BlobKey, DeviceState, Fence, RowKey } from '#wire';
 

@@ -1,7 +1,4 @@
-/**
- * The cluster's certificate authority and the certificates it issues: ECDSA on P-256, as PEM. Made at first start and kept
- * by the caller; this room stores nothing.
- */
+/** The cluster CA and the certificates that it issues: ECDSA on P-256, in PEM. The caller stores them. */
 import { webcrypto } from 'node:crypto';
 import { type Clock, type Random, randomHex } from '#common';
 import { nodeServerName } from './tls.ts';
@@ -13,7 +10,7 @@ export interface CertificateAndKey {
 }
 
 export interface AuthorityParts {
-  /** Names the cluster in the authority's subject. */
+  /** Names the cluster in the CA's subject. */
   readonly cluster: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -63,7 +60,7 @@ export async function createAuthority(parts: AuthorityParts): Promise<Certificat
   return { certificate: certificate.toString('pem'), key: await pemOf(keys.privateKey) };
 }
 
-/** A certificate that serves and calls, signed by the authority. */
+/** A server and client certificate, signed by the CA. */
 export async function issueCertificate(parts: IssueParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
   const authority = new x509.X509Certificate(parts.authority.certificate);
@@ -95,7 +92,7 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
   return { certificate: certificate.toString('pem'), key: await pemOf(keys.privateKey) };
 }
 
-/** A request to an authority that is not the cluster's own (DER), and the key that it is for. */
+/** A certificate signing request (DER) for an external CA, and its key. */
 export async function requestCertificate(
   names: readonly string[],
 ): Promise<{ readonly csr: Buffer; readonly key: string }> {

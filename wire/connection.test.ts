@@ -60,7 +60,7 @@ describe.each(transports)('mutual TLS over %s', (transport) => {
     });
   });
 
-  it('refuses a client of another authority, one without certificate, and a server of another authority', async () => {
+  it('refuses a client of another CA, one without certificate, and a server of another CA', async () => {
     const ours = await identities('one');
     const theirs = await identities('two');
     const settings = { handshakeMs: 1500, callTimeoutMs: 1500, transport };

@@ -134,7 +134,7 @@ export interface BlobKey {
 
 export interface BlobWriteOptions {
   readonly fence?: Fence;
-  /** What is known of the length beforehand, to choose where to put it and to preallocate. `openBlob` is refused when the device has no room for so much. */
+  /** What is known of the length beforehand, to choose where to put it and to preallocate. `openBlob` is refused when the device has no space for so much. */
   readonly lengthHint?: number;
   /** As `RowWrite.frees`. */
   readonly frees?: boolean;
@@ -180,14 +180,14 @@ export interface DeviceStatus {
   readonly blobs: number;
   /** Records that failed their checksum and wait for repair. */
   readonly quarantined: number;
-  /** Such records that a good one has replaced since the device was opened, whoever brought it. */
+  /** Quarantined records that were replaced by an intact copy since the device was opened. */
   readonly healed?: number;
   /**
    * It was put in place empty and does not yet hold what it should: it takes writes, but answers no reader and promises nothing
    * (`busy` device-refilling), since what it does not have it may have forgotten.
    */
   readonly refilling?: boolean;
-  /** What became of the device that an operator should know: damage that it found in itself and mended. */
+  /** What became of the device that an operator should know: damage that it found in itself and repaired. */
   readonly notice?: string;
 }
 

@@ -1,4 +1,4 @@
-/** The words that nodes use with each other. */
+/** The protocol between nodes. */
 export { Asking, type AskOptions } from './calls/ask.ts';
 export { type CallContext, type CallHandler, type Serving, serveCalls } from './calls/serve.ts';
 export * from './certificates.ts';

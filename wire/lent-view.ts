@@ -1,7 +1,7 @@
-/** Payloads whose memory may be given back (`common/lent-buffers.ts`) by whoever looks at them last. */
+/** Payloads whose last consumer may return their memory to a pool (`common/lent-buffers.ts`). */
 import type { LentBuffers } from '#common';
 
-/** Smaller payloads may lie in a pool, or beside others. */
+/** Smaller payloads may be stored in a pool, or beside others. */
 export const lentBytesMin = 65_536;
 
 /** The same bytes as a loan of `buffers`, which must be what their message's memory came from, with nothing else in it. */

@@ -1,7 +1,4 @@
-/**
- * What carries messages between two nodes, in order, until it ends: a gRPC stream or a socket with frames. Everything above
- * (requests, replies, deadlines, bounds) is the same over both.
- */
+/** An ordered message transport between two nodes: a gRPC stream or a framed socket. */
 import type { Failure, LentBuffers } from '#common';
 
 export interface LinkEvents {
@@ -24,7 +21,7 @@ export interface Link {
   readonly peer: string;
   /** Must be called in the turn in which the link was made. */
   start(events: LinkEvents): void;
-  /** Sends one message that lies in pieces; `sent` is called when it has left, or with an error when it may not have. */
+  /** Sends one message from several buffers. `sent` is called when it has been written, or with an error if it may not have been. */
   write(pieces: readonly Buffer[], sent: Sent): void;
   /** Stops reading, and so in time holds the other end back. */
   pause(): void;

@@ -1,7 +1,4 @@
-/**
- * What one end of a stream sends: frames gathered into messages. All frames of one turn of the event loop go in one message;
- * a frame that is alone is not made to wait for others.
- */
+/** Batches the outgoing frames of one event loop iteration into a message. A single frame is not delayed. */
 import { Encoder } from './codec/encoder.ts';
 import { writeFrame } from './codec/frames.ts';
 import type { Link } from './link.ts';

@@ -1,4 +1,4 @@
-/** What an operator may tune about the connections between nodes. */
+/** Settings of the connections between nodes. */
 import { declareSettings, type SettingsOf } from '#common';
 
 export const wireSettings = declareSettings({

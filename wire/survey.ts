@@ -1,7 +1,4 @@
-/**
- * What those who keep copies whole ask of a device: digests of ring partitions, what is in them, what has gone bad.
- * One call with several questions, so that devices behind filters and wires need only one more method.
- */
+/** Surveys are the replicator's queries: digests, partition contents and corrupt records. They share one method, to keep `DeviceService` wrappers small. */
 import type { Aggregate, BlobKey, Fence, Row, RowKey } from './device-service.ts';
 import type { Version } from './versions.ts';
 
@@ -59,7 +56,7 @@ export type SurveyRequest =
   | { readonly what: 'scrub'; readonly after?: string; readonly bytesMax: number }
   /**
    * Forgets rows, each only while it has that very version. A tombstone that is forgotten leaves its time behind: rows that the device does
-   * not know must be newer, unless they are copies (`RowWrite.copied`). Rows that are live are forgotten by stand-ins alone.
+   * not know must be newer, unless they are copies (`RowWrite.copied`). Rows that are live are forgotten by handoffs alone.
    */
   | { readonly what: 'forget'; readonly rows: readonly ForgottenRow[] }
   /** The device that was put in an empty one's place holds again what it should: it answers readers from now on. */

@@ -1,10 +1,10 @@
-/** Who a node is to others: a certificate of the cluster's authority, shown and demanded by both ends. */
+/** Mutual TLS between nodes, with certificates of the cluster CA. */
 
 import { Failure } from '#common';
 import { type Grpc, grpc } from './grpc/library.ts';
 
 export interface TlsIdentity {
-  /** The authority's certificate, PEM. */
+  /** The CA's certificate, PEM. */
   readonly authority: string;
   /** This node's certificate, PEM. */
   readonly certificate: string;
@@ -17,7 +17,7 @@ export interface SharedSecret {
   readonly secret: Buffer;
 }
 
-/** `plaintext` is for tests: whoever can connect may do everything. */
+/** `plaintext` is for tests: it gives full access to any client. */
 export type Tls = TlsIdentity | SharedSecret | 'plaintext';
 
 /** Every node's certificate carries this name, so that addresses may change without new certificates. */

@@ -1,6 +1,6 @@
 /**
  * Every figure that volumes are held to, beside its bound: `node block-gateway/bench/figures.ts [FOLDER]`. Rates are those of fio's `nbd` engine, and the same
- * jobs run against nbdkit's file plugin on the same disk in turn. Needs fio, nbdkit and 10 GiB of room; takes about five minutes.
+ * jobs run against nbdkit's file plugin on the same disk in turn. Needs fio, nbdkit and 10 GiB of space; takes about five minutes.
  *
  *   --seconds 4     for each run of a job          --rounds 3       of each job; the median counts
  *   --beyond-gib 2  written through memory of ¼    --written-gib 10 of the volume that is snapshotted and cloned

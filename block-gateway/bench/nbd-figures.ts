@@ -97,7 +97,7 @@ export async function* measureReclaim({ folder, seconds }: Wanted): AsyncIterabl
   const others = { ...scatter, args: [...scatter.args, ...content, `--offset=${halfMib}m`] };
   for (const sizeMib of [halfMib, 300]) {
     await fio(others, gateway.uri, { sizeMib });
-    // Closing stores all and makes a checkpoint: what is younger is overwritten where it lies, and not moved.
+    // Closing stores all and makes a checkpoint: what is younger is overwritten where it is, and not moved.
     await gateway.close();
     gateway = await start();
   }

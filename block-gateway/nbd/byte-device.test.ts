@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { volumeId, World } from '../testing/world.ts';
 import { ByteDevice, within } from './byte-device.ts';
 
-it('writers of one sector lose nothing to each other, wherever it lies', async () => {
+it('writers of one sector lose nothing to each other, wherever it is', async () => {
   const world = new World();
   await world.addVolume(64 * 1024);
   const engine = await world.engine();

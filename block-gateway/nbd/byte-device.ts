@@ -1,7 +1,4 @@
-/**
- * A device of sectors, served at any offset and length. What begins and ends at a sector goes straight through; of anything else the sectors at its edges
- * are changed in part (`patch`), which no other write to them can come between.
- */
+/** Adapts a sector device to unaligned requests. Partial sectors at the edges are changed by an atomic read-modify-write (`patch`). */
 import { sectorBytes } from '../volume/units.ts';
 import type { NbdDevice } from './exports.ts';
 

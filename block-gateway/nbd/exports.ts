@@ -1,4 +1,4 @@
-/** What the NBD server offers, as it is handed in. */
+/** The interface through which the NBD server finds its exports. */
 
 /** A run of bytes and what a context says of it. */
 export interface StatusRun {
@@ -34,7 +34,7 @@ export interface NbdClient {
   readonly tls: boolean;
   /** The identity whose pre-shared key the client had. */
   readonly identity?: string;
-  /** The subject of a client certificate that the authority has signed. */
+  /** The subject of a client certificate that the cluster CA signed. */
   readonly subject?: string;
   /** The compute host that comes this way: it reaches the disks of its own guests and nothing else. */
   readonly host?: string;

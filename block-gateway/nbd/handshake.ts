@@ -44,7 +44,7 @@ export interface HandshakeOptions {
 
 const optionBytesMax = 64 * 1024;
 const optionsMax = 256;
-/** What may lie unread: one option, and the first requests of a client that doesn't wait. */
+/** Limit on unread input: one option, plus the first requests of a client that pipelines. */
 export const handshakeBytesMax = 256 * 1024;
 
 interface Session {

@@ -1,4 +1,4 @@
-/** The bytes of a handshake as they come in, taken in pieces of the sizes that the protocol says. */
+/** Buffers handshake input and returns it in pieces of a requested size. */
 import type { Failure } from '#common';
 
 export class HandshakeInput {

@@ -129,7 +129,7 @@ export class ReplyWriter {
     this.commit(bytes);
   }
 
-  /** A reply that lies in a buffer of its own, taken from the pool. */
+  /** A reply in its own pooled buffer. */
   own(bytes: Buffer): void {
     this.flush();
     this.unsentBytes += bytes.length;

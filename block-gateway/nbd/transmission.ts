@@ -37,7 +37,7 @@ export interface TransmissionOptions {
   readonly log: Logger;
   /** The client said goodbye and everything is answered. */
   readonly ended: () => void;
-  /** There is room again after `receive` left something. */
+  /** There is space again after `receive` left something. */
   readonly resume: () => void;
 }
 
@@ -293,7 +293,7 @@ export class Transmission {
       this.refuse(request, this.numberOf(error));
       return;
     }
-    // The receive buffer is used again before the device has room, so what lies there is copied.
+    // The receive buffer is reused before the device can accept the write, so the payload is copied.
     const kept = owned ? source : buffers.take(length);
     if (!owned) source.copy(kept, 0, from, from + length);
     this.later(request, length, async () => {

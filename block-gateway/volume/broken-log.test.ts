@@ -1,4 +1,4 @@
-/** A FLUSH whose data found no room in the log, nor then in the store, has failed; and so have those that are asked for after it. */
+/** A FLUSH whose data found no space in the log, nor then in the store, has failed; and so have those that are asked for after it. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
 import { volumeId, World } from '../testing/world.ts';

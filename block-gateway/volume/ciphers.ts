@@ -1,14 +1,11 @@
-/**
- * The data keys of a volume: its own and those of the volumes whose segments it shares, each wrapped by a key of the key store.
- * Giving a volume another key of the store wraps the data keys anew and rewrites no data.
- */
+/** The data keys of a volume and of the volumes whose segments it shares, each wrapped by a key from the key store. Rekeying rewrites no data. */
 import { Failure, type Random } from '#common';
 import type { HeadEncryption } from './head/head.ts';
 import { dataKeyBytes, LineCipher } from './line-cipher.ts';
 
-/** Where keys are kept that must never lie beside the data. */
+/** Holds the keys that must not be stored with the data. */
 export interface KeyStore {
-  /** A data key, sealed by the key `keyId`; text. `missing` key-missing when there is no such key. */
+  /** Wraps a data key with the key `keyId`. Fails as `missing` key-missing if that key does not exist. */
   wrap(keyId: string, dataKey: Buffer): Promise<string>;
   unwrap(keyId: string, wrapped: string): Promise<Buffer>;
 }

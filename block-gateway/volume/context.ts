@@ -1,4 +1,4 @@
-/** What every part of the volume engine is handed. */
+/** The dependencies that all parts of the volume engine share. */
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, Gate, Logger } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';

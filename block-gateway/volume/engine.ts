@@ -1,4 +1,4 @@
-/** What the open volumes of a gateway share: memory, cache, log files; and opening one. */
+/** Opens volumes, which share the gateway's buffers, read cache and write-log files. */
 import type { Blobs, Tables } from '#cluster';
 import { type Clock, type Disk, Failure, Gate, type KeptMemory, type Logger } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
@@ -41,7 +41,7 @@ export interface EngineOptions {
 
 export interface Engine {
   readonly context: EngineContext;
-  /** Takes the volume away from whoever has it open, unless `mayOpen` throws. */
+  /** Takes the volume over from any gateway that has it open, unless `mayOpen` throws. */
   open(volumeId: string, mayOpen?: MayOpen): Promise<Volume>;
   /** Close the volumes first. */
   close(): Promise<void>;

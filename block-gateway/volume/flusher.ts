@@ -1,9 +1,9 @@
 /**
- * FLUSH: everything written before it is on stable storage when it answers. All that wait share a round:
- *   1. every segment that is not in the store writes what it got since its last batch to its log file, as one batch;
- *   2. the files are synced, once each (`replicated`: the batches are blobs, and a majority of storage nodes has them);
- *   3. those that waited when the round began are answered.
- * When the log can't be written (a full or broken disk), the round seals the open segment and waits for the store instead.
+ * FLUSH makes all earlier writes durable. Waiting requests share a round:
+ *   1. Each unstored segment appends its new data to its log file as one batch.
+ *   2. Each file is synced once. With `replicated`, the batches are stored as blobs on a quorum.
+ *   3. The requests that were waiting when the round started are completed.
+ * If the log cannot be written, the round seals the open segment and waits for its upload instead.
  */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';

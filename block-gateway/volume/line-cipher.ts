@@ -1,6 +1,6 @@
 /**
- * Sealing a volume's data: AES-256 in XTS mode over lines of 64 KiB, the tweak being where the line lies. What leaves the gateway's
- * memory (segments, write log) is sealed; headers, entries and the map are not: they tell where a guest wrote, never what.
+ * Volume encryption: AES-256-XTS over lines of 64 KiB, with the line's position as the tweak. Data in segments and in the write log is encrypted.
+ * Headers, entries and the extent map are not, so they reveal which sectors a guest wrote.
  */
 import { type Cipheriv, createCipheriv, createDecipheriv, type Decipheriv } from 'node:crypto';
 import { lineBytes } from './units.ts';

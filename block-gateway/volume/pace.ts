@@ -1,7 +1,4 @@
-/**
- * When a guest writes faster than the store takes, its writes wait a little each, instead of none for a while and then all of them until a segment
- * is stored. The fuller memory is the slower they go: four fifths full, it is as fast as the store. (The write throttle of ZFS does the same.)
- */
+/** A write throttle like that of ZFS. As buffers fill, each write is delayed a little, which avoids long stalls. At 80 % full, writes run at the upload rate. */
 import type { Clock } from '#common';
 import type { BufferPool } from './segments/buffers.ts';
 

@@ -88,7 +88,7 @@ export class Pending {
     this.previous = previous;
   }
 
-  /** Notes what was written. Its data lies in the buffer already: from here on it outlives the process. */
+  /** Records a write whose data is already in the buffer. From now on it survives a process crash. */
   add(start: number, sectors: number, kind: number): void {
     assert(this.segment.headerBytes === 0, 'nothing is added to a sealed segment');
     this.entries.add(start, sectors, kind);

@@ -1,4 +1,4 @@
-/** What an open volume says of itself. Bytes and counts since it was opened, but for what it holds now. */
+/** Statistics of an open volume: current usage, and counters since it was opened. */
 export interface VolumeStats {
   readonly extents: number;
   readonly segments: number;

@@ -92,7 +92,7 @@ describe('a volume', () => {
     expect(seen.equals(data)).toBe(true);
   });
 
-  it('waits for the store when the log has no room, and breaks nothing', async () => {
+  it('waits for the store when the log has no space, and breaks nothing', async () => {
     const world = new World();
     world.disk.faults.capacityBytes = 10_000;
     await world.addVolume(mib);

@@ -220,7 +220,7 @@ export class Volume {
     }
   }
 
-  /** Changes part of one sector; whoever else writes to it meanwhile loses nothing. */
+  /** Writes part of one sector, without losing concurrent writes to it. */
   async patch(
     offset: number,
     source: Buffer,
@@ -420,7 +420,7 @@ export class Volume {
 
   private async stop(): Promise<void> {
     await this.worker.stop();
-    // A pin that is being written is waited for: whoever closes may want to delete.
+    // Wait for a pin that is being written: the caller may delete the volume next.
     await this.pinning.idle();
   }
 
@@ -451,7 +451,7 @@ export class Volume {
     await this.backlog.stored();
   }
 
-  /** No step begins after `givenUp`: by then the volume takes writes again, or has let go of its segments, or was opened anew. */
+  /** No step starts after `givenUp`: by then the volume accepts writes again, has released its segments, or was reopened. */
   private async finish(givenUp: AbortSignal): Promise<void> {
     await this.bootSet.close();
     givenUp.throwIfAborted();

@@ -1,7 +1,4 @@
-/**
- * Writing: data goes to the open segment in memory and into the map, in one step without waiting. What is written again before it left memory is
- * overwritten there (`write-group.ts`). Without memory for another segment the write waits.
- */
+/** Volume writes update the open segment and the extent map in one synchronous step, or overwrite in place (`write-group.ts`). Without a free buffer they wait. */
 import type { EngineContext } from './context.ts';
 import type { KeptRecord } from './head/kept-record.ts';
 import type { NewBytes } from './log/write-group.ts';
@@ -25,7 +22,7 @@ export class Writer {
     this.options = options;
   }
 
-  /** Takes the data, if there is room for it now. Bytes; at most a segment. `kind`: whose writing it is (`entries.ts`). */
+  /** Takes the data, if there is space for it now. Bytes; at most a segment. `kind`: whose writing it is (`entries.ts`). */
   writeNow(
     offset: number,
     source: Buffer,
@@ -58,7 +55,7 @@ export class Writer {
     return true;
   }
 
-  /** Makes the range read as zeros, if there is room to say so now. */
+  /** Makes the range read as zeros, if there is space to say so now. */
   zeroNow(offset: number, length: number): boolean {
     const { queue, state } = this.options;
     const start = offset / sectorBytes;
@@ -73,13 +70,13 @@ export class Writer {
     return true;
   }
 
-  /** Begins a segment that changes nothing, if there is room for one. */
+  /** Begins a segment that changes nothing, if there is space for one. */
   beginSegment(): void {
     const open = this.options.queue.withRoom(0, true);
     if (open !== undefined) this.noteTime(open);
   }
 
-  /** Puts the bytes in the place of older ones, if all of those lie in memory only. */
+  /** Overwrites older data in place, if all of it is still only in memory. */
   private overwriteNow(bytes: NewBytes): boolean {
     const { group, newest } = this.options.queue;
     const oldest = group.oldestOf(bytes);

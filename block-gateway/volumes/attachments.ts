@@ -1,7 +1,4 @@
-/**
- * Who may reach a volume by NBD: an attachment is a row under its volume's partition key. Its secrets are not stored: they are derived from a
- * secret of the cluster, the attachment and a nonce in its row, so that they end with the row.
- */
+/** Attachments authorize NBD access. Their credentials are derived from the cluster secret and a nonce in the attachment's row, so deleting the row revokes them. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { RowRef, Tables } from '#cluster';
 import { type Clock, Failure, type Random, randomHex, randomUuid } from '#common';

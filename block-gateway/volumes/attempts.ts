@@ -1,9 +1,9 @@
 /**
- * The head row through the making of a volume. Several controllers may be at the same volume, and any of them may have stood still:
+ * The head row during volume creation. Several controllers may create the same volume, and any of them may stall:
  *
- * 1. An attempt writes a head of its own, told from others by `createdUs`. The head names all that the attempt will borrow.
- * 2. `creating` becomes `ready` or `deleting` by compare-and-set, and neither ever becomes the other by an attempt.
- * 3. Who finds a head that is not ready gives it up and begins anew.
+ * 1. Each attempt writes its own head, identified by `createdUs`. The head lists every pin and hold that the attempt will take.
+ * 2. `creating` becomes `ready` or `deleting` by compare-and-set, and no attempt changes one of these into the other.
+ * 3. An attempt that finds an unfinished head abandons it and starts again.
  */
 import { Failure, isFailure } from '#common';
 import {

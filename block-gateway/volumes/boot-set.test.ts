@@ -94,7 +94,7 @@ describe('the boot set', () => {
     expect(await boot(booted, 1)).toBe(booted.length);
   });
 
-  it('is learned anew when it is not what is wanted any more, and not by a short look', async () => {
+  it('is learned again when it is not what is wanted any more, and not by a short look', async () => {
     await boot(booted);
     await anew();
     await boot([200, 201, 202]);
@@ -106,7 +106,7 @@ describe('the boot set', () => {
     expect(await boot(other, 1)).toBe(other.length);
   });
 
-  it('goes with its volume, and what lies there is never more than a hint', async () => {
+  it('goes with its volume, and what is stored there is never more than a hint', async () => {
     await boot(booted);
     const row = { table: 'volume-boot', partition: image, sort: '' };
     const kept = await store.tables.get(row);

@@ -206,7 +206,7 @@ print("ok")`;
 h = nbd.NBD(); h.connect_uri(sys.argv[1])
 h.pwrite(sys.argv[2].encode() * 65536, 0); h.flush(); h.shutdown()`;
     await libnbd(write, world.unix(id), '1');
-    // Times are noted once in a while: this one lies behind the first write and before the second.
+    // Times are noted once in a while: this one is behind the first write and before the second.
     await sleep(1500);
     const between = new Date().toISOString();
     await sleep(1500);

@@ -1,7 +1,4 @@
-/**
- * Making a volume over what a point of another is made of. The head names the pin and this attempt's use of it before either is there: so who purges the
- * volume lets go of what this attempt took, and never of what another attempt's clone needs.
- */
+/** Clones a volume from a pin. The head records this attempt's use of the pin in advance, so a purge releases that use and never another attempt's. */
 import { isFailure, randomHex, randomUuid } from '#common';
 import type { Manifest, VolumeHead } from '../volume/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
@@ -11,7 +8,7 @@ import { badVolume, type NewContent, newHead, wholeSize } from './new-volume.ts'
 import { attempt, checkReady, requireHead } from './points.ts';
 import type { MakerParts } from './volume-maker.ts';
 
-/** A pin that clones of a sealed volume share has an id that begins so. */
+/** A pin that clones of a read-only volume share has an id that begins so. */
 const sealedPin = 'sealed';
 /** How often the shared pin may end just before it is used. */
 const sharedPinTries = 20;
@@ -49,8 +46,8 @@ export class Cloning {
   }
 
   /**
-   * A sealed volume never changes, so all its clones can use one pin. It ends with the last of them, perhaps this very moment: then the next has
-   * another id, since whoever ends the old one may do so twice.
+   * A read-only volume never changes, so its clones share one pin. That pin is removed with the last clone, possibly right now. The next pin then gets
+   * a new ID, because the removal may be repeated.
    */
   private async ofSealed(wanted: NewContent, source: VolumeHead): Promise<VolumeHead> {
     for (let tries = 1; ; tries++) {

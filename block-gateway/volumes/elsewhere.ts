@@ -1,7 +1,6 @@
 /**
- * Volumes that another gateway has open. What was flushed there and is not in the store lies on that gateway's disk only, unless the volume's
- * durability is `replicated`, and what a guest was told is written may lie in its memory: so it is not taken from there but by force, or, when
- * it is `replicated`, after that gateway has had the time to close it.
+ * Volumes that another gateway has open. Acknowledged writes may be only in that gateway's memory and, with durability `local`, flushed ones only on its disk.
+ * A volume is therefore taken over only by force or, if `replicated`, after that gateway has had time to close it.
  */
 import { type Clock, Failure } from '#common';
 import { nobody, type VolumeHead } from '../volume/head/head.ts';
@@ -33,7 +32,7 @@ export interface Awaited {
 
 const lookMs = 250;
 
-/** A gateway closes what nobody uses after a while: whoever comes from there finds it open still, and waits for that. */
+/** A gateway closes idle volumes after a delay, so a client that has just moved here must wait for that. */
 export async function closedElsewhere({ clock, gateway, head, waitMs }: Awaited): Promise<void> {
   const untilMs = clock.monotonicMs() + waitMs;
   for (;;) {

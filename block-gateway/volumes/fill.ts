@@ -1,4 +1,4 @@
-/** Fills a new volume from a stream of bytes; what is zero is not stored. */
+/** Fills a new volume from a stream, skipping zeroes. */
 
 import { Failure } from '#common';
 import { lengthOfRun, type SparseBytes } from '#common/system/sparse';

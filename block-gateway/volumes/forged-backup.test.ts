@@ -1,4 +1,4 @@
-/** Backups lie where their owner may change them: what is found there is believed no further than it may be. */
+/** Backups are where their owner may change them: what is found there is believed no further than it may be. */
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';

@@ -30,7 +30,7 @@ async function start() {
     settings: defaultsOf(clusterSettings),
   });
   const disk = new MemoryDisk();
-  // Rows have room where blobs have none.
+  // Rows have space where blobs have none.
   const room = { forBlobs: true };
   const blobs: Blobs = Object.assign(Object.create(cluster.blobs), {
     put: async (...[chunks, options]: Parameters<Blobs['put']>) => {
@@ -87,7 +87,7 @@ async function start() {
   };
 }
 
-it('tells who writes when there is no room, in place of keeping them waiting, and goes on when there is some', async () => {
+it('tells who writes when there is no space, in place of keeping them waiting, and goes on when there is some', async () => {
   const { clock, devices, volumes, until, id, volume, release, write, end } = await start();
 
   for (const device of devices.values()) device.setState('full');

@@ -243,7 +243,7 @@ it('opens a volume that was attached when the store filled, and was killed or cl
   }
 });
 
-it('stores recovered writes by itself when there is room again', async () => {
+it('stores recovered writes by itself when there is space again', async () => {
   const cloud = await new Cloud().start();
   const id = await cloud.stored(8);
   cloud.fill();

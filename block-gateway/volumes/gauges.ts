@@ -1,4 +1,4 @@
-/** What the metrics say of a gateway's volumes. */
+/** The gateway's volume metrics. */
 import { Gauge, type Metrics } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import type { OpenVolumes } from './open-volumes.ts';

@@ -1,6 +1,6 @@
 /**
  * The row of a snapshot arrives after somebody else has opened the volume: that opening did not see it, and has deleted what it refers to. Nobody is
- * told of such a snapshot, and a repeated request makes it anew.
+ * told of such a snapshot, and a repeated request makes it again.
  */
 import { describe, expect, it } from 'vitest';
 import type { RowRef, Tables } from '#cluster';

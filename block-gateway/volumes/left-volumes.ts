@@ -1,7 +1,4 @@
-/**
- * Volumes that nobody uses and whose head rows say that this gateway has them open: an earlier process ended, or the store could not be reached when they
- * were closed. No other gateway opens them until they are closed properly: opening finds what the store lacks, and closing brings it there.
- */
+/** Unused volumes whose head still names this gateway, after a crash or a failed close. Other gateways cannot open them until this one has recovered and closed them. */
 import { isFailure, type Timer } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import type { VolumeHead } from '../volume/head/head.ts';

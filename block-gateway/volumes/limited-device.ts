@@ -1,7 +1,4 @@
-/**
- * A volume as one of its clients gets it: no faster than its limits say, and for as long as that client is there. A client that lost its connection
- * sends again what was not answered and goes on; so what it asked for before may not take effect any more once the connection has ended.
- */
+/** One client's view of a volume, with QoS limits. Queued requests are cancelled when the connection closes, because the client resends them. */
 import type { NbdDevice } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';

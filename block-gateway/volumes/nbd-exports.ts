@@ -1,11 +1,9 @@
 /**
- * Volumes as NBD exports, and who may open which:
- *   - who comes over the network names an export by the secret of an attachment, or has proven an attachment's pre-shared key; either is good
- *     for that attachment's volume and nothing else;
- *   - who comes through the unix socket, which only the operator can reach, names a volume by its id, a snapshot as `VOLUME@SNAPSHOT`, or the volume
- *     as it was, within its retention, as `VOLUME@2026-11-28T08:00:00Z`;
- *   - a compute host comes by a socket of its own and names exports by secrets as well, of attachments of guests that are there.
- * What may not be opened looks like what does not exist.
+ * Maps NBD export names to volumes and authorizes clients:
+ *   - A network client presents an attachment's secret or pre-shared key, which is valid only for that volume.
+ *   - The operator's unix socket accepts a volume ID, `VOLUME@SNAPSHOT`, or a retained time such as `VOLUME@2026-11-28T08:00:00Z`.
+ *   - A compute host's socket accepts the secrets of attachments whose guests run on that host.
+ * A forbidden export is indistinguishable from a missing one.
  */
 import { Failure, isFailure } from '#common';
 import type {

@@ -1,4 +1,4 @@
-/** Another key of the store for a volume that is encrypted: its data keys are wrapped anew, and no data is written again. */
+/** Rekeys an encrypted volume: its data keys are wrapped with another key, and no data is rewritten. */
 import { Failure } from '#common';
 import { type KeyStore, rewrap } from '../volume/ciphers.ts';
 import type { VolumeHead } from '../volume/head/head.ts';

@@ -1,4 +1,4 @@
-/** The head of a new volume, still without content, or of a changed one, and the checks of what is asked for. */
+/** Validates volume requests and builds new or changed head rows. */
 import { type Clock, Failure, type Random, randomUuid } from '#common';
 import { type KeyStore, newEncryption } from '../volume/ciphers.ts';
 import { isVolumeId, type VolumeHead } from '../volume/head/head.ts';

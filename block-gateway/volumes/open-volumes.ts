@@ -1,4 +1,4 @@
-/** The volumes that are open in this gateway: one open volume serves all who use it here, and is closed some time after the last of them. */
+/** The gateway's open volumes. All local users share one instance, which is closed after an idle delay. */
 import { type Clock, Failure, isFailure, type Logger, type Timer } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { Volume } from '../volume/volume.ts';
@@ -128,10 +128,7 @@ export class OpenVolumes {
     }
   }
 
-  /**
-   * Does something while the volume is closed here. Refused when a client has it open; work of the gateway's own is waited for, and whoever wants to
-   * open it meanwhile waits.
-   */
+  /** Runs work while the volume is closed here. Fails if a client has it open. Waits for the gateway's own work, and delays new opens. */
   async whileClosed<T>(id: string, work: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.closings.get(id);
@@ -178,7 +175,7 @@ export class OpenVolumes {
     else await this.closeHeld(id, held);
   }
 
-  /** Closes it whoever uses it; resolves at once when it is not open. `unwanted`: what the store does not have of it may be lost. */
+  /** Closes the volume even if it is in use. With `unwanted`, unstored data may be discarded. */
   async end(id: string, what?: 'unwanted'): Promise<void> {
     if (what === 'unwanted') await this.closings.get(id)?.catch(() => undefined);
     const held = this.held.get(id);
@@ -196,7 +193,7 @@ export class OpenVolumes {
           const { gateway, state } = volume.head;
           if (gateway !== '' && state === 'ready' && !this.closed) this.options.onLeft(id);
         },
-        // There is nothing to close, and whoever wanted to open it has been told.
+        // There is nothing to close, and the opener has received the error.
         () => undefined,
       )
       .finally(() => this.closings.delete(id));

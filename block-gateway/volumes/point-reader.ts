@@ -1,7 +1,4 @@
-/**
- * Reading points of volumes. While one is read a pin keeps it; who reads is noted under this gateway's name as well, so that the next start
- * lets go of what a crash left pinned.
- */
+/** Reads snapshots and points in time under a pin. Readers are recorded under the gateway's name, so that a restart releases their pins. */
 import { type Random, randomUuid } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { Fields, parseObject } from '../volume/fields.ts';

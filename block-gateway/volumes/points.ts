@@ -1,4 +1,4 @@
-/** Points of volumes, whether these are open or not: pinned, used by clones, let go again; and what follows for volumes that are gone. */
+/** Creates, uses and releases the pins of open and closed volumes, and purges deleted volumes after their last pin. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../volume/context.ts';
 import { decodeHead, endOf, headRef, type Lent, type VolumeHead } from '../volume/head/head.ts';
@@ -119,7 +119,7 @@ export class Points {
     throw failed.reason;
   }
 
-  /** Another attempt may have found the pin since, and told of it, or made it anew. */
+  /** Another attempt may since have returned the pin to a client, or recreated it. */
   private async undo({ volume, id, createdUs }: Pin): Promise<void> {
     const isOurs = (present: Pin) => present.createdUs === createdUs && present.isTold !== true;
     await this.change(volume, id, (present) =>
@@ -173,7 +173,7 @@ export class Points {
     return undefined;
   }
 
-  /** Whoever opens the volume raises the epoch first and looks at the pins then: either this says no, or that one sees a pin that is there by now. */
+  /** An opener raises the epoch before it lists the pins, so either this check fails or the opener sees the pin. */
   private async isAtRest(head: VolumeHead): Promise<boolean> {
     let still = false;
     await changeHead(this.options.context.tables, head.id, (now) => {
@@ -183,7 +183,7 @@ export class Points {
     return still;
   }
 
-  /** Of a volume as it lies in the store. */
+  /** Of a volume as it is stored in the store. */
   private pinOf(head: VolumeHead, { id, name, state }: PinRequest): Pin {
     const { checkpoint, sizeBytes } = head;
     const border = endOf(head);
@@ -269,10 +269,7 @@ export class Points {
     }
   }
 
-  /**
-   * Marked first, then looked for users: whoever begins to use it sees the mark. Another gateway may have seen our mark and left it at that, so after
-   * taking it back this looks once more.
-   */
+  /** Mark first, then list users, so that a new user sees the mark. Another gateway may have relied on our mark, so check again after clearing it. */
   private async endOnce(volume: string, id: string): Promise<void> {
     const { tables } = this.options.context;
     do {
@@ -298,7 +295,7 @@ export class Points {
       try {
         await open.within(pin.volume, (volume) => volume.releasePin(pin));
       } catch (error) {
-        // Whoever deletes the volume meanwhile finds the ending pin and goes on with it.
+        // A concurrent deletion of the volume finds the ending pin and completes its removal.
         const now = await findHead(context.tables, pin.volume);
         if (now !== undefined && now.state === 'ready') throw error;
       }
@@ -310,7 +307,7 @@ export class Points {
     }
     await deletePinRow(context.tables, pin);
     if (head?.state !== 'gone') return;
-    // Whoever is at it already, perhaps our own caller, looks again.
+    // The running removal, which may be our caller, checks again.
     const running = this.purging.get(keyOf(head));
     if (running === undefined) await this.purge(head);
     else running.again = true;

@@ -1,7 +1,6 @@
 /**
- * Which blobs a volume's rows lead to, for whoever frees those that nothing refers to. A head or a pin names checkpoints and runs of segments;
- * a checkpoint names the segments before it. What a gateway is about to name, or has written after its open-ended run began, is
- * counted in by the derived ids: too much is harmless here, too little loses a volume.
+ * Lists the blobs that a volume's rows refer to, for garbage collection. Heads and pins refer to checkpoints and runs, and checkpoints to segments.
+ * Blobs of an open run, or about to be recorded, are included by their derived IDs: listing too many is harmless, but too few loses a volume.
  */
 import type { Blobs, Referrers, Tables } from '#cluster';
 import type { CheckpointRef, Manifest, Run, VolumeHead } from '../volume/head/head.ts';
@@ -157,7 +156,7 @@ async function lastStored(
   return last;
 }
 
-/** Batches of the write log, when the volume's log lies in the store. */
+/** Batches of a replicated write log. */
 async function walkTail(
   { blobs }: Store,
   segment: {

@@ -1,7 +1,4 @@
-/**
- * Reverting: the head is pointed back to a point of its past. Segment numbers go on rising, so that "written before" keeps its meaning
- * for all pins; what was written since is `abandoned`, and the next opening takes over whatever pins still need of it.
- */
+/** Reverts a volume's head to an earlier point. Segment numbers keep increasing, so pins stay ordered. Later segments are `abandoned`, and the next open adopts those that pins need. */
 import { Failure } from '#common';
 import { endOf, type VolumeHead } from '../volume/head/head.ts';
 import { isHeldBy } from '../volume/head/head-row.ts';
@@ -54,7 +51,7 @@ function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
     ...(checkpoint === undefined ? {} : { checkpoint }),
     tail: closeRuns(head.tail, end),
   };
-  // Whoever looked at the head before may not take it for the same.
+  // An earlier reader of the head must not mistake it for unchanged.
   const epoch = head.epoch + 1;
   const manifest = {
     ...(pin.checkpoint === undefined ? {} : { checkpoint: pin.checkpoint }),

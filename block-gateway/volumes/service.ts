@@ -22,7 +22,7 @@ import type { StoredBytes } from './stored-bytes.ts';
 export type { VolumeQos };
 export type Durability = 'local' | 'replicated';
 
-/** Which key of the key store a volume's data is sealed with. */
+/** The key in the key store that protects a volume's data. */
 export interface VolumeEncryption {
   readonly keyId: string;
   readonly cipher: 'aes-256-xts';
@@ -38,7 +38,7 @@ export type VolumeSource =
   | { readonly volume: string; readonly snapshot: string }
   /** As it was at an instant within its retention (milliseconds since 1970). */
   | { readonly volume: string; readonly atMs: number }
-  /** What lies in blobs of the store, such as an object: they are shared where that can be, and read otherwise. */
+  /** Data in existing blobs, such as an object. The blobs are shared if possible, and copied otherwise. */
   | { readonly bytes: StoredBytes };
 
 /**
@@ -88,7 +88,7 @@ export interface VolumeInfo {
   readonly qos: VolumeQos;
   readonly retentionS: number;
   readonly encryption?: VolumeEncryption;
-  /** Raised by each opening: whoever held an older one can change nothing any more. */
+  /** Raised at each open, which fences writers with an older epoch. */
   readonly epoch: number;
   /** Which gateway has it open; empty when none does. */
   readonly gateway: string;
@@ -112,7 +112,7 @@ export interface VolumeUsage {
   readonly sizeBytes: number;
   /** What reads as something else than "never written". */
   readonly liveBytes: number;
-  /** What lies in the store under this volume's own name, snapshots and history included. */
+  /** The data that this volume owns in the cluster, including snapshots and history. */
   readonly storedBytes: number;
   readonly snapshots: number;
   /** Oldest instant that can be branched from, in milliseconds since 1970; undefined without retention. */
@@ -176,7 +176,7 @@ export type ChangeVolume = Partial<
 >;
 
 export interface DeleteVolume {
-  /** Whoever uses it. */
+  /** Even if it is in use. */
   readonly force?: boolean;
   /** Its snapshots too. */
   readonly cascade?: boolean;
@@ -220,8 +220,8 @@ export interface VolumeService {
     wanted: { readonly id?: string; readonly name?: string; readonly atMs?: number },
   ): Promise<SnapshotInfo>;
   /**
-   * Of several volumes as they are at one instant, by volume the id of its snapshot: all are made, or none. Repeated with the same ids it returns what is
-   * there, and makes all anew when only some of them are.
+   * Snapshots several volumes at one instant, all or none, given a snapshot ID per volume. A retry with the same IDs returns the existing snapshots,
+   * or recreates all if only some exist.
    */
   snapshotTogether(wanted: ReadonlyMap<string, string>): Promise<readonly SnapshotInfo[]>;
   findSnapshot(volume: string, snapshot: string): Promise<SnapshotInfo | undefined>;
@@ -237,7 +237,7 @@ export interface VolumeService {
 
   /** Opens it here, taking it away from any other gateway. */
   open(id: string): Promise<OpenVolume>;
-  /** A snapshot, an instant or a sealed volume, for reading; writes fail `denied`. */
+  /** A snapshot, an instant or a read-only volume, for reading; writes fail `denied`. */
   openReadOnly(
     id: string,
     at?: { readonly snapshot: string } | { readonly atMs: number },

@@ -1,4 +1,4 @@
-/** Log files and memory that a crash left behind are kept for their volume; this lets those go that no opening would look at. */
+/** Releases write-log files and shared memory from a crash that no recovery would use. */
 
 import type { Tables } from '#cluster';
 import { isFailure, type Logger } from '#common';

@@ -1,4 +1,4 @@
-/** Bytes that lie in blobs of the store, one blob after the other, as those of a large object do. */
+/** Data that is stored as a sequence of blobs, like a large object. */
 import type { SparseBytes } from '#common/system/sparse';
 
 export interface StoredBlob {
@@ -9,8 +9,8 @@ export interface StoredBlob {
 export interface StoredBytes {
   readonly sizeBytes: number;
   /**
-   * The blobs, in order, kept under this name until it is released, whoever else deletes what they are of; undefined when the bytes can only be
-   * read (small ones, encrypted ones). May be repeated.
+   * Holds the blobs under this name until released, even if their object is deleted, and returns them in order. Idempotent.
+   * Undefined if the data can only be copied (small or encrypted objects).
    */
   hold(name: string): Promise<readonly StoredBlob[] | undefined>;
   /** All of them. */

@@ -85,7 +85,7 @@ it('cuts all volumes between the same two writes', async () => {
   second.release();
 });
 
-it('makes all or none, and all anew when some were left', async () => {
+it('makes all or none, and all again when some were left', async () => {
   await expect(
     volumes.snapshotTogether(new Map([...named('s'), ['no-volume', 's']])),
   ).rejects.toMatchObject({ kind: 'missing' });

@@ -143,7 +143,7 @@ class Race {
     for (const { volumes } of makers) await volumes.close();
   }
 
-  /** The volume has a clone, so its deletion leaves a head. One deletion stands still, while another controller deletes the volume too and makes it anew. */
+  /** The volume has a clone, so its deletion leaves a head. One deletion stands still, while another controller deletes the volume too and makes it again. */
   async afterStalledDeletion(stall: Stall): Promise<void> {
     const wanted = { name: 'v', project: 'p', sizeBytes };
     await this.at(async (volumes) => {

@@ -1,4 +1,4 @@
-/** What the outside sees of a head row and of a pin. */
+/** The public representation of head rows and pins. */
 import type { VolumeHead } from '../volume/head/head.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';

@@ -1,4 +1,4 @@
-/** Making volumes: empty, filled from a stream or an image file, or over what a point of another volume is made of. */
+/** Creates volumes: empty, from a stream or image file, or as clones. */
 
 import { randomHex } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
@@ -65,7 +65,7 @@ export class VolumeMaker {
     if (bytes.sizeBytes > sizeBytes)
       throw badVolume('The source is larger than the volume. Request a larger size');
     const made = await this.newHead(wanted, sizeBytes);
-    // What is encrypted is sealed with a key of the volume's own: the bytes have to be written again.
+    // An encrypted volume has its own key, so the data must be rewritten.
     const sharing = made.encryption === undefined && bytes.sizeBytes > 0;
     const hold = `${made.id}-${randomHex(random, 8)}`;
     const head = await this.attempts.begin({
@@ -196,7 +196,7 @@ function checkSame(present: VolumeHead, made: VolumeHead): void {
   if (present.state !== 'creating') throw missingVolume(made.id);
 }
 
-/** A volume that could not be filled is filled anew. */
+/** A volume that could not be filled is filled again. */
 async function closeAnyhow(volume: Volume): Promise<void> {
   try {
     await volume.close();

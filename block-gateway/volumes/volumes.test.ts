@@ -111,7 +111,7 @@ describe('the volumes service', () => {
     }
   });
 
-  it('may be made anew under the id of one that was written and deleted', async () => {
+  it('may be recreated under the id of one that was written and deleted', async () => {
     const id = '11111111-2222-4333-8444-555555555555';
     for (let round = 0; round < 3; round++) {
       await volumes.create({ id, name: 'one', project: 'p', sizeBytes: mib });
@@ -128,7 +128,7 @@ describe('the volumes service', () => {
     await volumes.delete(id);
   });
 
-  it('may be made anew though the deleted one has clones, and gives back what that one shared', async () => {
+  it('may be recreated though the deleted one has clones, and gives back what that one shared', async () => {
     const write = async (id: string, seed: number) => {
       const { volume, release } = await volumes.open(id);
       await volume.write(0, seededRandom(seed).bytes(4096), 0, 4096);

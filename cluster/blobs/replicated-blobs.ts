@@ -131,7 +131,7 @@ export class ReplicatedBlobs implements Blobs {
   private readAhead(key: BlobKey, at: number, end: number): Promise<Buffer> | undefined {
     if (at >= end) return undefined;
     const read = this.reader.read(key, at, Math.min(blobReadBytesMax, end - at));
-    // The consumer may leave before it takes this one; its failure is then nobody's, and is thrown to whoever awaits it.
+    // The consumer may stop before this chunk, so its failure must not be an unhandled rejection.
     read.catch(() => undefined);
     return read;
   }

@@ -104,7 +104,7 @@ describe('erasure-coded blobs over devices', () => {
     }
   });
 
-  it('ask nothing of devices that a range does not lie on', async () => {
+  it('ask nothing of devices that a range does not are stored on', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const { id } = await blobs.put([seededRandom(4).bytes(mebibyte)], { code });
@@ -132,7 +132,7 @@ describe('erasure-coded blobs over devices', () => {
     });
   });
 
-  it('go to stand-ins of devices that fail, and are found there', async () => {
+  it('go to handoffs of devices that fail, and are found there', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const data = seededRandom(6).bytes(mebibyte + 5);

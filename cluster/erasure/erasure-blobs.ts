@@ -153,12 +153,12 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
       this.core.counters.codedReads.inc({ way });
       return pieces;
     });
-    // The consumer may leave before it takes this one; its failure is thrown to whoever awaits it.
+    // The consumer may stop before this chunk, so its failure must not be an unhandled rejection.
     read.catch(() => undefined);
     return read;
   }
 
-  /** From the trailer of any fragment: of an owner, or of whoever else may have one. */
+  /** Read from the trailer of any fragment, on a primary or another device. */
   private async lengthOf(key: CodedKey): Promise<number> {
     const known = this.lengths.get(key.id);
     if (known !== undefined) return known;

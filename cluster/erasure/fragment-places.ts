@@ -1,4 +1,4 @@
-/** Who holds which fragment: fragment i is on the i-th owner of its ring partition, in a ring with a replica for each fragment. */
+/** Fragment i is stored on the i-th primary of its partition, in a ring with one replica per fragment. */
 import { Failure } from '#common';
 import type { BlobKey } from '#wire';
 import type { Core } from '../core.ts';

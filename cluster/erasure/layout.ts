@@ -4,7 +4,7 @@
  * The blob is cut into segments of 1 MiB, each segment into k equal runs, of which the last ones of the last segment are filled up with
  * zeroes. Data fragment j is the j-th run of every segment, one after the other; parity fragments are computed byte by byte from the
  * same place of all data fragments. So all fragments of a blob are equally long, any range of them can be recovered by itself, and
- * a range of the blob touches only the segments and runs that it lies in.
+ * a range of the blob touches only the segments and runs that it is stored in.
  */
 import type { Code } from './code.ts';
 

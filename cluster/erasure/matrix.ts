@@ -13,7 +13,7 @@ export function parityRows(k: number, m: number): Uint8Array[] {
     Uint8Array.from({ length: k }, (__, column) => inverse((k + row) ^ column)),
   );
   const first = cauchy[0] ?? new Uint8Array(k).fill(1);
-  // Columns scaled so that the first row is all ones: that fragment is an exclusive or, and mends a single loss as cheaply.
+  // Columns scaled so that the first row is all ones: that fragment is an exclusive or, and repairs a single loss as cheaply.
   return cauchy.map((row) =>
     row.map((value, column) => multiply(value, inverse(first[column] ?? 1))),
   );

@@ -1,4 +1,4 @@
-/** Blobs of both kinds: whoever writes says how, and whoever reads is told by the id. */
+/** Replicated and erasure-coded blobs. The writer chooses the kind, and the ID records it. */
 import type { Fence } from '#wire';
 import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
 import { stemDigits } from './code.ts';

@@ -1,10 +1,9 @@
 /**
  * Reads a range within one segment.
  *
- * 1. The runs that it lies in are asked of the devices that own them: a healthy read computes nothing and reads nothing twice.
- * 2. When one fails, or takes longer than such devices usually do, the same place of other fragments is read as well, until the run
- *    itself or k others are there, whichever comes first; what is missing is computed from those.
- * 3. When the owners have too few between them, whoever else may have any of them is asked, until nobody is left.
+ * 1. Read the data fragments that contain the range from their primaries. A healthy read decodes nothing.
+ * 2. If one fails or is slow, also read the same range of other fragments, until either it or k others have arrived, and reconstruct the rest.
+ * 3. If the primaries have too few fragments, ask every other device that may have one.
  */
 import { Failure, giveBack, isFailure } from '#common';
 import { shortestLimitMs } from '../gather.ts';
@@ -40,7 +39,7 @@ class SegmentRead {
   private readonly reject: (error: unknown) => void;
   /** By fragment: the run asked for, as it is. */
   private readonly whole = new Map<number, Buffer>();
-  /** By fragment: the range `from` … `until` of it, which all runs lie in. */
+  /** The range `from` … `until` of each fragment, which covers all runs. */
   private readonly columns = new Map<number, Buffer>();
   private readonly from: number;
   private readonly until: number;
@@ -192,7 +191,7 @@ class SegmentRead {
   private recover(missing: readonly Run[]): void {
     const { code } = this.parts.key;
     const present = new Map([...this.columns].map(([index, bytes]) => [index, [bytes]]));
-    // A stand-in may have had the very fragment.
+    // A handoff may have had the very fragment.
     const absent = missing.map(({ index }) => index).filter((index) => !present.has(index));
     const recovered = coderOf(code).recover(present, absent, this.until - this.from);
     for (const { index, offset, length } of missing) {

@@ -1,4 +1,4 @@
-/** The end of every fragment: what it is, whatever became of its name (`docs/formats/erasure-fragment.md`). */
+/** The trailer that identifies a fragment independently of its name (docs/formats/erasure-fragment.md). */
 import { crc32c, Failure } from '#common';
 import { type Code, codedId, fragmentFormat } from './code.ts';
 import { fragmentDataBytes, segmentBytes } from './layout.ts';

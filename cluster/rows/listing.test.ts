@@ -130,7 +130,7 @@ describe('list', () => {
     expect([await scansOfList(), await scansOfList()]).toEqual([2, 1]);
   });
 
-  it('shows acknowledged rows only a majority has, hides deleted ones, and mends the rest', async () => {
+  it('shows acknowledged rows only a majority has, hides deleted ones, and repairs the rest', async () => {
     const world = new World();
     const cluster = world.cluster();
     const sorts = Array.from({ length: 60 }, (_, n) => `k${String(n).padStart(3, '0')}`);

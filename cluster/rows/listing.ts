@@ -6,7 +6,7 @@ import type { SettledPage } from './settled-scan.ts';
 
 export type ScanPages = (request: ScanRequest) => Promise<SettledPage>;
 
-// With a delimiter a page may lie in one group as a whole; so pages start small and grow while they are of use.
+// With a delimiter, a whole page may collapse into one prefix, so pages start small and grow while they are useful.
 const groupedRowsMin = 64;
 const rowsMin = 16;
 

@@ -11,7 +11,7 @@
  * 5. A replica that refuses has met something newer: start over. When that does not end (somebody promised a ballot and
  *    died), the row is settled with a ballot of our own.
  *
- * Replicas seen with an older or bad copy are mended in the background.
+ * Replicas seen with an older or bad copy are repaired in the background.
  */
 import { isFailure } from '#common';
 import { type Row, type RowKey, sameVersion } from '#wire';

@@ -4,17 +4,17 @@
  * 1. Take a ballot, newer than everything this process has met.
  * 2. Prepare: a majority promises to accept nothing older and says what it holds. The newest of that is the present row.
  * 3. Decide. A new value needs no more; but when nothing is to change (or the decision is a refusal), the present row must
- *    be on a majority first, or the next reader might see an older one: it is accepted anew under the ballot.
+ *    be on a majority first, or the next reader might see an older one: it is accepted again under the ballot.
  * 4. Accept: when a majority accepts under the ballot, the value is chosen.
  *
  * What an accept without majority means is the whole difficulty. One replica that took it is enough for it to come to
  * light later: a reader writes it back, another ballot adopts it under its own version.
  * - When for certain *no* replica took it, it is dead, and trying again cannot make the change twice.
  * - Otherwise it is *open*, until something newer is chosen over it. The next prepare tells: the newest row is ours (then
- *   finish it: this update took effect), or is older than ours (then decide anew; whatever is chosen now buries ours, so even
+ *   finish it: this update took effect), or is older than ours (then decide again; whatever is chosen now buries ours, so even
  *   a "no" must first be made to stick by an accept), or is newer and somebody else's. In the last case it cannot be known
  *   whether that was built on ours, so the answer is `conflict` update-contended and never a "no".
- * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided anew,
+ * - The caller goes by what its change said last. When an open attempt comes to light after the change has decided again,
  *   the row holds something else than that, so the answer is update-contended too.
  */
 import { Failure } from '#common';

@@ -1,4 +1,4 @@
-/** Mends bad and old copies that reads came upon: bounded, a few at a time, and what does not fit is the replicator's. */
+/** Read repair of corrupt and stale replicas, with a bounded queue. Overflow is left to the replicator. */
 import { isFailure } from '#common';
 import type { Row, RowKey } from '#wire';
 import type { Core } from '../core.ts';
@@ -55,7 +55,7 @@ export class RowRepair {
     try {
       outcome = await this.mend(task);
     } catch (error) {
-      // A device that cannot be mended now is found again by the next read or by the replicator.
+      // A device that cannot be repaired now is found again by the next read or by the replicator.
       this.core.log.debug({ err: error, device: task.device }, 'a read repair failed');
     }
     this.core.counters.repairs.inc({ what: 'row', outcome });

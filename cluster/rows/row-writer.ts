@@ -7,7 +7,7 @@
  * 3. Some refused, but a minority took it or may have: it may come to light, so writing it again could make it take effect
  *    twice, around somebody else's write. The row's register finds out and finishes it.
  * 4. In `available` mode that is not worth a ballot: the newest version wins in the end.
- * 5. A majority out of reach: in `available` mode stand-ins have been asked already, each for a primary that failed.
+ * 5. A majority out of reach: in `available` mode handoffs have been asked already, each for a primary that failed.
  */
 import { Failure, isFailure } from '#common';
 import type { AcceptOutcome, RowKey, RowWrite } from '#wire';
@@ -43,7 +43,7 @@ export class RowWriter {
     { mode = 'strict', allow, frees = false }: WriteOptions = {},
   ): Promise<WriteOutcome> {
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
-      // The first time again needs no rest: whoever was met is done.
+      // The first retry needs no backoff: the conflicting write has finished.
       if (attempt > 1) await this.core.rest(attempt);
       allow?.();
       const version = this.core.versions.next();

@@ -1,8 +1,6 @@
 /**
- * Exact totals of a partition key. When a majority has the same digest, its aggregate is the answer. Otherwise writes are
- * mostly just in flight, so it is asked again after short rests; then the rows are counted one by one, which also mends
- * what differs. Only a partition key too long for that, whose replicas all keep changing meanwhile, is answered from the middle
- * one: it may then be off by the writes that were in flight.
+ * Totals of a partition key. If a quorum has the same digest, its aggregate is exact. Otherwise this retries briefly and then counts rows, which also repairs them.
+ * A large key under constant writes gets the median replica's totals, which may be off by the writes in flight.
  */
 import { type Aggregate, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';

@@ -1,8 +1,7 @@
 /**
- * The mark that a row leaves behind when it has moved to another partition key: a tombstone under a ballot whose coordinator no process has.
- * To devices and to whoever compares them it is a tombstone like any other.
+ * The marker of a row that has moved to another partition key: a tombstone with a reserved coordinator ID. Devices and repair treat it as an ordinary tombstone.
  *
- * Invariant: what stands under such a ballot carries nothing, so two who take the same one write the same.
+ * Invariant: a marker has no content, so two writers with the same ballot write the same row.
  */
 import { Failure } from '#common';
 import type { Row, RowKey, Version } from '#wire';
@@ -22,7 +21,7 @@ export function againVersion(present: Row | undefined, ballot: Version): Version
   return isMoved(present) ? movedBallot(ballot) : ballot;
 }
 
-/** The row is at another partition key, and whoever asked goes by an older shard map. */
+/** The row has moved, and the caller's shard map is stale. */
 export function rowMoved({ table }: RowKey): Failure {
   const message = 'The row has moved to another shard. Retry the request';
   return new Failure('conflict', 'row-moved', message, { facts: { table } });

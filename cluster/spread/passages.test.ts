@@ -119,7 +119,7 @@ test('a row is linearizable while it moves, for whoever has heard of which step'
   }
 });
 
-test('what stand-ins took before a row moved, and give back after, still counts', async () => {
+test('what handoffs took before a row moved, and give back after, still counts', async () => {
   const world = new World({ replicas: 3, devices: 3 });
   const cluster = world.cluster();
   const rowOf = (text: string) => ({

@@ -1,13 +1,10 @@
 /**
- * Rows on their way from one partition key to another, while they are read and written (docs/decisions/0011-container-shards.md).
+ * Reads and writes rows while they move between shards (docs/decisions/0011-container-shards.md).
  *
- * Where a row is: the newest of what stands at both places, the mark of having moved aside. Reads look at the old place first, since rows only go from
- * there to here: one that moves in between is then seen twice, never not at all.
- *
- * Before a row is written at its new place:
- * 1. what stands at the old one is copied there under its own version, which loses against anything newer;
- * 2. the old one is marked by compare-and-set, if it is still what was copied; else again.
- * A crash after 1 leaves a copy that is no newer than the row.
+ * A row's value is the newer of its two copies, ignoring the moved marker. Reads check the old shard first, so a moving row is never missed.
+ * Before a write to the new shard:
+ * 1. The old row is copied under its own version, which loses to anything newer. A crash here is harmless.
+ * 2. The old row is marked by compare-and-set if it is unchanged; otherwise the copy is repeated.
  */
 import { isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
@@ -127,7 +124,7 @@ export class Passages {
 
   /**
    * Where nobody writes at old places any more, the mark needs no look at what it replaces. It is newer than what was copied and no newer than that, so it does
-   * not hide what stand-ins took later and give back only now.
+   * not hide what handoffs took later and give back only now.
    */
   private async pass({ from, to }: Way, row: Row, frees: boolean): Promise<boolean> {
     await this.bring(to, row, frees);

@@ -1,8 +1,7 @@
 /**
- * One page out of several partition keys at once, in order. Each is asked for its share of the page and a little more; what lies behind the
- * shortest share is left to the next page.
+ * Merges one ordered page from several partition keys. Each is asked for slightly more than its share, and the page ends with the shortest reply.
  *
- * While rows move, those that they leave are scanned first, as `Passages` reads: a row that moves in between is then seen twice, and given once.
+ * During resharding, old shards are scanned first, as in `Passages`: a row that moves in between is seen twice and returned once.
  */
 import { compareUtf8 } from '#common';
 import { compareVersions, type Row, type ScanRequest, scanRowsMax } from '#wire';
@@ -34,14 +33,14 @@ export async function scanSpread(
   return joinPages(before.concat(now), request.reverse === true);
 }
 
-/** Hashes spread names evenly: of `limit` names in a row, three deviations more than its part seldom lie in one place. */
+/** Hashing spreads names evenly, so a shard rarely exceeds its share of `limit` names by three standard deviations. */
 function shareOf(limit: number, partitions: number): number {
   if (partitions === 1) return limit;
   const part = limit / partitions;
   return Math.min(scanRowsMax, limit, Math.ceil(part + 3 * Math.sqrt(part)) + 1);
 }
 
-/** Of a range, what lies after a name. */
+/** The part of a range after a name. */
 function beyond(request: ScanRequest, after: string): ScanRequest {
   if (after === '') return request;
   if (request.reverse === true) {

@@ -10,7 +10,7 @@ export const ref = { table: 'leases', partition: 'p', sort: 'row' };
 const noBody = Buffer.alloc(0);
 
 function rowOf(text: string): RowValue {
-  // The text lies in the body, so that a body never goes with another version's row unnoticed.
+  // The text is stored in the body, so that a body never goes with another version's row unnoticed.
   return { meta: Buffer.from(text.slice(-1)), bytes: text.length, body: Buffer.from(text) };
 }
 

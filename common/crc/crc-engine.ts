@@ -6,13 +6,13 @@ export interface CrcKind {
   /** Bits reflected, without the highest term. */
   readonly polynomial: bigint;
   /**
-   * A multiple of the polynomial with few terms: how far each lies below the highest. They are found as words of low weight in the code that the CRC is. None is
+   * A multiple of the polynomial with few terms: how far each is below the highest. They are found as words of low weight in the code that the CRC is. None is
    * less than a hundred or so, or a load would wait for the store before it.
    */
   readonly distances: readonly number[];
 }
 
-/** At a time: with what lies before it, it stays in the processor's nearest cache. */
+/** At a time: with what is before it, it stays in the processor's nearest cache. */
 const pieceBytes = 16_384;
 
 export class CrcEngine {

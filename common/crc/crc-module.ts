@@ -2,7 +2,7 @@
  * Writes the WebAssembly module that computes a CRC (bits reflected, up to 64 of them) with little more than XOR.
  *
  * A CRC is the remainder of the message divided by a polynomial. Dividing by a multiple of that polynomial first leaves the remainder as it is; and a multiple
- * stays one when each power of x is taken eight times, so that its terms lie whole bytes apart. Dividing by a multiple of few terms is cheap: each byte
+ * stays one when each power of x is taken eight times, so that its terms are whole bytes apart. Dividing by a multiple of few terms is cheap: each byte
  * becomes itself XOR the bytes at a few fixed distances before it, sixteen at a time. Only the last bytes, as many as the longest distance, are left to a table.
  * (Sam Russell, "Chorba: a novel CRC32 implementation", 2024.)
  *
@@ -27,7 +27,7 @@ export const distanceMax = 1024;
 /** 256 values of 64 bits. */
 export const tableAt = 64;
 export const restAt = tableAt + 2048;
-/** Before it lie the bytes that were divided last. */
+/** Before it are the bytes that were divided last. */
 export const dataAt = restAt + 2 * distanceMax + 64;
 
 const { loop, end, branchIf, get, set, tee, i32, add, lessUnsigned, load, store } = wasmOp;

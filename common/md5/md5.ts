@@ -1,13 +1,11 @@
 /**
- * The MD5 of a large body that comes in pieces, computed side by side with those of other bodies: eight together cost less than half.
+ * Streaming multi-buffer MD5: hashing eight bodies together costs less than half as much.
  *
- * 1. `update` takes a piece, and computes nothing as long as fewer than eight bodies have enough to work on.
- * 2. Whoever needs a piece's memory back at once, or the sum, says so (`settle`, `digest`): what is left of this body is computed then and there, together
- *    with what others have waiting. So nobody ever waits for anybody.
- * 3. A body that has no company when it begins is OpenSSL's, which is quicker for one, and stays there: its state cannot be taken over.
+ * 1. `update` queues a chunk until eight bodies have enough data.
+ * 2. `settle` and `digest` hash this body's queue immediately, along with those of others, so no caller waits for another.
+ * 3. A body that starts alone uses OpenSSL, which is faster for one stream. Its state cannot move to a lane later.
  *
- * Invariant: a piece stays as it is until `settle`, or until it is given back from here (`release`). Memory that was taken away is noticed, memory that was
- * written to is not.
+ * Invariant: a chunk is not modified until `settle` or `release`. Detached memory is detected, but overwritten memory is not.
  */
 import { strict as assert } from 'node:assert';
 import { Buffer } from 'node:buffer';

@@ -1,4 +1,4 @@
-/** The tenant whose API request is being served, for pools that lie many calls below the handler. */
+/** The tenant of the current API request, for pools deep below the handler. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 const serving = new AsyncLocalStorage<string>();

@@ -1,7 +1,5 @@
 /**
- * A gate that tenants share, with one queue for each tenant.
- *
- * Places are divided as in `Shares`. A free place goes to the waiting tenant that holds the fewest; equals take turns.
+ * A semaphore with one queue per tenant. Slots are divided as in `Shares`. A free slot goes to the waiting tenant that holds the fewest, round robin among equals.
  * When the queues are full, the tenant with the longest queue loses its newest waiter.
  */
 import type { GateOptions } from '../bounds.ts';
@@ -75,7 +73,7 @@ export class FairGate {
     this.moveToBack(tenant);
     for (let next = this.neediest(); next !== undefined; next = this.neediest()) {
       const waiter = this.queues.get(next)?.[0];
-      // A tenant that holds more places has no room either.
+      // A tenant that holds more places has no space either.
       if (waiter === undefined || !this.shares.tryTake(next)) return;
       this.remove(next, waiter);
       this.moveToBack(next);

@@ -1,4 +1,4 @@
-/** The way to calls of the system that Node does not offer. */
+/** Loads koffi, for system calls that Node does not offer. */
 import { createRequire } from 'node:module';
 
 type Call = (...values: unknown[]) => unknown;

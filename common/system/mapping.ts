@@ -2,7 +2,7 @@
 import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
-  /** The file's first `bytes`, made for the purpose, as memory that is shared with it; undefined when there is no room. */
+  /** The file's first `bytes`, made for the purpose, as memory that is shared with it; undefined when there is no space. */
   map(file: number, bytes: number): Buffer | undefined;
   /** Locks the file for as long as it is open; false when another process has it. */
   lock(file: number): boolean;

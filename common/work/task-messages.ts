@@ -1,4 +1,4 @@
-/** What the pool and its threads send to each other. */
+/** Messages between the pool and its threads. */
 import type { MessagePort } from 'node:worker_threads';
 import { type Facts, Failure, type FailureKind, isFailure } from '../failure.ts';
 import type { BudgetLimits, Usage } from './budget.ts';

@@ -147,7 +147,7 @@ export class ThreadPool implements TaskPool {
       atomics: 'disabled',
       recordTiming: false,
       resourceLimits: {
-        // One allocation far past this limit would end the whole process, so it lies above ours.
+        // One allocation far past this limit would end the whole process, so it is above ours.
         maxOldGenerationSizeMb: (3 * this.limits.taskBytesMax) / mebibyte,
         maxYoungGenerationSizeMb: 24,
       },

@@ -1,4 +1,4 @@
-/** The copy of the map that lies on each device, as version 1 was first written. */
+/** The copy of the map that is stored on each device, as version 1 was first written. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,6 @@
 /**
- * Deletes the blobs of objects that were replaced or deleted: after a delay, for readers that are still at them, and
- * only when a majority says that the row does not refer to them. What does not fit in the queue, what fails, and what is
- * still waiting when the process ends stays behind as blobs without a row, which reclaim finds.
+ * Deletes the blobs of replaced and deleted objects, after a delay for running reads and a quorum check that the row no longer refers to them.
+ * Overflow, failures and entries pending at shutdown are left to garbage collection.
  */
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
@@ -81,9 +80,8 @@ export class BlobGarbage {
   }
 
   /**
-   * `refs` are the rows that may refer to them; without any nothing ever did. `own`: none but that row, and the put that wrote
-   * it, ever knew these blobs; so whoever may still use them is held here, and where no other process does, a moment is enough.
-   * `borrower`: they were another object's, and that row had them by reference. `uploadId`: they were parts, and stay while that upload can be completed again.
+   * `refs`: the rows that may refer to the blobs; empty if none ever did. `own`: only that row and its put knew them, so a sole coordinator needs only a short delay.
+   * `borrower`: the row shared them from another object. `uploadId`: they were parts, and stay while that upload can still be completed.
    */
   add(
     refs: RowRef | readonly RowRef[] | undefined,

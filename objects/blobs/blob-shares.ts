@@ -61,8 +61,8 @@ export class BlobShares {
   }
 
   /**
-   * Whether some object has it by reference at this moment; for whoever found no row that refers to it, and would delete it. A note that changed
-   * meanwhile counts as yes: a borrower that came while others went is noted down before the last of them may go.
+   * Whether an object currently shares the blob; the last check of garbage collection. A concurrent change of the share row counts as yes,
+   * because a new borrower registers before the last one leaves.
    */
   async isLent(id: string): Promise<boolean> {
     const note = await this.tables.get(refOf(id));

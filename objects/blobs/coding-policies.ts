@@ -26,7 +26,7 @@ export function parseCodingPolicies(text: string): readonly CodingPolicy[] {
   return policies;
 }
 
-/** `GLACIER_IR=cold DEEP_ARCHIVE=deep`: in which storage policy the objects of a storage class lie. */
+/** Parses the storage policy per storage class: `GLACIER_IR=cold DEEP_ARCHIVE=deep`. */
 export function parseClassPolicies(text: string): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const word of text.split(/[\s,]+/)) {

@@ -1,4 +1,4 @@
-/** The blobs of objects for somebody who reads them by himself: kept by an object of his own that borrows them, so that they stay when the others go. */
+/** Holds objects' blobs for a caller that reads them directly, through an object that shares them. */
 import type { ObjectContext } from '../context.ts';
 import { deleteObject } from '../delete-object.ts';
 import { encryptionField } from '../encryption/object-encryption.ts';
@@ -15,7 +15,7 @@ export async function holdBlobs(
   if ((await lendBlobs(context, request)) === undefined) return undefined;
   const stored = await context.tables.get(objectRef(target.container, target.name));
   const held = findLive(context, stored);
-  // What lies in the blobs is not the object's bytes, or they are in fragments, which readers of blobs do not know of.
+  // The blobs do not hold the object's plain data, or are erasure-coded, which direct readers do not support.
   const isPlain = held?.info.system[encryptionField] === undefined;
   if (isPlain && held?.blobs.every(({ id }) => id.length === 32) !== false) return held?.blobs;
   await deleteObject(context, target, {});

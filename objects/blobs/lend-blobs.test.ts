@@ -82,7 +82,7 @@ test('whoever goes last takes the bytes along', async () => {
   ).toEqual([]);
 });
 
-test('several objects become one; what lies in rows, or is no bytes of its own, does not', async () => {
+test('several objects become one; what is stored in rows, or is no bytes of its own, does not', async () => {
   const bodies = [patterned(70_000, 1), patterned(2_000, 2)];
   const sources = bodies.map((_, at) => ({ container: owned, name: `s${at}` }));
   for (const [at, source] of sources.entries())

@@ -1,4 +1,4 @@
-/** An object made of others by reference: it has their bytes, of which nothing is copied, and keeps them when they go (`blob-shares.ts`). */
+/** Creates an object that shares the blobs of others, and keeps them when those are deleted (`blob-shares.ts`). */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
 import { byPresentContainer } from '../containers/present-container.ts';
@@ -36,7 +36,7 @@ export async function lendBlobs(
         );
     });
   } catch (error) {
-    // So many blobs that no row has room for them.
+    // So many blobs that no row has space for them.
     if (isFailure(error) && error.code === 'row-too-large') return undefined;
     throw error;
   }
@@ -59,7 +59,7 @@ async function currentRow(context: ObjectContext, ref: ObjectRef): Promise<Objec
   return row;
 }
 
-/** Nothing when it cannot be done: bytes that lie in rows, keys that are a client's, several bodies under several keys. */
+/** Undefined for inline bodies, customer keys, and sources with different keys. */
 function borrow(name: string, rows: readonly ObjectRow[], nowUs: number): ObjectRow | undefined {
   const [first] = rows;
   if (first === undefined || !rows.every(isLendable)) return undefined;

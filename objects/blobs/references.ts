@@ -1,7 +1,4 @@
-/**
- * Which blobs the object service's rows refer to. Every table of this room stands here: a row of one that does not stops the reclaiming of
- * blobs in the whole cloud, and `test/tidy` says so before.
- */
+/** Blob references of every table of the object service. An unlisted table would stop garbage collection, so `test/tidy` checks the list. */
 import type { Referrers, ReferringRow, RowReferences, Tables } from '#cluster';
 import type { Clock } from '#common';
 import { blobsOf } from '../rows/object-row.ts';

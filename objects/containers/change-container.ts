@@ -1,12 +1,11 @@
 /**
- * Changes a container's row. Where that turns versions on while other processes write, none of them may still overwrite what has become a version:
+ * Updates a container's row. Enabling versioning must keep other processes from overwriting a version:
  *
- * 1. the row says that it is *starting*: from then on whoever writes asks for the container first, and looks at what it replaces;
- * 2. once nobody goes by what was before, versions are on;
- * 3. once nobody goes by step 1 any more, that is acknowledged.
+ * 1. Mark the container as *starting*. Writers then reread it and check what they replace.
+ * 2. When all cached copies of the old row have expired, enable versioning.
+ * 3. When all cached copies of step 1 have expired, acknowledge.
  *
- * A process that ends in between leaves a container without versions, whose writes cost a read more until somebody turns them on.
- * Suspending versions, and turning them on again, takes the last step only.
+ * A crash in between leaves an unversioned container whose writes cost an extra read. Suspending and resuming need only the last step.
  */
 
 import type { ObjectContext } from '../context.ts';

@@ -1,7 +1,4 @@
-/**
- * Containers found lately, so that a request for an object does not first ask for its container's row; and who is writing
- * into which one, so that this process never acknowledges an object into a container it is deleting.
- */
+/** Caches container rows, and tracks writers so that this process never acknowledges an object in a container that it is deleting. */
 import type { Clock } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
@@ -80,7 +77,7 @@ export class ContainerCache {
     this.entries.set(key, { container, asked });
   }
 
-  /** The container was deleted: whoever still holds it may not write into it. */
+  /** The container was deleted: requests that still hold it must not write to it. */
   bury(container: Container): void {
     if (this.gone.size >= goneMax) {
       const [oldest] = this.gone;

@@ -69,8 +69,8 @@ async function findContainer(
   if (row === undefined) return undefined;
   const { container, deleting } = decodeRow(account, row);
   context.shardMaps.learn(container, asked.atMs);
-  // A mark that stayed behind (its process died) must not hide a container with objects in it: readers see it,
-  // only the cache does not hold it. Whoever writes into it or deletes it settles the mark.
+  // The deletion mark of a crashed process must not hide a container with objects. Readers see the container, but it is not cached.
+  // The next write or deletion resolves the mark.
   if (!deleting) context.cache.remember(container, asked);
   return container;
 }

@@ -1,12 +1,12 @@
 /**
- * Deletes a container that is empty, while others may write into it:
+ * Deletes an empty container despite concurrent writers:
  *
- * 1. the row is marked; no process remembers a marked container, and a writer that finds the mark takes it back (`present-container.ts`);
- * 2. once nobody goes by the row from before the mark, the rows are counted: each write that was acknowledged by it is among them;
- * 3. the row is deleted if it is still the one that was marked; else begin again;
- * 4. its unfinished uploads are aborted: only now, since a deletion that is refused must leave them.
+ * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it (`present-container.ts`).
+ * 2. When all cached copies have expired, count the rows, which now include every acknowledged write.
+ * 3. Delete the row if it is unchanged; otherwise start again.
+ * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.
  *
- * A process that does everything keeps its own writers out instead, and waits for nobody.
+ * A sole coordinator blocks its own writers instead of waiting.
  */
 
 import { sameVersion, type Version } from '#wire';

@@ -1,9 +1,8 @@
 /**
- * Who writes goes by the container as it is then, not as it was when the request began: a long body, or an upload, may have begun before versions were kept.
+ * A write uses the container's settings at commit time: a long upload may have started before versioning was enabled.
  *
- * A process believes a container's row for `believedMs` from the moment at which it asked for it, and takes no version for a row after that. Whoever changes
- * how rows are to be written (`change-container.ts`) waits longer before the change is acknowledged. So does who deletes the container (`delete-container.ts`); a write that
- * ends later than that asks for the container once more before it is acknowledged.
+ * A process relies on a container's row for `believedMs` after requesting it, and issues no row version based on it later. `change-container.ts` and
+ * `delete-container.ts` wait longer than that. A write that finishes later rereads the container before it is acknowledged.
  */
 
 import type { Version } from '#wire';
@@ -21,9 +20,9 @@ const triesMax = 20;
 
 export interface PresentContainer {
   readonly container: Container;
-  /** False when the container may have changed since: then the write is decided anew. */
+  /** False when the container may have changed since: then the write is decided again. */
   readonly isPresent: () => boolean;
-  /** Reads the container again. If it is unchanged it is present for another `believedMs`; otherwise the write is decided anew. */
+  /** Reads the container again. If it is unchanged it is present for another `believedMs`; otherwise the write is decided again. */
   readonly renew: () => Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Master keys by name, in versions: each a row whose key is sealed under the cluster's own secret, which lies in no table. New bodies use the
- * newest version; a body's key says by which it was sealed, so that older ones open for as long as their rows are there.
+ * Named, versioned master keys. Each version is a row, wrapped with the cluster secret, which is in no table.
+ * New objects use the newest version, and record it so that they stay readable after a rotation.
  */
 import { Buffer } from 'node:buffer';
 import { hkdfSync } from 'node:crypto';
@@ -29,7 +29,7 @@ export interface KeyStoreOptions {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly random: Random;
-  /** The cluster's secret that seals the keys. */
+  /** The cluster secret, which wraps the master keys. */
   readonly secret: Buffer;
 }
 
@@ -73,7 +73,7 @@ export class KeyStore {
     return made;
   }
 
-  /** A key for one body: in the clear, and sealed under the newest version of the named master key. */
+  /** A data key for one body, in plaintext and wrapped with the newest version of the master key. */
   async makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }> {
     const master = await this.newestOf(name);
     const key = this.options.random.bytes(32);

@@ -87,7 +87,7 @@ export class ObjectEncryption {
     return key === undefined ? undefined : { key, iv: this.random.bytes(ivBytes) };
   }
 
-  /** An object's fields as they are stored, when its metadata is to be sealed. */
+  /** An object's stored fields, with its metadata encrypted. */
   seal<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
     return sealMetadata(fields, key, this.random.bytes(metadataNonceBytes));
   }
@@ -99,7 +99,7 @@ export class ObjectEncryption {
     return key === undefined ? info : openMetadata(info, key);
   }
 
-  /** What to open and seal an object's metadata with, without waiting for anything; undefined when it is not sealed. */
+  /** Synchronously finds the key of an object's metadata; undefined if the metadata is not encrypted. */
   metadataKeyAtHand({ system }: ObjectInfo): Buffer | 'not-at-hand' | undefined {
     if (system[sealedMetadataField] === undefined) return undefined;
     const name = system[keyNameField] ?? defaultKeyName;

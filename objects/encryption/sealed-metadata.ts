@@ -1,6 +1,6 @@
 /**
- * User metadata at rest under a key that is made from the key of the object's bytes: its values, and its names with them, as one sealed text
- * among the object's system fields. Whoever holds an `ObjectInfo` outside of this room holds it opened.
+ * Encryption of user metadata at rest, with a key derived from the body's key. Names and values are stored as one system field.
+ * Every `ObjectInfo` outside this module has decrypted metadata.
  */
 
 import { Buffer } from 'node:buffer';
@@ -9,12 +9,12 @@ import { decryptGcm, encryptGcm, gcmNonceBytes } from '#common';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
-/** Present, even where there is no metadata, on every object whose metadata is to be sealed whenever it changes. */
+/** Present on every object whose metadata is encrypted, even if that is empty. */
 export const sealedMetadataField = 'sse-metadata';
 
 const version = 1;
 
-/** What of an object is sealed and opened. */
+/** The fields that encryption changes. */
 interface Sealable {
   readonly metadata: Fields;
   readonly system: Fields;

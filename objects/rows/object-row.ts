@@ -108,7 +108,7 @@ function tailOf(row: ObjectRow): string {
   return JSON.stringify(tail);
 }
 
-/** Names under which a static large object's own figures lie in `system`. */
+/** Names under which a static large object's own figures are stored in `system`. */
 export const sloSizeField = 'slo-size';
 export const sloEtagField = 'slo-etag';
 
@@ -243,7 +243,7 @@ function holdsAt(meta: Buffer, at: number, bytes: Buffer): boolean {
   return true;
 }
 
-/** What a listing shows of a row; only a symlink's target, and an owner that is not the container's, lie in the tail. */
+/** What a listing shows of a row; only a symlink's target, and an owner that is not the container's, are stored in the tail. */
 export function decodeSummary(row: StoredRow): ObjectSummary {
   const meta = check(row);
   const summary = {

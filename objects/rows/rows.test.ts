@@ -164,7 +164,7 @@ describe('object rows', () => {
     expect(blobsOf(row)).toEqual([...(heads.head?.blobs ?? []), ...coded.blobs]);
   });
 
-  test('an older version lies behind a NUL, and its storage class shows in listings', () => {
+  test('an older version is behind a NUL, and its storage class shows in listings', () => {
     const bytes = encodeObjectRow(versions.version ?? plain);
     const row = stored(`version\0${order}`, bytes);
     expect(decodeObjectRow(row)).toEqual(versions.version);

@@ -1,4 +1,4 @@
-/** Which rows lie where (docs/formats/object-row.md): table names and keys in one place. */
+/** Table names and row keys (docs/formats/object-row.md). */
 import type { RowRef } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
 
@@ -21,7 +21,7 @@ export function nameRef(name: string): RowRef {
   return { table: 'bucket-name', partition: name, sort: '' };
 }
 
-/** Rows of a container's objects are asked for by the container's id. Under which partition keys they lie `shards/` knows. */
+/** Object rows are addressed by their container's ID; `shards/` maps that to partition keys. */
 export function objectRef({ id }: Container, name: string): RowRef {
   return { table: objectTable, partition: id, sort: name };
 }

@@ -1,4 +1,4 @@
-/** Repeats an update whose outcome cannot be known. Only for changes that keep what they find: making one twice changes nothing. */
+/** Retries an update whose outcome is unknown. Only for idempotent changes. */
 import { isFailure } from '#common';
 
 const triesMax = 10;

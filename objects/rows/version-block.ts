@@ -27,7 +27,7 @@ export const versionBlockBytes = 1 + 16 + 12 + 16;
 const present = 0x80;
 const nullFlag = 0x01;
 const restoredFlag = 0x08;
-/** Not of the version: the object's owner is not its container's account, and lies in the tail. */
+/** Not of the version: the object's owner is not its container's account, and is stored in the tail. */
 const ownerFlag = 0x10;
 const copyFlag = 0x20;
 const kinds: readonly VersionKind[] = ['object', 'marker', 'none', 'absence'];

@@ -1,4 +1,4 @@
-/** Outvotes what a single replica may hold of a row, from a write that nobody was told of. */
+/** Rewrites a row to supersede an unacknowledged write that a single replica may hold. */
 import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 

@@ -1,4 +1,4 @@
-/** What operators and background work have to do with shards. */
+/** The sharding interface for operators and background workers. */
 import type { Tables } from '#cluster';
 import type { BackgroundWork, Clock, Logger, Random } from '#common';
 import type { Container } from '../containers/container-service.ts';

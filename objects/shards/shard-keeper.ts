@@ -1,7 +1,4 @@
-/**
- * Keeps shards at a good size. Who writes much into a container has its rows counted now and then; containers that are spread are looked at in rounds,
- * for those that shrank. Whatever is to be moved is moved here, by whichever process comes to it.
- */
+/** Decides when to reshard. Busy containers are counted on a sample of writes, and sharded ones periodically. Any process may run the move. */
 import type { StoredRow, Tables } from '#cluster';
 import {
   type Clock,
@@ -169,7 +166,7 @@ export class ShardKeeper {
     }
   }
 
-  /** Begins to spread the rows of a container anew if it has too many for its shards, or far too few. */
+  /** Starts resharding a container that has too many rows per shard, or far too few. */
   private async fit(place: Place, map: ShardMap): Promise<void> {
     const { tables, rowsMax, log } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;

@@ -1,8 +1,7 @@
 /**
- * Into how many partition keys a container's rows are spread, and how far they are on the way to another number of them
- * (docs/decisions/0011-container-shards.md, docs/formats/object-row.md).
+ * A container's shard count and resharding progress (docs/decisions/0011-container-shards.md, docs/formats/object-row.md).
  *
- * Invariant: no partition key is used by two generations, so nothing that is left behind at an old one is ever taken for a row again.
+ * Invariant: generations never share a partition key, so leftovers in an old shard cannot pass for rows.
  */
 import { Buffer } from 'node:buffer';
 import type { PassageStep, RowRef, RowValue, Spread, StoredRow } from '#cluster';
@@ -25,7 +24,7 @@ export interface ShardMove {
 }
 
 export interface ShardMap {
-  /** Counts the steps that were taken. Whoever goes by one map may meet others who go by the next, and nobody further away. */
+  /** The number of steps taken. Processes are never more than one step apart. */
   readonly epoch: number;
   readonly now: ShardSet;
   readonly move?: ShardMove;
@@ -119,12 +118,12 @@ export function partitionsOf(id: string, { generation, count }: ShardSet): reado
   return Array.from({ length: count }, (_, shard) => partitionAt(id, generation, shard));
 }
 
-/** Where the rows of a container lie that was never spread. Other rows name them by it, wherever they are. */
+/** The partition key of an unsharded container. References from other rows always use it. */
 export function firstPartition(id: string): string {
   return partitionAt(id, 0, 0);
 }
 
-/** The container whose rows lie there. */
+/** The container whose rows are stored there. */
 export function containerAt(partition: string): string {
   return partition.slice(0, partition.lastIndexOf('/'));
 }

@@ -1,7 +1,4 @@
-/**
- * The shard maps that this process goes by. Each is believed for `lifeMs` from the moment at which it was asked for; whoever changes one waits longer
- * than that between two steps, so no two processes are further apart than one step.
- */
+/** The cache of shard maps. Each is valid for `lifeMs` after it was requested. The mover waits longer between steps, so processes are at most one step apart. */
 import type { Tables } from '#cluster';
 import type { Clock } from '#common';
 import type { Container } from '../containers/container-service.ts';
@@ -64,7 +61,7 @@ export class ShardMaps {
     return this.options.clock.monotonicMs() < untilMs;
   }
 
-  /** Asks anew; who asks at the same time shares the answer. */
+  /** Fetches the map again; concurrent callers share the request. */
   read(id: string): Promise<KnownMap> {
     const under = this.reading.get(id);
     if (under !== undefined) return under;
@@ -73,7 +70,7 @@ export class ShardMaps {
     return reading;
   }
 
-  /** Asks after this moment, whoever asked before. */
+  /** Fetches the map with a request that starts after this call. */
   readAgain(id: string): Promise<KnownMap> {
     const under = this.reading.get(id);
     if (under === undefined) return this.read(id);

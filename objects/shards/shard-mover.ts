@@ -1,12 +1,7 @@
 /**
- * Spreads containers' rows over another number of shards while they are used: one step after the other, each written into the shard map by
- * compare-and-set, so that it goes on wherever a process died.
- *
- * wanted → (all know the old map) → heed → (all heed) → seal → (all seal) → carry: rows are moved → the new shards.
- *
- * "All" is a matter of time: between two steps passes more than any process believes a map.
- *
- * Rows are moved by the process that took the last step. When it makes no progress for that time another one goes on; that both do would only be a waste.
+ * Online resharding: wanted → heed → seal → carry (rows move) → done. Each step is a compare-and-set on the shard map, so it resumes after a crash.
+ * Steps are further apart than any process caches a map. The process that took the last step moves the rows; if it stalls, another takes over.
+ * Two concurrent movers are wasteful but correct.
  */
 import type { Tables } from '#cluster';
 import type { Clock, Logger } from '#common';
@@ -100,7 +95,7 @@ export class ShardMover {
     return false;
   }
 
-  /** Brings after what came to light at old places since, such as what stand-ins gave back: it counts where nothing newer is. */
+  /** Moves rows that have since appeared in old shards, for example from handoffs, unless a newer version exists. */
   async sweep({ id, map }: ShardRow, signal: AbortSignal): Promise<void> {
     for (const left of map.left)
       if (!(await this.isEmpty(id, left)))
@@ -220,8 +215,8 @@ function progressOf(move: ShardMove | undefined): string {
 const fromTheFirst = { objects: '', versions: '' };
 
 /**
- * Pure: the map after the one that all have heard of, which was written under a version of this time. Whoever has read that one gives later versions to all that it
- * writes and deletes from then on, whatever its clock says: so a deletion from before the move is told from a later one by versions, not by clocks.
+ * Computes the next map from the one that all processes know, which was written at this version time. Readers of that map issue only later versions,
+ * whatever their clocks say, so versions alone tell a deletion before the move from one after it.
  */
 export function nextStep(map: ShardMap, versionUs: number): ShardMap {
   const { move, wanted, ...rest } = map;

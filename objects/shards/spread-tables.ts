@@ -1,9 +1,6 @@
 /**
- * Tables as the object service sees them: the rows of a container's objects are asked for by its id. Where they are, or move to, follows from the
- * container's shard map.
- *
- * What took longer than its map was believed looks at the map again before it answers. One step further is fine; after more than that a read is
- * made again, and of a write it is not known what became of it.
+ * Routes the object service's row requests to shards. An operation that outlasts its shard map checks the map again.
+ * If that has advanced by more than one step, a read is repeated and a write reports an unknown outcome.
  */
 import type {
   Carried,
@@ -90,7 +87,7 @@ export class SpreadTables implements Tables {
   list(request: ListRequest): Promise<ListPage> {
     const { table, partition: id, prefix } = request;
     if (!isSpread(table)) return this.tables.list(request);
-    // All versions of one name lie together.
+    // All versions of one name are stored together.
     const end = table === versionTable && prefix !== undefined ? prefix.indexOf('\0') : -1;
     const name = end < 0 ? undefined : prefix?.slice(0, end);
     const whole = { ...request, partition: firstPartition(id) };

@@ -1,4 +1,4 @@
-/** Names whose last change may not be finished: a request failed, or a reader met what a dead process left. They are finished in the background. */
+/** Completes, in the background, version changes that a failed request or a crashed process left unfinished. */
 import { type Clock, type Logger, messageOf } from '#common';
 import { DelayQueue } from '../blobs/delay-queue.ts';
 import type { ObjectRef } from '../object-service.ts';

@@ -1,4 +1,4 @@
-/** Object lock: what keeps a version from being deleted, whichever dialect asks. Pure. */
+/** Object lock rules, enforced for S3 and Swift alike. Pure. */
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';

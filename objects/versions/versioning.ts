@@ -4,10 +4,7 @@ import type { Fields } from '../fields.ts';
 
 export const versioningField = 'versioning';
 
-/**
- * On its way from `off`: still without versions, but who writes asks for the container first and replaces nothing unseen. So whoever has not heard that
- * versions are kept meets nobody who keeps them.
- */
+/** The transition from `off`: still unversioned, but writers reread the container and check what they replace. Unaware writers thus never overlap with versioned ones. */
 const starting = 'starting';
 
 export function versioningOf({ system }: Pick<Container, 'system'>): Versioning {

@@ -21,7 +21,7 @@ const folder = process.argv[3] ?? '/tmp/pileus-refill-bench';
 const copyBytesPerSecond = Number(process.argv[4] ?? 10_000 * 1024 * 1024);
 const rounds = 2;
 const kibibyte = 1024;
-/** Of a hundred objects: so many of that size. Up to 16 KiB they lie in their rows. */
+/** Of a hundred objects: so many of that size. Up to 16 KiB they are stored in their rows. */
 const sizes = [
   ...Array.from({ length: 60 }, () => 4 * kibibyte),
   ...Array.from({ length: 30 }, () => 64 * kibibyte),

@@ -1,6 +1,6 @@
 /**
  * What comparing and refilling cost on three disk devices in one process: `node replicator/bench/replicator-bench.ts [rows] [folder] [bytes of each]`.
- * Rows lie in one partition key; 100 of them are missing on one device, then one device is replaced by an empty one.
+ * Rows are stored in one partition key; 100 of them are missing on one device, then one device is replaced by an empty one.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Several ordered lists, read in pages and seen as one: for each key, what every source has of it. */
+/** Merges sorted, paged lists, yielding each key with every source's entry. */
 
 export interface Page<T> {
   readonly items: readonly T[];
@@ -15,7 +15,7 @@ export async function* paged<T>(next: NextPage<T>): AsyncGenerator<T, void> {
     const page: Page<T> = await coming;
     const last = page.items.at(-1);
     coming = page.more && last !== undefined ? next(last) : undefined;
-    // Whoever ends early does not ask what became of it.
+    // A consumer that stops early never awaits it.
     coming?.catch(() => {});
     yield* page.items;
   }

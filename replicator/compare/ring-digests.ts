@@ -1,4 +1,4 @@
-/** One message to each device says, for up to 4,096 ring partitions, whether its copies are those of the others. */
+/** Compares the digests of up to 4,096 ring partitions with one message per device. */
 import { digestBytes, digestsMax } from '#wire';
 import type { Layout } from '../layout.ts';
 import type { Peer } from '../peer.ts';

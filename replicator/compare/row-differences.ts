@@ -1,9 +1,8 @@
 /**
- * Finds the rows of one ring partition that are not the same on all who should have them.
- *
- * 1. Partition keys with their digests, from all, side by side: those that agree are done with.
- * 2. Of a long partition key that differs, digests of its sort keys in 4,096 buckets: then only buckets that differ are listed.
- * 3. Versions, side by side: what is newest, who has it, and who is behind. When somebody lacks most of them, the one who has most sends the rows along.
+ * Finds the rows of a ring partition that differ between replicas:
+ * 1. Compare the digests of partition keys.
+ * 2. For a large key that differs, compare 4,096 hash buckets of its sort keys.
+ * 3. Compare row versions. If a replica is missing most rows, the fullest one sends their contents too.
  */
 import { compareUtf8 } from '#common';
 import {
@@ -72,7 +71,7 @@ export async function* rowDifferences(
 }
 
 interface Counts {
-  /** Rows of whoever has most. */
+  /** The row count of the fullest replica. */
   readonly most: number;
   /** Who has them, when an owner has less than half as many. */
   readonly giver: Peer | undefined;
@@ -92,7 +91,7 @@ function countsOf(
 
 function isAgreed(found: readonly (SurveyedPartition | undefined)[], owners: number): boolean {
   const digest = found[0]?.aggregate.digest;
-  // A stranger that holds the very same still has to give it back.
+  // A handoff that holds the very same still has to give it back.
   return found.every((one, at) =>
     at >= owners ? one === undefined : one?.aggregate.digest === digest,
   );
@@ -140,7 +139,7 @@ async function* differencesOf(
   }
 }
 
-/** Where owners differ, or a stranger has anything. */
+/** Where owners differ, or a handoff has anything. */
 async function differingBuckets(
   { owners, strangers }: RowSides,
   within: PartitionName,

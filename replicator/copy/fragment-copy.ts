@@ -1,7 +1,4 @@
-/**
- * Makes a fragment anew from k others. All fragments of a blob are equally long and computed byte by byte from the same place of the
- * others, so it goes along them step by step, whatever the segments. Sources that turn out bad or away are replaced on the way.
- */
+/** Reconstructs a fragment from k others, chunk by chunk, regardless of segment boundaries. Corrupt or unreachable sources are replaced on the fly. */
 import {
   type Code,
   codeOfId,

@@ -1,4 +1,4 @@
-/** Mends one ring partition: rows and blobs to those who lack them, and what strangers keep back to its owners. */
+/** Repairs one ring partition: copies missing rows and blobs to its primaries, and empties its handoffs. */
 import { type Gate, isFailure, type Logger, messageOf } from '#common';
 import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } from '#wire';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
@@ -41,7 +41,7 @@ export class Mender {
   /** The last error that kept something from being compared or copied; `Repair` resets it with each pass. */
   lastError: unknown;
   private readonly parts: MenderParts;
-  /** For all partitions that are mended at a time. */
+  /** For all partitions that are repaired at a time. */
   private readonly room: Gate;
 
   constructor(parts: MenderParts) {
@@ -106,7 +106,7 @@ export class Mender {
     await window.drained();
   }
 
-  /** Invariant: what a stranger keeps goes only when every owner, all of the ring's, has that version or a newer one at that moment. */
+  /** Invariant: a handoff's row is deleted only when every primary has that version or a newer one. */
   private async handBackRow(key: RowKey, kept: readonly KeptRow[]): Promise<void> {
     const { layout, tally } = this.parts;
     const devices = layout.primariesOfHash(key.hash);
@@ -131,7 +131,7 @@ export class Mender {
     for await (const { blob, behind: lacking, strangers } of differences) {
       signal.throwIfAborted();
       const mend = async () => {
-        // Before a stand-in gives its copy back, those of the owners are looked at; otherwise bad ones are for `workers/heal.ts`.
+        // The primaries' copies are verified before a handoff's is deleted. Otherwise corrupt copies are left to `workers/heal.ts`.
         const targets = strangers.length > 0 ? await withoutGood(owners, blob) : lacking;
         const sources = [...owners.filter((owner) => !targets.includes(owner)), ...strangers];
         for (const owner of targets) {
@@ -145,7 +145,7 @@ export class Mender {
     await window.drained();
   }
 
-  /** Invariant: what a stranger keeps goes only when every owner, all of the ring's, has a good copy at that moment. */
+  /** Invariant: a handoff's blob is deleted only when every primary has an intact copy. */
   private async handBack(blob: BlobInfo, strangers: readonly Peer[]): Promise<void> {
     const { layout, tally } = this.parts;
     const devices = layout.primariesOfHash(blob.hash);
@@ -191,7 +191,7 @@ export class Mender {
 }
 
 /**
- * A row that waited here for long, because little may be copied in a second, is read anew: its tombstone may have come and been forgotten
+ * A row that waited here for long, because little may be copied in a second, is read again: its tombstone may have come and been forgotten
  * since (`tombstoneSettleMs`).
  */
 function stillFresh(sent: SentRow | undefined, [target]: readonly Peer[]): Row | undefined {

@@ -1,4 +1,4 @@
-/** Keeps what is copied within so many bytes per second: whoever is about to copy waits until it is due. */
+/** A bandwidth limit: each copy waits until its bytes are due. */
 import type { Clock } from '#common';
 
 export class Pace {

@@ -1,10 +1,10 @@
-/** How much is copied at a time, whatever it is: a row takes one place, a blob one for each 128 KiB of what of it is in memory. */
+/** Limits concurrent copies: a row takes one slot, and a blob one per 128 KiB held in memory. */
 import { Gate } from '#common';
 import { blobReadBytesMax } from '#wire';
 
 const placeBytes = blobReadBytesMax / 8;
 
-/** `waitingMax`: whoever finds differences waits here before it looks for the next. */
+/** Comparison waits at this gate before it looks for the next difference. */
 export function roomFor(copiesInFlightMax: number): Gate {
   return new Gate({ name: 'copies', inFlightMax: copiesInFlightMax, waitingMax: 1024 });
 }

@@ -1,4 +1,4 @@
-/** Brings the newest version of a row to those who lack it: read whole from one that has it, accepted by the others. */
+/** Copies the newest version of a row to the replicas that are missing it. */
 import { Failure, isFailure } from '#common';
 import { compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
 import type { Peer } from '../peer.ts';
@@ -52,7 +52,7 @@ export async function copyRow(
     const states = await Promise.all(refusing.map((peer) => heldBy(peer, key, row)));
     if (states.some((one) => one !== 'newer')) {
       await renew?.(key, row);
-      // A majority has it anew, which may be without this one: the next look tells.
+      // A quorum has the new version, possibly without this device; the next pass checks.
       if (states.includes('unknown') || refusing.some(isNewcomer))
         return { outcome: 'failed', error: heldUp(key) };
     }

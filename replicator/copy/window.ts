@@ -1,4 +1,4 @@
-/** Pieces of work that are done side by side: `run` waits for room, not for the work. The first failure is thrown at the end. */
+/** Runs tasks concurrently: `run` waits for a free slot, not for the task. The first failure is thrown at the end. */
 import type { Gate } from '#common';
 
 export class Window {

@@ -1,7 +1,7 @@
 /**
- * Reads every row of every table on all devices, says which blobs they refer to, and names tombstones by the way.
+ * Reads every row on all devices and reports blob references and tombstones.
  *
- * Invariant: whatever cannot be read or is not understood is thrown, and whoever asked frees nothing. So it is with a table that nobody registered.
+ * Invariant: an unreadable row or an unregistered table throws, and the caller then deletes nothing.
  */
 import type { Referrers, ReferringRow } from '#cluster';
 import { Failure } from '#common';

@@ -1,4 +1,4 @@
-/** What was seen without a reason to be there: since when, by a clock that only rises, and how often again after its time of grace. */
+/** Candidates for deletion, with their age on a monotonic clock and the number of passes since their grace period ended. */
 import type { Clock } from '#common';
 import type { CursorStore } from '../cursor.ts';
 
@@ -46,7 +46,7 @@ export class Suspects {
       const [id = '', hash, ageMs, confirmations] = line.split(' ');
       if (!/^[0-9a-f]{32}(?:[0-9a-f]{6})?$/.test(id)) continue;
       const numbers = [hash, ageMs, confirmations].map(Number);
-      // A line that was not understood is only a suspicion that begins anew.
+      // An unreadable line only restarts that blob's grace period.
       if (numbers.some((one) => !Number.isFinite(one) || one < 0)) continue;
       const [hashNumber = 0, age = 0, times = 0] = numbers;
       this.entries.set(id, { id, hash: hashNumber, ageMs: age, confirmations: times });

@@ -1,7 +1,6 @@
 /**
- * Tombstones that have done their work: older than `tombstoneAgeMs` by the clock, seen on all owners and nowhere else, and seen so again after
- * `tombstoneSettleMs` by a clock that only rises, so that a jump of the clock hurries nothing. What may still be under way is kept out by the
- * time that every device remembers of what was forgotten.
+ * Purges tombstones that are older than `tombstoneAgeMs` and were found on all primaries and no other device twice, `tombstoneSettleMs` apart on a monotonic clock.
+ * Each device's purge fence rejects delayed writes.
  */
 import { type Clock, isFailure, type Logger } from '#common';
 import { compareVersions, forgottenScope, type RowKey, type Version } from '#wire';
@@ -66,7 +65,7 @@ export class Tombstones {
   }
 
   /**
-   * Not only the owners must refuse what is older: a stand-in that took a late write would hand it back as a copy, which owners let through. False when a
+   * Not only the owners must refuse what is older: a handoff that took a late write would hand it back as a copy, which owners let through. False when a
    * device could not be told; the next pass tries again.
    */
   private async fenceAll(timeUs: number): Promise<boolean> {

@@ -18,7 +18,7 @@ export interface HealParts {
   readonly irreparable: IrreparableList;
   readonly clock: Clock;
   readonly nowUs: () => number;
-  /** Makes a fragment of an erasure-coded blob anew. */
+  /** Reconstructs a fragment of an erasure-coded blob. */
   readonly healFragment: (peer: Peer, fragment: BlobKey) => Promise<CopyOutcome>;
 }
 

@@ -1,8 +1,6 @@
 /**
- * Watches partitions of which a replica moves, and says when those who are to own them have all that the owners before had.
- *
- * A partition is settled when, after the ring changed, a look at it found everything on all its new owners, while a majority of its old ones took part:
- * every row and blob that was acknowledged before is on at least one of those. What is written meanwhile goes to both (`JointRing`).
+ * Tracks moving partitions. One is settled when a comparison after the ring change, with a quorum of its old primaries, finds everything on the new ones.
+ * That quorum holds all earlier acknowledged writes, and later writes go to both sets (`JointRing`).
  */
 import { Failure } from '#common';
 import { copyFences } from '../copy/fence-copy.ts';

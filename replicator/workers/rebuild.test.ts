@@ -38,7 +38,7 @@ async function expectAll(blobs: Blobs, bodies: ReadonlyMap<string, Buffer>): Pro
 }
 
 describe('fragments of erasure-coded blobs', () => {
-  it('are made anew on devices that were put in place empty', async () => {
+  it('are rebuilt on devices that were put in place empty', async () => {
     const world = new World({ devices: 8 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 8);
@@ -52,12 +52,12 @@ describe('fragments of erasure-coded blobs', () => {
     expect(irreparable).toEqual([]);
     expect(fragments.lacking).toBe(0);
     expect(fragments.rebuilt).toBeGreaterThan(0);
-    // Two others may go now, and what was made anew must do.
+    // Two others may go now, and what was rebuilt must do.
     for (const device of [1, 7]) world.away.add(device);
     await expectAll(blobs, bodies);
   });
 
-  it('go home from stand-ins, and leave nothing behind', async () => {
+  it('go home from handoffs, and leave nothing behind', async () => {
     const world = new World({ devices: 8 });
     const { blobs } = world.cluster();
     for (const device of [0, 1]) world.away.add(device);

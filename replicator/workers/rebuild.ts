@@ -1,14 +1,11 @@
 /**
- * Keeps erasure-coded blobs whole.
+ * Repairs erasure-coded blobs. One pass:
+ * 1. List all devices, group the fragments by blob, and note those missing from their primary.
+ * 2. Check again after `settleMs`, since most are writes in flight.
+ * 3. Copy each missing fragment from a handoff, or reconstruct it from k others.
+ * 4. Delete a handoff's fragment once its primary has it, except during a ring change: the handoff may be the primary of the previous ring.
  *
- * One pass:
- * 1. Every device lists what it has; fragments of one blob come together, and what an owner lacks is noted.
- * 2. After `settleMs` it is looked at again: most of it is writes on their way.
- * 3. What is still lacking is brought from whoever stood in for its owner, or made anew from k others.
- * 4. A stand-in's fragment goes when its owner has it, but not while the ring changes: another process may go by the ring before, and
- *    take the stand-in for the owner.
- *
- * A device that does not answer is left out: nothing is made for it, and nothing is called lost while one is away.
+ * An unreachable device is skipped, and no blob is reported as lost while one is unreachable.
  */
 import { type Code, fragmentId, fragmentsToWrite } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
@@ -110,7 +107,7 @@ export class Rebuild {
     await this.pass(signal);
     const endedMs = clock.monotonicMs();
     const restMs = Math.max(settings.passEveryMs, (endedMs - startedMs) * settings.restRatio);
-    // What could not be mended now waits for its time; what was, may have hidden more.
+    // What could not be repaired now waits for its time; what was, may have hidden more.
     const isUrgent = this.lacking > 0 || !this.progress().settled;
     this.nextPassMs = endedMs + (isUrgent ? Math.min(restMs, 1000) : restMs);
     return 'idle';
@@ -272,7 +269,7 @@ export class Rebuild {
     return outcome;
   }
 
-  /** Invariant: what a stranger keeps goes only when the fragment's owner has a good one at that moment. */
+  /** Invariant: a handoff's fragment is deleted only when its primary has an intact copy. */
   private async handBack(stripe: Stripe, index: number, owner: Peer | undefined): Promise<void> {
     const key = keyOf(stripe, index);
     if (owner === undefined || (await holdingOf(owner, key)) !== 'good') return;
@@ -288,7 +285,7 @@ export class Rebuild {
     }
   }
 
-  /** What is gone or mended is no longer named. */
+  /** What is gone or repaired is no longer named. */
   private forgetOthers(named: ReadonlyMap<string, number>): void {
     for (const [name, device] of this.named)
       if (!named.has(name)) this.parts.irreparable.remove({ what: 'blob', name, device });

@@ -1,12 +1,10 @@
 /**
- * Compares all copies with each other, again and again, and brings what is missing to where it belongs.
- *
- * One pass over the ring:
- * 1. Ask every device for the digests of a range of partitions: one message each. What agrees is done with.
- * 2. What differs is looked at again after `settleMs`, since most of it is writes on their way.
- * 3. What still differs is mended, one partition per step.
- * 4. Devices that are being refilled are done when in one whole pass nothing was left behind on them, and when enough of
- *    the others took part: of n owners whose writes need a majority m, any n − m + 1 others have all that was acknowledged.
+ * Anti-entropy. One pass over the ring:
+ * 1. Fetch the digests of a range of partitions from every device.
+ * 2. Compare differing partitions again after `settleMs`, since most differences are writes in flight.
+ * 3. Repair the remaining ones, one partition per step.
+ * 4. End a device's refill after a complete pass without failures in which enough others took part:
+ *    with n primaries and a write quorum of m, any n − m + 1 others hold all acknowledged data.
  */
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import {
@@ -168,7 +166,7 @@ export class Repair {
       await this.end(pass);
       return;
     }
-    // A restart compares this range once more: what was mended in it agrees by then.
+    // A restart compares this range once more: what was repaired in it agrees by then.
     await cursors.save(cursorName, pass.next);
     await this.compare(pass, signal);
   }

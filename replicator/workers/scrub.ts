@@ -1,8 +1,4 @@
-/**
- * Has each device read and check everything that it stores, a little at a time. What is found bad is quarantined there, and
- * healed by `Heal`. After a whole pass it rests in proportion to what the pass cost: a small cloud is checked every half minute,
- * a large one when its turn comes.
- */
+/** Scrubs a device in small steps. The device quarantines corrupt records, and `Heal` repairs them. The pause after a pass is proportional to its cost. */
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import type { CursorStore } from '../cursor.ts';
 import { isLasting } from '../lasting-error.ts';

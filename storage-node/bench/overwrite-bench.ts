@@ -1,6 +1,6 @@
 /**
  * What compaction costs a device that is nearly full and overwritten at random: `node storage-node/bench/overwrite-bench.ts [MiB] [percent full] [folder]`. The
- * disk is made to look as small as that. Says how many bytes went to the log for each that was written, and how many writes found no room.
+ * disk is made to look as small as that. Says how many bytes went to the log for each that was written, and how many writes found no space.
  */
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';

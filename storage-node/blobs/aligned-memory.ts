@@ -1,7 +1,4 @@
-/**
- * Memory for writes past the page cache, which must begin where a block does: WebAssembly's is sure to, and nothing else that Node has. There is one for all
- * devices of a process; it takes space as it is used, what was given back last first.
- */
+/** Aligned memory for direct I/O; in Node only WebAssembly memory is guaranteed to be aligned. All devices of a process share it, and regions are reused most recent first. */
 
 import { wasmMemory } from '#common/webassembly';
 
@@ -37,7 +34,7 @@ function makePieces(): Buffer[] {
   try {
     ({ buffer } = wasmMemory(piecesMax * pieceBytes));
   } catch (error) {
-    // No room among the addresses that this process may have. Writes go the ordinary way then.
+    // No space among the addresses that this process may have. Writes go the ordinary way then.
     if (error instanceof RangeError) return [];
     throw error;
   }

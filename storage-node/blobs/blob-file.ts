@@ -1,4 +1,4 @@
-/** The front of a blob's own file, so that the file explains itself; `docs/formats/device-blob-file.md`. */
+/** The header that makes a blob file self-describing (docs/formats/device-blob-file.md). */
 import { crc32c } from '#common';
 import { blockBytes } from './block-sums.ts';
 

@@ -1,14 +1,11 @@
-/**
- * Reads blocks of a blob and checks them. What the page cache has is read here and now, a few blocks at a time, and summed while the processor's cache has
- * it still: waking a thread and fetching the bytes from memory a second time cost as much again. The rest is left to a thread.
- */
+/** Reads and verifies blob blocks. Data in the page cache is read synchronously and checksummed while it is in the CPU cache, which halves the cost. The rest goes to a thread. */
 import type { DiskFile, Gate } from '#common';
 import { blockBytes, blocksMatch } from './block-sums.ts';
 
 export interface Blocks {
   /** The blob's checksums. */
   readonly table: Buffer;
-  /** The first block, and where it lies in the file. */
+  /** The first block, and where it is stored in the file. */
   readonly first: number;
   readonly position: number;
 }

@@ -33,7 +33,7 @@ test('replicas that are given the same lists get the same table, whoever comes f
   }
 });
 
-test('a list that comes again at another place, filled anew, or for another blob, is summed again', () => {
+test('a list that comes again at another place, filled again, or for another blob, is summed again', () => {
   const list = [Buffer.alloc(1000, 'one')];
   const twice = new BlockSums(id);
   twice.addAll(list);

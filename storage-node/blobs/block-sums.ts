@@ -14,7 +14,7 @@ interface Added {
 
 /**
  * Replicas of one process are given the very same list of chunks, one after the other: the first one's sums serve the
- * others. Only for the same blob at the same place, because a list may be filled anew for another blob. The bytes of a
+ * others. Only for the same blob at the same place, because a list may be filled again for another blob. The bytes of a
  * blob never change, so bytes that did are a mistake, and stand out when the copy is read.
  */
 const known = new WeakMap<readonly Buffer[], Added>();

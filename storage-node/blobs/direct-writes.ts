@@ -1,9 +1,6 @@
 /**
- * Writing the file of a blob past the page cache. There the system would copy it once for each replica, mostly to memory that was not in use before, which
- * costs several times what the disk's own work does.
- *
- * 1. The bytes are gathered in aligned memory, once for all replicas of this process, and filled up with zeroes to the end of a block.
- * 2. They are written from there. What the file system does not take that way, all or the rest of it, is written as any file is.
+ * Direct I/O for blob files (decision 21). The data is copied to aligned memory once for all replicas of this process, and zero-padded to a block.
+ * Anything that the file system does not accept that way falls back to buffered I/O.
  */
 import { type DiskFile, directBlockBytes } from '#common';
 import { totalLength } from '../checks.ts';

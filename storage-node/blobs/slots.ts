@@ -1,7 +1,7 @@
 /**
  * Files for large blobs. A slot is a file whose name was made durable before it is used, several at a time, and that
  * is used again after its blob was deleted: then neither a directory nor block allocation is part of a write's sync.
- * The log says which slot holds which blob; a slot that no blob names is free, whatever lies in it.
+ * The log says which slot holds which blob; a slot that no blob names is free, whatever is stored in it.
  */
 import { type Disk, type DiskFile, isFailure, joinPath } from '#common';
 import { refusalOf } from '../failures.ts';

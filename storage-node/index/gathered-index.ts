@@ -38,7 +38,7 @@ export class GatheredIndex implements IndexStore {
 
   gather(batch: IndexBatch): void {
     for (const [key, value] of batch) this.open.set(key, value);
-    // Its failure is kept, and met by whoever catches up next.
+    // Its failure is kept for the next `catchUp`.
     if (this.open.size >= this.entriesMax) this.catchUp().catch(() => {});
   }
 
@@ -106,7 +106,7 @@ export class GatheredIndex implements IndexStore {
   }
 
   async close(): Promise<void> {
-    // Whoever asked for a batch has been told of its failure.
+    // The caller that requested the batch has received its failure.
     while (this.sending !== undefined) await Promise.allSettled([this.sending]);
     await this.inner.close();
   }

@@ -53,7 +53,7 @@ export interface IndexStore {
   flush(): Promise<void>;
   /** Reads what is on disk past the engine, a file to a step, and throws `corrupt` at the first that is bad; left out where nothing can rot. */
   checkFiles?(): AsyncGenerator<void>;
-  /** Opens anew after an engine error that sticks. */
+  /** Reopens the index after a persistent engine error. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }

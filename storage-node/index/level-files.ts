@@ -1,7 +1,4 @@
-/**
- * Reads LevelDB's files past it and checks every checksum in them. LevelDB, as its binding opens it, checks none when it reads a
- * table: of a key that went bad it would say that it is not there.
- */
+/** Verifies the checksums in LevelDB's files. The binding does not verify them on reads, and would report a corrupt key as missing. */
 import { crc32c, type Disk, type DiskFile, Failure, isFailure, joinPath, readWhole } from '#common';
 import { type BlockHandle, handlesIn, readFooter, tableFooterBytes } from './level-table.ts';
 

@@ -50,7 +50,7 @@ test('a flush that could not write everything out fails', () =>
     expect(index.get('b')).toBe('2');
   }));
 
-test('whatever is asked while the index is closed or opened anew fails as the disk does', () =>
+test('whatever is asked while the index is closed or opened again fails as the disk does', () =>
   withIndex(async (index) => {
     await index.apply(new Map([['a', '1']]));
     const reopening = index.reopen();

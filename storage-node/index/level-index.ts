@@ -89,7 +89,7 @@ export function levelIndex(disk: Disk, path: string, options: LevelOptions): Ind
     async open() {
       await disk.makeDirectory(path);
       const files = new LevelFiles(disk, path);
-      // Whoever has it open may be writing it, so what is wrong counts only once it is ours.
+      // Another process may be writing the index, so damage counts only once we hold its lock.
       const listed = await files.checkManifest().catch((error: unknown) => ({ error }));
       // It begins to open as soon as it is made.
       const database = new Level<string, string>(path, {

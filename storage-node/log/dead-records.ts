@@ -1,6 +1,6 @@
 /**
- * Records of the log that nothing refers to any more, as far as this process has seen them replaced: one bit for each 64 bytes of log, in which no two records can begin.
- * Whoever reads a log file for what lives in it goes past them without asking the index. What is not known here may be dead or alive.
+ * A bitmap of the log records that this process has seen replaced, with one bit per 64 bytes, in which at most one record starts.
+ * Compaction skips them without an index lookup. An unmarked record may be dead or live.
  */
 import type { LogPosition } from './log.ts';
 

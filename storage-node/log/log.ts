@@ -110,7 +110,7 @@ export class Log {
     return total;
   }
 
-  /** After recovery: writing goes on at `end` of the last file. What lies behind it is cut off, durably. */
+  /** Resumes writing at `end` of the last file after recovery, and durably truncates the rest. */
   async resume(end: number): Promise<void> {
     const last = this.files.get(this.numbers().at(-1) ?? 0);
     if (last === undefined) return;
@@ -242,7 +242,7 @@ export class Log {
     const enough = tail.size - tail.end >= aheadBytes / 2 || tail.size >= fileBytes;
     if (aheadBytes === 0 || enough || this.extending !== undefined) return;
     const until = Math.min(tail.size + aheadBytes, fileBytes);
-    // A disk that has no room for zeroes has none for the next group either, which will say so.
+    // A disk that has no space for zeroes has none for the next group either, which will say so.
     this.extending = this.extend(tail, until)
       .catch(() => {})
       .finally(() => {

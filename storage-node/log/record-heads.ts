@@ -1,4 +1,4 @@
-/** Whether what stands before a record's content in the log is as it was written: readers go past it, but a new index is made from it. */
+/** Verifies log record headers, which reads skip but an index rebuild depends on. */
 import type { Log, LogPosition } from './log.ts';
 import { matches, parseHead } from './record.ts';
 

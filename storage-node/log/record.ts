@@ -160,7 +160,7 @@ function headBytesAt(source: Buffer, at: number, seed: number): number {
   return isKnown && isSmall ? headBytes : 0;
 }
 
-/** Whole length of the record at `at`, for whoever only goes past it; 0 when there is none. */
+/** Total length of the record at `at`, for skipping it; 0 if there is none. */
 export function recordLengthAt(source: Buffer, at: number, seed: number): number {
   const headBytes = headBytesAt(source, at, seed);
   if (headBytes === 0) return 0;

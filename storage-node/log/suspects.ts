@@ -2,7 +2,7 @@
 import type { LogPosition } from './log.ts';
 
 interface SuspectFile {
-  /** Everything bad lies between these. */
+  /** These bound all damaged regions. */
   from: number;
   until: number;
   readonly places: Set<string>;
@@ -41,7 +41,7 @@ export class Suspects {
     return found !== undefined && offset >= found.from && offset < found.until;
   }
 
-  /** What lived there was bad; whether that was mended shows when the file is read again. */
+  /** What lived there was bad; whether that was repaired shows when the file is read again. */
   foundBad(file: number): void {
     const found = this.files.get(file);
     if (found !== undefined) found.isBad = true;

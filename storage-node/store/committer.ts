@@ -285,7 +285,7 @@ export class Committer {
     try {
       this.options.index.gather(this.stage(unapplied));
     } catch (error) {
-      // It could not be read, which may be mended by opening it again.
+      // It could not be read, which may be repaired by opening it again.
       await this.options.index.reopen();
       throw error;
     }

@@ -67,7 +67,7 @@ export class Compaction {
   }
 
   /**
-   * Part of the file cannot be read, and nothing lives there. An index that is made anew from the log could not know that, and the device would count as one
+   * Part of the file cannot be read, and nothing lives there. An index that is rebuilt from the log could not know that, and the device would count as one
    * that has forgotten something: so the file is rewritten however much of it lives.
    */
   renew(file: number): void {
@@ -145,7 +145,7 @@ export class Compaction {
     return best;
   }
 
-  /** Changes when it may be worth another try: the scrub has written something in it anew, or no older file is left. */
+  /** Changes when it may be worth another try: the scrub has written something in it again, or no older file is left. */
   private whyStuck(number: number, stats: FileStats | undefined): string {
     return `${stats?.live} ${this.options.log.numbers()[0] === number}`;
   }
@@ -215,7 +215,7 @@ export class Compaction {
     const stats = ledger.files.get(number);
     // Invariant: a file is removed only when nothing refers to it. A change that was refused after all, or a record
     // that cannot be read, shows here.
-    // A tombstone that cannot be read is missed by the next index that is made anew, unless the file is there to show the gap.
+    // A tombstone that cannot be read is missed by the next index that is rebuilt, unless the file is there to show the gap.
     const lacksTombstones = !walk.isOldest && (stats?.tombstones ?? 0) > walk.tombstones;
     if (stats !== undefined && (stats.live > stats.tombstones || lacksTombstones)) {
       this.stuck.set(number, this.whyStuck(number, stats));

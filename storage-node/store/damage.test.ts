@@ -127,7 +127,7 @@ async function inspect(device: DeviceStore): Promise<number> {
   return corrupt;
 }
 
-test('a flipped bit anywhere is never served, and is mended by writing again', async () => {
+test('a flipped bit anywhere is never served, and is repaired by writing again', async () => {
   const random = seededRandom(11);
   for (let round = 0; round < 25; round++) {
     const world = newWorld();
@@ -341,7 +341,7 @@ test.each([
   await device.close();
 });
 
-test('a streamed blob of which one part found no room is not committed when there is room again', async () => {
+test('a streamed blob of which one part found no space is not committed when there is space again', async () => {
   const world = newWorld();
   world.disk.faults.capacityBytes = 1_100_000;
   const device = await open(world, { reserveBytes: 1_000_000 });

@@ -1,4 +1,4 @@
-/** What a scrape shows of each open device. */
+/** Per-device metrics. */
 import { Gauge, type Metrics } from '#common';
 import type { DeviceStatus } from '#wire';
 import type { DeviceIdentity } from './identity.ts';

@@ -1,4 +1,4 @@
-/** A device on disk: checks what it is asked, whether there is room, and hands it to rows, blobs or fences. */
+/** A device on disk: validates requests, checks free space, and dispatches to rows, blobs or fences. */
 import {
   type Clock,
   type Gate,
@@ -114,7 +114,7 @@ const roomWaitMsMax = 2000;
 const servingPatience = 3;
 const patientShare = 1 / 4;
 
-/** While there is room, one step of compaction holds up requests for no longer. */
+/** While there is space, one step of compaction holds up requests for no longer. */
 const stepMsMax = 1;
 
 /** At most a thirtieth of the time; a hundred megabytes are read within a minute. */

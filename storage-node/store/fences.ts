@@ -119,7 +119,7 @@ export class Fences {
     return this.current(scope)?.epoch ?? -1;
   }
 
-  /** Writes the fence of an index entry anew when its record went bad; false when it had. */
+  /** Writes the fence of an index entry again when its record went bad; false when it had. */
   async verify(
     scope: string,
     text: string,

@@ -98,7 +98,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 55])('what was forgotten stays so, seed %i', asy
     } else if (choice < 15 && row !== undefined) {
       const ask = { what: 'forget', rows: [{ key, version: row.version }] } as const;
       expect((await device.survey(ask)).records).toBe((await twin.survey(ask)).records);
-      // What a stand-in gave back may come to it once more, in the version it had.
+      // What a handoff gave back may come to it once more, in the version it had.
       const { version, deleted, meta, bytes } = row;
       if (choice < 13)
         await writeTo({ key, version, deleted, meta, bytes, body: nothing, copied: true });

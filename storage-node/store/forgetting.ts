@@ -1,10 +1,8 @@
 /**
- * Forgets rows: tombstones that all owners have, and rows that a stand-in gave back.
- *
- * 1. What may go is decided upon what is current (`decideForget`).
- * 2. The newest time among the tombstones is raised as a fence, durably: of rows that are not known here nothing older is accepted from
- *    now on, so a write that was under way all the time cannot bring back what the tombstone had ended.
- * 3. Only then a record for each row takes it out.
+ * Purges tombstones that all primaries have, and handoff rows that have been replicated.
+ * 1. `decideForget` checks each against the current state.
+ * 2. The newest tombstone's time is durably raised as a fence, so that a delayed write cannot resurrect a purged row.
+ * 3. Only then is a purge record written for each row.
  */
 import { compareVersions, type ForgottenRow, forgottenScope, type RowKey } from '#wire';
 import { rowKeyText } from '../index/keys.ts';
@@ -39,7 +37,7 @@ export class Forgetting {
     const epoch = Math.max(0, ...times);
     if (epoch > 0) await fences.raise({ scope: forgottenScope, epoch }, committer);
     const done = rows.flatMap((row) => {
-      // Decided anew, as something may have come while the fence was written; no wait from here to the append.
+      // Decided again, as something may have come while the fence was written; no wait from here to the append.
       const timeUs = this.decide(row);
       if (timeUs === undefined || timeUs > fences.forgottenUs) return [];
       return [this.append(row, timeUs)];

@@ -1,4 +1,4 @@
-/** Blobs between log, index and cache: what is there, and what is on its way. The blob counterpart of `Registers`. */
+/** The committed and pending state of blobs across log, index and cache; the counterpart of `Registers`. */
 import type { BlobKey } from '#wire';
 import { blobHeaderBytes } from '../blobs/blob-file.ts';
 import { blobCorrupt } from '../failures.ts';

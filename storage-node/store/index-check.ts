@@ -1,4 +1,4 @@
-/** Reads the files of the index again and again, one at a time, so that what rots there is found before long. */
+/** Continuously verifies the index files, one at a time. */
 import { type BackgroundWork, isFailure, type StepOutcome } from '#common';
 
 export class IndexCheck implements BackgroundWork {

@@ -69,7 +69,7 @@ test('two processes cannot have one device open', async () => {
   await rm(folder, { recursive: true });
 });
 
-test('LevelDB deleted by hand is made anew', async () => {
+test('LevelDB deleted by hand is rebuilt', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'pileus-index-'));
   let device = await openAt(folder);
   await Promise.all(Array.from({ length: 200 }, (_, i) => device.acceptRow(rowWrite(i))));

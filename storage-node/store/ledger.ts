@@ -1,7 +1,4 @@
-/**
- * What a device counts: live bytes of each log file, rows, blobs. Kept with the index, changed in the same batches,
- * and so right at once after a restart.
- */
+/** Device statistics: live bytes per log file, rows and blobs. They are updated in the index's batches, so they are correct after a restart. */
 import { fileKey } from '../index/keys.ts';
 import { DeadRecords } from '../log/dead-records.ts';
 import type { LogPosition } from '../log/log.ts';
@@ -81,7 +78,7 @@ export class Ledger {
     this.dead.add(place);
   }
 
-  /** All of it was counted anew, but for the tombstones. */
+  /** All of it was recounted, but for the tombstones. */
   recounted(counters: Counters, live: ReadonlyMap<number, number>): void {
     this.counters = counters;
     for (const file of this.files.keys()) {

@@ -1,11 +1,11 @@
 /**
- * A device that makes its index anew when that turns out damaged, while it is in use:
+ * A device that rebuilds a damaged index online:
  *
- * 1. it is closed; whoever asks meanwhile is told `busy` device-reindexing and asks another;
- * 2. the index is thrown away and the device opened again, which reads the whole log;
- * 3. `status` goes on saying what was found and when.
+ * 1. It closes, and requests fail as `busy` device-reindexing.
+ * 2. The index is deleted and the device reopens, which replays the whole log.
+ * 3. `status` keeps reporting the damage and its time.
  *
- * A device that lost files is closed and refuses every call, reads included: a copy in a deleted file must not count as a replica.
+ * A device that lost files closes and rejects all requests, including reads: a copy in a deleted file must not count as a replica.
  */
 import { type Clock, Failure, isFailure, type Logger } from '#common';
 import type { DeviceService, DeviceStatus } from '#wire';

@@ -111,7 +111,7 @@ test.each([1, 2, 3])(
         const both = [device, twin];
         for (const key of life === 0 ? [] : shuffled(keys, random))
           await expectSame(both, (one) => one.readRow(key, { body: true }));
-        // Half are written anew, and so must be known; to half of the others something is promised.
+        // Half are rewritten, and so must be known; to half of the others something is promised.
         timeUs += 10;
         const older = { timeUs: timeUs - 11, coordinator: 0 };
         const some = life === 0 ? keys : keys.filter(() => random.below(2) === 0);

@@ -170,7 +170,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   await space.refresh();
   const seed = seedOf(identity);
   const onIndexDamage = () => {
-    // Should the process end before it is made anew. Failing to note it is no worse than not having met it; the entry stays refused.
+    // Should the process end before it is rebuilt. Failing to note it is no worse than not having met it; the entry stays refused.
     index.apply(new Map([[formatKey, undefined]])).catch(() => {});
     options.onIndexDamage('an entry failed its checksum');
   };
@@ -329,7 +329,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
 }
 
-/** False when the index has to be made anew. */
+/** False when the index has to be rebuilt. */
 async function correct(
   { index, ledger }: OpenedIndex,
   committer: Committer,

@@ -1,4 +1,4 @@
-/** Opens the index and finds out how far it can be believed; one that cannot is thrown away and begun anew. */
+/** Opens the index and determines how much of it is valid. An invalid index is deleted and rebuilt. */
 import { isFailure, type Logger } from '#common';
 import { GatheredIndex } from '../index/gathered-index.ts';
 import type { IndexPlace, IndexStore } from '../index/index-store.ts';

@@ -1,9 +1,9 @@
 /**
- * Counts anew what an index of format 2 keeps besides its entries. Who wrote it missed entries whose names are long and not all ASCII, so a row that
- * replaced another one was counted twice, and the record that it replaced for live, which kept its log file from being compacted.
+ * Recomputes the statistics of a format 2 index. Its writer failed to look up long non-ASCII keys, so an overwritten row was counted twice
+ * and its old record as live, which blocked compaction.
  *
- * All of it follows from the rows, blobs, fences and promises that are there. What is wrong is mended in the index; the sums of the log files and of the
- * device go the way of every change, with the next batch. Cut off anywhere, it is done again at the next start.
+ * Everything is derived from the existing rows, blobs, fences and promises. Entries are corrected in place, and totals with the next batch.
+ * An interrupted recount is repeated at the next start.
  */
 import { compareUtf8 } from '#common';
 import { compareVersions } from '#wire';
@@ -22,7 +22,7 @@ import { recordLength } from './rows/row-state.ts';
 
 const changesMax = 1000;
 
-/** Mends the index and returns what is left to commit; undefined when an entry is damaged and the index has to be made anew. */
+/** Repairs the index and returns what is left to commit; undefined when an entry is damaged and the index has to be rebuilt. */
 export async function recount(index: IndexStore, ledger: Ledger): Promise<Effect | undefined> {
   const counting = new Recount(index);
   if (!(await counting.rows()) || !(await counting.blobs())) return undefined;

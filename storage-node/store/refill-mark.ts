@@ -1,7 +1,4 @@
-/**
- * The mark of a device that was put in place empty: a file beside `device.json`, written before it, gone once the device holds
- * again what it should.
- */
+/** The marker file of a replaced device. It is written before `device.json` and deleted when the refill is complete. */
 import { type Clock, type Disk, joinPath, replaceWhole } from '#common';
 import type { RowWrite } from '#wire';
 import { refilling } from '../failures.ts';

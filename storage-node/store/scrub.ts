@@ -4,7 +4,7 @@
  * 1. the files of the log from front to back, in large pieces: each record has checksums of its own;
  * 2. blobs with files of their own, in the order of the index;
  * 3. where something in the log was bad, all that the index has near it. Content that is bad is quarantined, as if a reader had come upon it; what is bad around it is
- *    written anew.
+ *    rewritten.
  *
  * The cursor is a place in the log, or the name of the last entry that was checked.
  */
@@ -111,7 +111,7 @@ export class Scrub {
     try {
       for await (const found of walkLog(file.file, range, seed)) {
         const length = found.kind === 'gap' ? found.length : found.head.length;
-        // The head of a dead record counts as well: who makes the index anew must be able to tell what it was.
+        // The header of a dead record matters too: an index rebuild must be able to identify it.
         if (found.kind === 'gap' || (!isDead(found.offset) && !isGood(found)))
           this.suspects.add({ file: number, offset: found.offset }, length);
         records += 1;

@@ -1,7 +1,4 @@
-/**
- * Whether the device takes writes: free space is asked for now and then and estimated in between, so that a write
- * decides without waiting. Deletes may use the reserve, which is what lets a full device become emptier.
- */
+/** Decides synchronously whether the device accepts a write, from free space that is polled and estimated in between. Deletions may use the reserve. */
 import { type Clock, type Disk, type DiskSpace, type Failure, isFailure } from '#common';
 import type { DeviceState } from '#wire';
 import { refusalOf } from '../failures.ts';
@@ -53,7 +50,7 @@ export class Space {
     return this.freeBytes === 0 ? 'full' : 'ok';
   }
 
-  /** 0 with plenty of room, 1 with none. */
+  /** 0 with plenty of space, 1 with none. */
   get pressure(): number {
     const plenty = this.known.totalBytes * plentyShare;
     return this.state === 'full' ? 1 : Math.max(0, 1 - this.freeBytes / Math.max(1, plenty));
@@ -81,7 +78,7 @@ export class Space {
     return !this.closed && this.trouble === undefined && this.freeBytes > bytes;
   }
 
-  /** Asks the disk, then refuses when there is really no room. After trouble, one try in a while is let through. */
+  /** Asks the disk, then refuses when there is really no space. After trouble, one try in a while is let through. */
   async ensureOpen(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
     if (this.closed) throw refusalOf('closed');
     await this.refresh();

@@ -1,7 +1,4 @@
-/**
- * A device's answers to surveys: read from the index in pages, so that whatever their length they hold up nobody.
- * Digests are sums over what the index keeps per partition key, so they cost a read of one entry per partition key and blob.
- */
+/** Answers surveys from the index, in pages so that they do not block requests. Digests cost one index entry per partition key and blob. */
 import { afterPrefix, type Gate } from '#common';
 import {
   emptySurvey,

@@ -1,7 +1,4 @@
-/**
- * What works in the background on the devices of one process takes turns: together they take no more of its time than one would alone. A turn ends with the rest
- * after its work, for which its caller does not wait.
- */
+/** Serializes the background work of a process's devices under one time budget. A turn includes the pause after its work, which the caller does not await. */
 import { type Clock, isFailure, type Metrics } from '#common';
 
 export interface Turn<T> {

@@ -69,7 +69,7 @@ export class DeviceWorld {
     return world;
   }
 
-  /** Closes the device, and has all that it counted counted anew: nothing may change by that. */
+  /** Closes the device, and has all that it counted recounted: nothing may change by that. */
   async expectCountedRight(device: DeviceStore, random: Random): Promise<void> {
     // Files that went before a power loss are struck out with the next write.
     await device.raiseFence({ scope: 'counted', epoch: 1 });

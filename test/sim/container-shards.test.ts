@@ -1,5 +1,5 @@
 /**
- * A container's rows are spread anew again and again, by movers that die at any call, while several processes write, delete, put conditionally, read and list.
+ * A container's rows are spread again again and again, by movers that die at any call, while several processes write, delete, put conditionally, read and list.
  * Nothing may fail, and every listing must agree with what was acknowledged.
  */
 import { expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Writes with the power of devices going, a disk replaced by an empty one, and the replicator between lives. After healing the owners
- * hold the same, each of them has everything that was acknowledged, and nothing is left on the stand-in.
+ * hold the same, each of them has everything that was acknowledged, and nothing is left on the handoff.
  * A failure names its seed; `./pileus test --kind sim --seed N` replays it.
  */
 import { expect, test } from 'vitest';

@@ -81,7 +81,7 @@ beforeEach(async () => {
   await world.run(world.clock.sleep(31_000));
 });
 
-/** Another front finds the object of an earlier attempt and ends the upload. */
+/** Another API node finds the object of an earlier attempt and ends the upload. */
 async function findEarlier(): Promise<void> {
   away(0);
   expect(await complete(1)).toBe('fine');

@@ -120,7 +120,7 @@ export class World {
         log: silentLogger,
         metrics: createMetrics(),
         replaced: host.replaced,
-        // Gone with the power: every life makes its index anew from the log.
+        // Gone with the power: every life rebuilds its index from the log.
         index: new MemoryIndex(),
       }),
     );

@@ -1,4 +1,4 @@
-/** The bytes of a call as a stream: what is written becomes frames of bytes, what comes as frames of bytes is read. */
+/** An RPC call's byte frames as a duplex stream. */
 import { Duplex } from 'node:stream';
 import type { Failure } from '#common';
 import { bytesFrames, type Frame, kinds } from './frames.ts';

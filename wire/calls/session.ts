@@ -1,4 +1,4 @@
-/** What both ends of calls agree on, and how each notices that the other is gone. */
+/** HTTP/2 session settings and keepalives for both ends of an RPC connection. */
 import type { Http2Session } from 'node:http2';
 import type { Clock } from '#common';
 
@@ -34,7 +34,7 @@ export function alive(session: Http2Session, { clock }: Heartbeat): Promise<void
     timer = clock.after(pingMs, beat);
   }
   return new Promise((resolve) => {
-    // What broke it does not matter: it is made anew.
+    // The cause does not matter: the session reconnects.
     session.on('error', () => session.destroy());
     session.once('close', () => {
       timer.cancel();

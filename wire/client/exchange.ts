@@ -14,7 +14,7 @@ import type { WireSettings } from '../settings.ts';
 /** Takes one reply; true when the request is answered, false when more parts follow. */
 export type TakeReply = (kind: number, content: Decoder, memory: ReplyMemory) => boolean;
 
-/** Whose the memory under a reply is: when `buffers` is there, nothing else lies in it, and it may be lent on. */
+/** If `buffers` is set, the reply has its memory to itself, and that memory may be lent. */
 export interface ReplyMemory {
   readonly buffers: LentBuffers | undefined;
 }

@@ -1,4 +1,4 @@
-/** The way to one node: a connection that is made anew, with growing rests, whenever it breaks. */
+/** The client of one node: a connection that reconnects with exponential backoff. */
 import {
   type Address,
   type Clock,

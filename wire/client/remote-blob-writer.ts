@@ -1,4 +1,4 @@
-/** A blob on its way to a device of another node: parts go out as long as no more than the window is unanswered. */
+/** Streams a blob to a remote device, with a limited window of unacknowledged parts. */
 import { badMessage, type Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { frameKind } from '../codec/frames.ts';

@@ -14,7 +14,7 @@ const lengthMax = 2 ** 28 - 1;
 /** Copying less than this is cheaper than one piece more to write. */
 const outsideBytesMin = 16 * 1024;
 
-/** A payload that lies outside the buffer: where in the buffer it belongs, and what was written before it. */
+/** A payload that is outside the buffer: where in the buffer it belongs, and what was written before it. */
 interface Outside {
   readonly at: number;
   readonly before: number;
@@ -122,7 +122,7 @@ export class Encoder {
     this.payload(value);
   }
 
-  /** Bytes that lie in several pieces, as one field. */
+  /** Bytes that are stored in several pieces, as one field. */
   chunks(field: number, pieces: readonly Buffer[], length: number): void {
     this.header(field, length);
     for (const piece of pieces) this.payload(piece);

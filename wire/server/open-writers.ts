@@ -4,7 +4,7 @@ import type { BlobOpening } from '../codec/messages.ts';
 import type { BlobWriter, DeviceService } from '../device-service.ts';
 
 interface OpenWriter {
-  /** Fails when the blob could not be opened; whoever asked to open it is told. */
+  /** Rejects if the blob could not be opened; the open request reports the error. */
   readonly opened: Promise<BlobWriter>;
   /** The last step. */
   tail: Promise<BlobWriter>;

@@ -34,7 +34,7 @@ export interface Asked {
   readonly frame: Frame;
   readonly device: DeviceService | undefined;
   readonly writers: OpenWriters;
-  /** What the frame's memory came from, when nothing else lies in it. */
+  /** What the frame's memory came from, when nothing else is stored in it. */
   readonly buffers: LentBuffers | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The serving end of socket links: listens, and gives each connection to whoever serves it. */
+/** The server side of socket links: accepts connections and passes them to a handler. */
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import {

@@ -46,7 +46,7 @@ export class MessageReader {
     else this.grow(count);
   }
 
-  /** Takes bytes that lie elsewhere; they are copied. Throws a bad-message Failure, and then it is of no more use. */
+  /** Takes bytes that are elsewhere; they are copied. Throws a bad-message Failure, and then it is of no more use. */
   push(bytes: Buffer): void {
     for (let at = 0; at < bytes.length && !this.stopped; ) {
       if (this.message === undefined) {

@@ -1,7 +1,6 @@
 /**
- * A socket as a link. First the two ends prove themselves (`proof.ts`); what is written before that waits. Then messages,
- * each behind its length, both ways. An end that has sent nothing for `keepaliveMs` says so with a length of 0, and one
- * that has heard nothing for twice as long gives the connection up.
+ * The framed transport. Writes are queued until the handshake (`proof.ts`) completes; then length-prefixed messages flow both ways.
+ * An empty message is sent as a keepalive after `keepaliveMs`, and twice that much silence closes the connection.
  */
 import type { Socket } from 'node:net';
 import { type Clock, Failure, LentBuffers, type Random, type Timer } from '#common';

@@ -35,7 +35,7 @@ export async function changeHead(
   return changed;
 }
 
-/** Who took a volume. The epoch alone does not tell: a volume that is made anew under an id counts from the beginning. */
+/** Identifies a volume's writer. The epoch is not enough: a volume that is recreated under the same ID restarts its epochs. */
 export type Holder = Pick<VolumeHead, 'id' | 'createdUs' | 'epoch'>;
 
 export const isHeldBy = (head: Holder, { createdUs, epoch }: Holder): boolean =>

@@ -1,4 +1,4 @@
-/** The head row of a volume (docs/formats/volume-head.md): who writes it, and what it is made of. */
+/** A volume's head row: its writer, checkpoint and segments (docs/formats/volume-head.md). */
 
 import type { RowRef } from '#cluster';
 import { Fields, headFailure, type Json, parseObject } from '../fields.ts';
@@ -93,7 +93,7 @@ export interface VolumeHead extends Manifest, Lent {
   readonly gateway: string;
   /** Since when `checkpoint` and `tail` are what the volume is made of. */
   readonly sinceUs?: number;
-  /** When it was last pointed back to an instant: of the segment in which that lies, part was left behind. */
+  /** Time of the last revert to a point in time, which abandoned part of a segment. */
   readonly revertedUs?: number;
   /** The id of the last revert: its repeat changes nothing. */
   readonly revertedBy?: string;

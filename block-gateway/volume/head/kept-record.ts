@@ -1,7 +1,4 @@
-/**
- * The memory of a segment as the next process reads it when this one was killed (docs/formats/volume-memory.md): whose it is, its entries, its
- * data. An entry counts once the count says so, which is written last.
- */
+/** A segment in shared memory (docs/formats/volume-memory.md). The entry count is written last, and commits an entry. */
 
 import type { LoggedSegment, LogLabel } from '../log/log-format.ts';
 import { dataEntry, EntryList, entriesMax, entryBytes } from '../map/entries.ts';

@@ -1,7 +1,6 @@
 /**
- * Whether the volume is still this gateway's. Storage nodes refuse what an older epoch sends, but a write is acknowledged from memory and a FLUSH may be
- * from this host's own disk: a gateway that was frozen, or cut off, must not go on answering them. So nothing is acknowledged when the last sign
- * that the epoch is in force is older than `leaseMs`; asking costs a read of the head row, and happens ahead of time while there is work.
+ * The gateway's lease on a volume. Storage nodes fence older epochs, but writes and FLUSH are acknowledged locally, so a paused or partitioned gateway must stop by itself.
+ * Nothing is acknowledged once the epoch was last confirmed more than `leaseMs` ago. While the volume is busy, the lease is renewed early by reading the head row.
  */
 import type { Tables } from '#cluster';
 import { type Clock, isFailure } from '#common';

@@ -1,6 +1,6 @@
 /**
- * Volumes whose head rows may say that this gateway has them open: an empty file for each beside the write log. It is there before the row says so and outlives
- * a loss of power, so whoever starts here next knows what to close, also where nothing was written yet.
+ * Marker files, next to the write log, for volumes whose head may name this gateway. A marker is synced before the head is written,
+ * so the next process knows which volumes to close, even if they have no writes yet.
  */
 import { type Disk, isFailure, joinPath, type Logger } from '#common';
 

@@ -1,9 +1,8 @@
 /**
- * Taking a volume away from whoever has it: a higher epoch in the head row, and then as the fence on the storage nodes.
+ * Takes over a volume by raising its epoch in the head row, and then its fence on the storage nodes.
  *
- * A fence outlives its volume. A volume that was made anew under the id of a deleted one (a restore over it, a filling that was cut off) counts from the
- * beginning, and finds the fence of the old one in force. While the head row still has our epoch, nobody else can have raised it: the
- * head jumps above it.
+ * A fence outlives its volume, so a volume that is recreated under the same ID meets the old fence. If the head row still has our epoch,
+ * no other gateway raised that fence, and the epoch can jump above it.
  */
 import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';

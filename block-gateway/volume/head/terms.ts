@@ -60,7 +60,7 @@ export class Terms {
     return head;
   }
 
-  /** FLUSH waits for storage nodes from now on. A segment's log lies in one place as a whole: those that began with a local one go to the store. */
+  /** FLUSH now waits for storage nodes. A segment's log cannot be split, so segments that started with a local log are uploaded. */
   private async replicate(): Promise<void> {
     const { queue } = this.options;
     queue.replicated = true;

@@ -1,14 +1,13 @@
 /**
- * Opening a volume: from the head row to a map that holds a consistent prefix of the writes, everything flushed included.
- *   1. Raise the epoch in the head row (compare-and-set) and on the storage nodes: whoever wrote before can't any more.
- *   2. Load the checkpoint; apply the segments of the tail's closed runs.
- *   3. Of the open-ended run, look for segment after segment: in the store, or else in memory that the last process left on this host (then
- *      nothing that was acknowledged is missing), or else in this host's write log. A segment counts only when the one before it is there as
- *      long as its own header says, and when those it is bound together with count; the first that doesn't ends the prefix.
- *   4. Store again, under the new epoch, what came from the log and what may lie on fewer than a majority of nodes (the last
- *      `uploadWindow` of the store); then close the run in the head row and begin a new one. Only now are the old log and memory worth nothing.
- *   5. Delete what the prefix doesn't reach, and what an opening that died in step 4 left behind.
- * When the store is full, step 4 stops at the first refusal, and the open volume finishes 4 and 5 later (`backlog.ts`).
+ * Recovery builds an extent map with a consistent prefix of the writes that includes everything flushed.
+ *   1. Raise the epoch in the head row (compare-and-set) and on the storage nodes, which fences the previous writer.
+ *   2. Load the checkpoint, and apply the segments of the tail's closed runs.
+ *   3. Look for each segment of the open run in the cluster, then in shared memory (which has all acknowledged writes), then in the write log.
+ *      A segment is usable only if its predecessor has the recorded length and its whole write group is usable. The first unusable one ends the prefix.
+ *   4. Upload under the new epoch the segments from the log and those that may lack a quorum (the last `uploadWindow`).
+ *      Then close the run in the head row and start a new one. Only now are the old log and memory obsolete.
+ *   5. Delete segments beyond the prefix, and the leftovers of a recovery that crashed in step 4.
+ * On a full cluster, step 4 stops at the first rejection, and the open volume finishes 4 and 5 later (`backlog.ts`).
  */
 
 import { Failure, isFailure } from '#common';
@@ -233,8 +232,8 @@ class Recovery {
   }
 
   /**
-   * Memory counts as a whole: what was written over older data lies where that was, and is no prefix without the newest segments. One is missing
-   * when a disk of the store lost it, or when somebody removed the memory.
+   * Shared memory is all or nothing: in-place overwrites are not a prefix without the newest segments. A segment can be missing
+   * because a device lost it or the shared memory was deleted.
    */
   private leftBy(
     run: Run,

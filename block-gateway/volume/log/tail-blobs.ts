@@ -21,14 +21,14 @@ export async function putBatch(
   chunks: readonly Buffer[],
 ): Promise<void> {
   const { volume, number, epoch } = segment;
-  // The data is copied: a replica that is late still reads it when the segment's buffer is filled anew.
+  // The data is copied, because a slow replica may still read it after the segment's buffer is reused.
   await blobs.put([Buffer.concat(chunks)], {
     id: tailBlobId(volume, number, epoch, index),
     fence: { scope: volume, epoch },
   });
 }
 
-/** All batches of a segment one after another, as they would lie in a log file. */
+/** All batches of a segment, concatenated as in a log file. */
 export async function readTail(blobs: Blobs, segment: SegmentId): Promise<Buffer> {
   const { volume, number, epoch } = segment;
   const batches: Buffer[] = [];

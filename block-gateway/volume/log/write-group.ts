@@ -1,9 +1,8 @@
 /**
- * Writing again what lies in memory only: the new bytes take the place of the old, as in the page cache of a disk, and neither the log nor the
- * store sees what was there before. A segment that got bytes later than its own place in the order of writes says is no prefix of them by itself;
- * so all segments from the one that was changed to the newest at that time are bound together, and count after a crash all or none.
+ * In-place overwrites of data that is still only in memory, as in a page cache. An overwritten segment is no longer a prefix of the writes by itself,
+ * so all segments from it to the newest form a group that recovery uses entirely or not at all.
  *
- * Invariant: no segment of a group has been sent to the log or the store before the group was frozen.
+ * Invariant: no segment of a group is logged or uploaded before the group is frozen.
  */
 import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
@@ -13,7 +12,7 @@ import type { VolumeState } from '../reading/reader.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 
-/** Bytes of `source` from `from` on that are to lie at sector `start` of the volume. */
+/** Data for sector `start` of the volume, at offset `from` of `source`. */
 export interface NewBytes {
   readonly start: number;
   readonly sectors: number;
@@ -68,7 +67,7 @@ export class WriteGroup {
     return oldest;
   }
 
-  /** Overwrites the range where it lies, which binds the segments from `oldest` to `newest` together. */
+  /** Overwrites the range in place, which groups the segments from `oldest` to `newest`. */
   overwrite({ start, sectors, source, from }: NewBytes, oldest: number, newest: number): void {
     const { found } = this;
     for (let done = 0; done < sectors; done += found.sectors) {

@@ -57,7 +57,7 @@ export interface CheckpointContent {
   readonly map: MapSnapshot;
 }
 
-/** The parts one by one, so that a large map never lies in memory twice. */
+/** Yields one part at a time, so that a large map is never in memory twice. */
 export function* encodeCheckpoint(
   identity: CheckpointIdentity,
   content: CheckpointContent,
@@ -175,7 +175,7 @@ export function decodeCheckpointPart(
   }
 }
 
-/** The blobs of all segments that a part names, whoever wrote them. */
+/** The blobs of all segments that a part lists, including those of other volumes. */
 export function segmentBlobsOf(
   source: Buffer,
   identity: CheckpointIdentity,

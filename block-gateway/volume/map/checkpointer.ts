@@ -75,7 +75,7 @@ export class Checkpointer implements SegmentListener {
     const crowded = keeper.now.tail.length > runsBeforeCheckpoint;
     const fresh = number + 1 - this.next;
     if (!crowded && fresh < due) return;
-    // What lies in memory for a while may be overwritten there, and could not be once it is part of a checkpoint.
+    // Data in memory can be overwritten in place only until it is part of a checkpoint.
     if (this.options.queue.behind > 2 * uploadWindow && fresh < 4 * due) return;
     this.run(number).catch((error: unknown) => this.noteFailure(error));
   }

@@ -1,7 +1,4 @@
-/**
- * Where two points of a volume may differ, told by where their data lies: the same place in the same segment is the same data. Data that reclaim
- * moved looks changed here; nothing that changed looks the same.
- */
+/** Compares two states of a volume by extent location. Data that garbage collection moved appears changed; changed data never appears equal. */
 
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';

@@ -1,6 +1,6 @@
 /**
  * The writes of one segment in the order in which they happened: each a run of sectors that got data or was zeroed. The data
- * lies one after another in the same order, so an entry's place in the data is the sum of those before it.
+ * is one after another in the same order, so an entry's place in the data is the sum of those before it.
  *
  * A kind is a number: 0 data that a guest wrote, 1 zeros, 2 a note of the time (its start is milliseconds since 1970), and
  * 4 × birth + 3 data that reclaim moved here, first written in segment `birth` at the earliest.

@@ -33,7 +33,7 @@ export class ExtentMap {
     return total;
   }
 
-  /** What lies at `start`, and how far it reaches; a hole may be followed by another hole. */
+  /** The extent or hole at `start`, and its length. A hole may be followed by another hole. */
   locate(start: number, found: Found): void {
     const index = Math.floor(start / regionSectors);
     const region = this.regionOf(index);

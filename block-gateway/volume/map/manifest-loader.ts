@@ -1,4 +1,4 @@
-/** From a manifest to the map it stands for: the checkpoint, then segment after segment what its entries say. */
+/** Builds the extent map of a manifest: loads its checkpoint, then replays its segments. */
 
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';

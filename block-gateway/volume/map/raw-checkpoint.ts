@@ -20,7 +20,7 @@ export interface RawContent {
   readonly map: ExtentMap;
 }
 
-/** Undefined when a blob other than the last ends inside a sector: then some sector would lie in two blobs. */
+/** Undefined if a blob other than the last ends inside a sector, which would then span two blobs. */
 export function rawContent(blobs: readonly RawBlob[]): RawContent | undefined {
   const map = new ExtentMap(() => undefined);
   const segments: SegmentRow[] = [];

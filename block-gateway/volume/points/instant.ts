@@ -1,7 +1,6 @@
 /**
- * Instants of the retained past. Entries are noted with the time at which they were written, so the content at an instant is the last base
- * before it, the segments after that, and of the segment in which the instant lies the entries before a note of a later time. Where the clock went back it
- * passed an instant twice, and the second time is meant: that is why all that follows the base is looked at.
+ * Point-in-time recovery. The content at a given time is the last base before it plus all entries up to the first later timestamp.
+ * If the clock was set back and passed that time twice, the second occurrence counts, so all segments after the base are examined.
  */
 import { Failure } from '#common';
 import type { HistoryEntry, Manifest, Run, VolumeHead } from '../head/head.ts';

@@ -1,7 +1,4 @@
-/**
- * Where several open volumes wait for one another to be cut at one instant. Who has arrived last lets all go on in the same turn of the event loop, so no
- * client's request comes between two cuts: what was written to one volume before something else to another is in both cuts, or only the first is.
- */
+/** A barrier for crash-consistent snapshots of several volumes. All are cut in the same event loop iteration, so no request comes between two cuts. */
 export class Meeting {
   private readonly all = Promise.withResolvers<void>();
   private missing: number;

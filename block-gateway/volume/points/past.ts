@@ -1,4 +1,4 @@
-/** The retained past of a volume: what the head was made of before, kept so that any instant of it can be put together again. */
+/** The earlier bases that a head retains for point-in-time recovery. */
 import {
   type CheckpointRef,
   type HistoryEntry,

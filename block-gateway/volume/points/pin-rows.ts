@@ -30,7 +30,7 @@ export interface Pin extends Manifest {
   readonly createdUs: number;
   /** The number of the first segment that is not in it: what it refers to was written before. */
   readonly border: number;
-  /** Somebody was told that it is there: whoever wrote it and failed in something else does not take it back any more. */
+  /** A client has seen the pin, so its creator must not roll it back after a later failure. */
   readonly isTold?: boolean;
   /** What it refers to may be gone: nobody sees or uses it. */
   readonly isDraft?: boolean;
@@ -116,7 +116,7 @@ export async function confirmPin(tables: Tables, pin: Pin): Promise<Pin | undefi
   return now !== undefined && isSamePin(now, pin) ? now : undefined;
 }
 
-/** Undefined when there is none: otherwise whoever wrote it leaves it alone from now on. */
+/** Undefined if the pin does not exist. Otherwise its creator can no longer roll it back. */
 export function tellOfPin(tables: Tables, volume: string, id: string): Promise<Pin | undefined> {
   return changePin(tables, volume, id, (present) => ({ ...present, isTold: true }));
 }

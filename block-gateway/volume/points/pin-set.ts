@@ -1,11 +1,9 @@
 /**
- * Which of a volume's segments and checkpoints something other than its present content still refers to.
+ * Decides which segments and checkpoints are still needed by pins or retention.
  *
- * Segments are numbered in the order of writing, and the present content never begins to refer again to what it let go of (a revert counts
- * as a new beginning: `recovery.ts`). So a segment `b` that was found dead at border `d` can be part of exactly those points that lie
- * between the two: of a pin at border n when b < n ≤ d, and of an instant of the retained past when the past reaches back
- * to before d. A pin is read from its checkpoint on, at border c: what was written and died after c is looked at on the way to n, so for it
- * the rule is b < n and c < d. Deciding costs nothing, and taking a snapshot writes no list of segments.
+ * Segments are numbered in write order, and a dead segment never becomes live again (for reverts see `recovery.ts`). A segment `b` found dead at boundary `d`
+ * can therefore belong only to a pin at boundary n with b < n ≤ d, or to a retained time before d. Reading a pin replays all segments from its checkpoint
+ * at boundary c, so the rule for pins is b < n and c < d. A snapshot thus needs no list of segments.
  */
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
 import type { Pin } from './pin-rows.ts';

@@ -1,11 +1,10 @@
 /**
- * Pinning points of an open volume:
- *   1. Seal what is open: the border after it is the point.
- *   2. Wait until everything before the border is in the store.
- *   3. Close the head's run at the border, so that no recovery stores those segments anew under another epoch.
- *   4. Write the pin's row as a draft, and see that the volume is still ours: whoever opens it next finds the row.
- *   5. Confirm the row: from now on the pin may be used.
- * Nothing of this depends on how much the volume holds.
+ * Pins the current state of an open volume, at a cost that is independent of its size:
+ *   1. Seal the open segment. The boundary after it is the pinned point.
+ *   2. Wait until all earlier segments are uploaded.
+ *   3. Close the head's run at the boundary, so that recovery does not upload those segments again under another epoch.
+ *   4. Write the pin's row as a draft, and check that we still own the volume. Its next owner will then find the row.
+ *   5. Confirm the row. The pin can now be used.
  */
 import { Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
@@ -78,7 +77,7 @@ export class Pinning {
     });
   }
 
-  /** What an earlier attempt left of the pin; undefined when it has to be made anew. */
+  /** The pin from an earlier attempt; undefined if it must be created again. */
   private async again(known: Pin, { meeting }: PinRequest): Promise<Pin | undefined> {
     const { context } = this.options;
     if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);

@@ -1,10 +1,9 @@
 /**
- * The boot set: which lines of a volume are read first after it was opened, in that order. It is learned by watching and kept as a row under the
- * volume that this one is a clone of, so that the first guest of an image that boots makes it quick for all the others.
+ * Boot prefetch. The boot set lists the first lines read after a volume is opened. It is stored under the clone's source, so all guests of an image share it.
  *
- * 1. At opening the row is read, and what it names is read into the cache, a piece at a time, behind what the guest itself asks for.
- * 2. Meanwhile the first lines that are read are noted, until there are enough or the time is over.
- * 3. What was noted is kept when there was nothing, or when less than half of what was kept was wanted.
+ * 1. On open, the stored set is prefetched at a lower priority than the guest's reads.
+ * 2. Meanwhile the first reads are recorded, up to a size and time limit.
+ * 3. The recording is stored if there was no set, or less than half of the old one was used.
  */
 import type { RowRef, Tables } from '#cluster';
 import { type Clock, isFailure, type Logger, type Timer } from '#common';

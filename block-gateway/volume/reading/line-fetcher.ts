@@ -1,7 +1,4 @@
-/**
- * Brings lines of segments from the store into the cache; whoever wants a line that is on its way waits for the same read.
- * The memory of a read is used again as soon as everybody who waited has taken what is wanted out of it.
- */
+/** Fetches segment lines from the cluster into the cache. Concurrent readers of a line share one read, whose buffer is reused once all have copied their data. */
 import type { Blobs } from '#cluster';
 import { Gate, giveBack } from '#common';
 import {
@@ -76,7 +73,7 @@ export class LineFetcher {
   private fetch(segment: Segment, line: number, wanted: number): Coming {
     const count = this.runLength(segment, line, wanted);
     const read = this.load(segment, line, count);
-    // A run that was fetched ahead must not end the process when it fails; whoever waits for it is told.
+    // A failed read-ahead must not crash the process; readers that await it get the error.
     read.catch(() => undefined);
     const first: Coming = { takers: [], read };
     this.coming.set(LineCache.key(segment.cacheId, line), first);
@@ -120,7 +117,7 @@ export class LineFetcher {
     }
   }
 
-  /** A checkpoint says that lines are packed, and the segment's own header where they lie. */
+  /** The checkpoint says that lines are compressed, and the segment's header has their offsets. */
   private async lineEndsOf(segment: Segment): Promise<Uint32Array> {
     const header = await this.gate.within(() =>
       this.blobs.read(segment.blobId, 0, segment.headerBytes),
@@ -134,7 +131,7 @@ export class LineFetcher {
     const key = LineCache.key(segment.cacheId, line);
     this.cache.put(key, data);
     for (const take of this.coming.get(key)?.takers ?? []) take(data);
-    // Whoever asks from now on finds it in the cache.
+    // Later readers find it in the cache.
     this.coming.delete(key);
   }
 }

@@ -1,4 +1,4 @@
-/** Notices sequential readers and says what to fetch before they ask. */
+/** Detects sequential reads and computes the range to prefetch. */
 
 interface Stream {
   /** Where the next read of this reader would begin. */

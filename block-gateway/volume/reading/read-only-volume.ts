@@ -1,4 +1,4 @@
-/** A point of a volume, for reading: a snapshot, an instant, a sealed volume. Somebody's pin keeps what it reads. */
+/** A read-only view of a snapshot, point in time or read-only volume. The caller holds a pin on it. */
 import { Failure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';

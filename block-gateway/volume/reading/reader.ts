@@ -1,4 +1,4 @@
-/** Reading: what is in memory is copied at once; the rest comes line by line from the store. */
+/** Volume reads: data in memory is copied synchronously, and the rest is fetched from the cluster by line. */
 import type { EngineContext } from '../context.ts';
 import type { ExtentMap, Found } from '../map/extent-map.ts';
 import type { Segment, SegmentTable } from '../segments/segments.ts';

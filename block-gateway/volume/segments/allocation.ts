@@ -1,4 +1,4 @@
-/** What a range of a volume is made of. */
+/** The allocation status of a volume's ranges. */
 import type { ExtentMap, Found } from '../map/extent-map.ts';
 import { sectorBytes } from '../units.ts';
 

@@ -1,8 +1,4 @@
-/**
- * The ids of a volume's blobs are derived from what they are, so that recovery can look for the segments after the last
- * checkpoint, and find what a gateway that died left behind, without a row for each. The epoch is part of the name: two gateways that
- * both believe they write segment 7 can never mean the same blob.
- */
+/** A volume's blob IDs are derived, so recovery can find segments and leftovers without a row for each. They include the epoch, so two gateways never write the same blob. */
 import { createHash } from 'node:crypto';
 
 /** Numbers beside the volume's id and the writer's epoch. */
@@ -18,7 +14,7 @@ export function checkpointBlobId(
   return derived(`checkpoint/${volumeId}/${checkpoint.epoch}/${checkpoint.serial}/${part}`);
 }
 
-/** A batch of the write log that lies on the storage nodes. */
+/** A batch of the write log that is stored on the storage nodes. */
 export function tailBlobId(volumeId: string, number: number, epoch: number, index: number): string {
   return derived(`tail/${volumeId}/${number}/${epoch}/${index}`);
 }

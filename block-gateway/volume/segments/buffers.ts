@@ -1,7 +1,4 @@
-/**
- * The memory of segments that are being filled or wait for the store, shared by all volumes. A buffer whose segment has reached the store
- * stays with it for reading until somebody needs it.
- */
+/** The pool of segment buffers that all volumes share. An uploaded segment's buffer serves reads until it is reused. */
 import { assert, type Clock, type Timer } from '#common';
 import type { Segment } from './segments.ts';
 

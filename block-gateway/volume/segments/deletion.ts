@@ -1,10 +1,9 @@
 /**
- * Deleting a volume's blobs, in an order that lets a repeated attempt find what the one before left:
- *   1. Mark the head, raise the epoch and the fence: nobody writes any more.
- *   2. When pins are left that clones use, nothing else happens: the last of them ends the deletion.
- *   3. Segments that the checkpoint names; then those of the tail, the open-ended run from its end backwards. What pins and the past needed is
- *      named by the checkpoint as well, as dead.
- *   4. The checkpoints, each from its last part on, since the first ones name the segments.
+ * Deletes a volume's blobs, in an order that lets a retry find the remainder:
+ *   1. Mark the head, and raise the epoch and the fence.
+ *   2. If clones still use pins, stop; deleting the last clone resumes the deletion.
+ *   3. Delete the checkpoint's segments, including dead ones, then those of the tail, with the open run in reverse.
+ *   4. Delete the checkpoints, last part first, since the first parts list the segments.
  */
 
 import { isFailure } from '#common';

@@ -1,8 +1,8 @@
 /**
- * Memory of segments that outlives this process, so that what was acknowledged and not flushed is there when it was killed.
+ * Segment buffers in shared memory, so that acknowledged but unflushed writes survive a process crash.
  *
- * While a volume is open here a file says so, empty but for its name: everything that was written to it since and is not in the store lies in
- * records beside it. It goes before the first of them does, so who finds it after a crash finds them all.
+ * A marker file exists while all of an open volume's unstored writes are in shared memory. It is deleted before any of those records,
+ * so a marker found after a crash proves that they are complete.
  */
 import { Failure, type KeptMemory, type Logger } from '#common';
 import { decodeKept, KeptRecord, keptDataAt, peekKept } from '../head/kept-record.ts';
@@ -67,7 +67,7 @@ export class KeptSegments implements SegmentMemory {
     else memory?.remove(name);
   }
 
-  /** Memory for a segment. When there is no room for more that is kept, other memory only if it `must` be; when none can be kept any more, that. */
+  /** Memory for a segment. When there is no space for more that is kept, other memory only if it `must` be; when none can be kept any more, that. */
   make(must: boolean): Buffer | undefined {
     const { segmentBytes, memory, log } = this.options;
     const made = this.makeRecord(segmentBytes);

@@ -1,7 +1,6 @@
 /**
- * Compressing what reclaim moved: data that has stayed as it was while most around it was overwritten will stay for longer, and is read seldom. Each line
- * is compressed by itself, in the thread pool, one after another, and only where that saves an eighth. A sixteenth of it is tried first, which finds most
- * of what can't be compressed (films, archives, what the guest has encrypted) for a fifth of the work.
+ * Compresses the cold data that garbage collection moves, one line at a time in the thread pool, where that saves an eighth.
+ * A sample of one sixteenth detects most incompressible data at a fifth of the cost.
  */
 import { promisify } from 'node:util';
 import { zstdCompress, zstdDecompressSync } from 'node:zlib';

@@ -20,7 +20,7 @@ const version = 4;
 const fixedBytes = 64;
 const crcAt = 60;
 export const lineTrailerBytes = 16;
-/** A line as it lies in the blob. */
+/** A line as it is stored in the blob. */
 export const storedLineBytes = lineBytes + lineTrailerBytes;
 /** How long a packed line is. */
 const lineLengthBytes = 4;
@@ -154,7 +154,7 @@ export function lineEndsOf(lines: readonly Buffer[]): Uint32Array {
   });
 }
 
-/** Lines as they lie in the blob, each followed by its trailer. The data itself is not copied unless it is sealed. */
+/** Lines in their stored form, each followed by its trailer. The data is copied only if it is encrypted. */
 export function encodeLines(
   lines: readonly Buffer[],
   segment: { readonly number: number; readonly epoch: number },
@@ -186,7 +186,7 @@ type Placed = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds'> & {
   readonly raw?: boolean;
 };
 
-/** Where a line lies in its blob. */
+/** A line's position in its blob. */
 export function placeOfLine(segment: Placed, line: number): LinePlace {
   const dataBytes = Math.min(lineBytes, segment.dataBytes - line * lineBytes);
   if (segment.raw === true)

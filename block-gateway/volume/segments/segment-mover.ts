@@ -1,8 +1,6 @@
 /**
- * Empties a segment by writing its live data again, as an ordinary write of the same bytes.
- *
- * The check that a sector still lies where it was read from and the append of its copy happen in one step without waiting, so
- * the copy takes its place in the order of writes like any other, and no rule about the order of reclaimed segments is needed.
+ * Empties a segment by rewriting its live data as ordinary writes. Checking that a sector has not moved and appending its copy
+ * are one synchronous step, so the copy needs no special ordering (decision 5).
  */
 import type { EngineContext } from '../context.ts';
 import { birthOf, type EntryList, holdsData, movedEntry } from '../map/entries.ts';
@@ -72,7 +70,7 @@ export class SegmentMover {
     return decodeSegmentHeader(await context.blobs.read(segment.blobId, 0, length), volumeId);
   }
 
-  /** Writes again what of the range [start, start + sectors) still lies at `offset` of the segment. */
+  /** Writes again what of the range [start, start + sectors) still is at `offset` of the segment. */
   private async move(segment: Segment, piece: Piece): Promise<boolean> {
     const { start, sectors, offset, kind } = piece;
     const { state, reader, write, room } = this.options;

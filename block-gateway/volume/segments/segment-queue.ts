@@ -1,9 +1,9 @@
 /**
- * The segments of an open volume that are not in the store yet, each on its way
- *   open (the writer fills it) → sealed (it waits, or the uploader sends it) → stored (a majority of storage nodes has it) → free (its memory is filled anew).
- * The writer, the flusher, the uploader and whatever needs a border between two segments ask here, and know nothing of each other.
+ * The unstored segments of an open volume. Each passes through the states
+ *   open (being filled) → sealed (queued or uploading) → stored (on a quorum) → free (its buffer is reused).
+ * The writer, flusher and uploader communicate only through this queue.
  *
- * Invariant: the upload of segment n begins only when all up to n - `uploadWindow` are stored.
+ * Invariant: the upload of segment n starts only when all up to n - `uploadWindow` are stored.
  */
 import type { Release } from '#cluster';
 import { assert, Failure, isFailure, type Timer } from '#common';
@@ -183,7 +183,7 @@ export class SegmentQueue implements BufferOwner {
     return { volume, number, epoch: this.options.epoch, previous: open?.extent ?? this.previous };
   }
 
-  /** The open segment, or a new one, with room for so many bytes; undefined as long as there is no memory for it. `frees`: for a trim or for moved data. */
+  /** The open segment, or a new one, with space for so many bytes; undefined as long as there is no memory for it. `frees`: for a trim or for moved data. */
   withRoom(bytes: number, frees = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
@@ -312,9 +312,8 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /**
-   * An upload has let go of the segment's buffer.
-   * Invariant: a buffer is filled anew only after this. A majority is enough to acknowledge, but a replica that is late still reads it, and would
-   * store the next segment's bytes under this one's name.
+   * An upload has released the segment's buffer.
+   * Invariant: the buffer is reused only after this. A slow replica still reads it after the quorum, and would otherwise store another segment's data.
    */
   noteReleased(pending: Pending, how: Release): void {
     assert(pending.uploads > 0, 'each upload releases its buffer once');
@@ -368,7 +367,7 @@ export class SegmentQueue implements BufferOwner {
     await this.durable(this.border() - 1);
   }
 
-  /** Whoever waits for segment `from` or a later one, or for memory, is told that it will take long. */
+  /** Fails requests that wait for memory, or for segment `from` or a later one. */
   private refuseWaiters(failure: Failure, from = 0): void {
     this.stored.refuse(failure, from);
     for (const listener of this.listeners) listener.onRefused?.(failure);

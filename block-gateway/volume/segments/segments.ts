@@ -12,7 +12,7 @@ export interface SegmentName {
   readonly owner?: string | undefined;
   /** Plain bytes of a blob that is no segment (an image's), `headerBytes` from its beginning. Never ours to delete. */
   readonly raw?: boolean;
-  /** What its data is sealed with. */
+  /** What its data is encrypted with. */
   readonly cipher?: LineCipher | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface Segment extends SegmentName {
   death: number;
   /** On a majority of storage nodes. */
   durable: boolean;
-  /** Its data lies in memory only and in nobody's hands: what is written there anew may take the place of the old. */
+  /** Its data is only in memory and not being sent, so it may be overwritten in place. */
   absorbs: boolean;
   /** The data in memory: always while the segment is not durable, and afterwards until somebody needs the buffer. */
   buffer: Buffer | undefined;
@@ -155,7 +155,7 @@ export class SegmentTable {
   }
 }
 
-/** What the cache knows a segment by: several raw ones may lie in one blob. */
+/** A segment's cache key. Several raw segments may share one blob. */
 function cacheName(segment: SegmentName & { readonly headerBytes: number }): string {
   return segment.raw === true ? `${segment.blobId}+${segment.headerBytes}` : segment.blobId;
 }

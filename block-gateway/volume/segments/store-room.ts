@@ -1,6 +1,6 @@
 /**
- * Whether the store is full. What it has no room for is sent to it again for as long as that takes; meanwhile memory fills, and what waits for memory would
- * wait as long. So who waits is told when nothing found room for a while: a hypervisor stops its guest then, which goes on later and loses nothing.
+ * Tracks whether the cluster is full. Uploads are retried indefinitely, so waiting writes fail after a delay instead of hanging.
+ * The hypervisor then pauses its guest, which resumes later without data loss.
  */
 import { type Clock, Failure, isFailure } from '#common';
 
@@ -26,7 +26,7 @@ export class StoreRoom {
     return this.refused !== undefined && !this.isOld(this.refused.lastMs);
   }
 
-  /** The first trims of a series make some room; the later ones should free as much. */
+  /** The first trims of a series make some space; the later ones should free as much. */
   get wasFullLately(): boolean {
     return this.clock.monotonicMs() - this.lastFullMs < latelyMs;
   }
@@ -52,7 +52,7 @@ export class StoreRoom {
     this.refused = undefined;
   }
 
-  /** Returns whether it was for want of room. */
+  /** Returns whether it was for want of space. */
   noteFailed(error: unknown): boolean {
     if (!isDeviceFull(error)) return false;
     const nowMs = this.clock.monotonicMs();

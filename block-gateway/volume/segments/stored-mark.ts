@@ -1,4 +1,4 @@
-/** Up to which segment the store has all of them, and who waits for how many. Uploads end in any order. */
+/** The high-water mark of stored segments, and its waiters. Uploads finish in any order. */
 import type { Failure } from '#common';
 
 interface Waiter {

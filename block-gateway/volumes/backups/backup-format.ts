@@ -1,6 +1,6 @@
 /**
  * The bytes of backups (docs/formats/volume-backup.md): objects with the ranges that changed, each readable by itself, and a manifest
- * that lists them. Data that is sealed in the volume stays sealed.
+ * that lists them. Data that is encrypted in the volume stays encrypted.
  */
 
 import { Fields, headFailure, parseObject } from '../../volume/fields.ts';

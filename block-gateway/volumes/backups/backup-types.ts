@@ -1,4 +1,4 @@
-/** Backups: what is asked for, what is remembered, and where they go. */
+/** Backup requests, records and stores. */
 import type { Replacement } from '../service.ts';
 
 /** A place for backups: a container, an S3 bucket, another cluster. Names are made of letters, digits, `-`, `_`, `.` and `/`. */
@@ -23,7 +23,7 @@ export interface BackupRecord {
   readonly snapshot: string;
   readonly sizeBytes: number;
   readonly createdUs: number;
-  /** Where its objects lie in the store. */
+  /** The location of its objects in the backup store. */
   readonly prefix: string;
   /** The prefixes of the backups that this one builds on, oldest first; empty for a full one. */
   readonly chain: readonly string[];
@@ -59,8 +59,8 @@ export interface BackupChain {
   readonly record: BackupRecord;
   readonly store: BackupStore;
   /**
-   * The key that the backup must be sealed with, null for none. Whoever owns the store can change what lies in it, and must not be able
-   * to name a key of somebody else. Left out, any is good: for operators.
+   * The key that the backup must be encrypted with; null for none. The owner of the backup store can edit backups, and must not be able
+   * to refer to another tenant's key. Operators omit it to accept any key.
    */
   readonly keyId?: string | null;
   readonly signal?: AbortSignal | undefined;

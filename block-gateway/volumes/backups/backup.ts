@@ -1,7 +1,4 @@
-/**
- * Backing a snapshot up: what changed since the parent's snapshot goes to the store in objects of up to 8 MiB; the manifest is written last, so
- * that a backup without one was cut off. An attempt with the same id writes the same names again.
- */
+/** Backs up the changes since the parent's snapshot, in objects of up to 8 MiB. The manifest is written last. A retry with the same ID overwrites the same objects. */
 import { Failure } from '#common';
 import { Ciphers } from '../../volume/ciphers.ts';
 import type { EngineContext } from '../../volume/context.ts';

@@ -1,8 +1,7 @@
 /**
- * Which ranges of a volume changed between two snapshots, told by their maps alone. Where data lies elsewhere than before it was written, or moved
- * by reclaim: moved data says in its segment's entries in which segment it was first written, and it is the same when that is
- * the same in both snapshots. That holds for segments which are part of both as a whole. Of the one in which an instant lies the snapshot of that instant has
- * the first entries only, and the same place may have been written again in the others.
+ * Finds the ranges that changed between two snapshots from their extent maps. An extent with a new location was written, or moved by garbage collection.
+ * Moved data records the segment in which it was first written, and is unchanged if that is the same in both snapshots. This holds only for segments that both contain entirely:
+ * a point-in-time snapshot has just the first entries of its last segment, and later entries may overwrite the same range.
  */
 import type { Blobs } from '#cluster';
 import { differenceOf } from '../../volume/map/difference.ts';

@@ -1,4 +1,4 @@
-/** Restoring: the newest backup of the chain first, and of the older ones only what no newer one says anything about. */
+/** Restores a backup chain newest first, skipping ranges that are already restored. */
 import { Failure } from '#common';
 import { Ciphers, type KeyStore } from '../../volume/ciphers.ts';
 import { dataEntry, holdsData, zeroEntry } from '../../volume/map/entries.ts';

@@ -6,7 +6,7 @@ import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
 export interface BlobState {
   readonly length: number;
   readonly lost: boolean;
-  /** The file that holds it, or 0 when it lies in its log record. */
+  /** The file that holds it, or 0 when it is stored in its log record. */
   readonly slot: number;
   readonly recordLength: number;
   /** From the record's start to the bytes of an inline blob. */

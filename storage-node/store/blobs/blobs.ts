@@ -244,7 +244,7 @@ export class Blobs implements BlobSink {
     }
   }
 
-  /** Mends what stands before a blob's bytes, which no reader looks at; false when there was something to mend. */
+  /** Repairs the header before a blob's data, which reads never verify; false if it was damaged. */
   async verifyHeads(key: BlobKey, state: BlobState): Promise<boolean> {
     const { heads } = this.options;
     const inLog = await heads.isGood(state, state.bodyAt);

@@ -1,4 +1,4 @@
-/** Registers (rows with their promises) between log, index and cache: what is there, and what is on its way. */
+/** The committed and pending state of rows and their Paxos promises across log, index and cache. */
 import { compareVersions, type RowKey, type Version } from '#wire';
 import { count, emptySums, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
@@ -127,7 +127,7 @@ export class RegisterChange implements Effect {
   private readonly step: Step;
   private readonly overtaken: RegisterChange | undefined;
   private settled = false;
-  /** Resolves when this is durable and visible; set by whoever appended it. */
+  /** Resolves when the change is durable and visible; set when it is appended. */
   done: Promise<void> | undefined;
 
   constructor(registers: Registers, named: NamedKey, step: Step) {

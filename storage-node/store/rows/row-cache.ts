@@ -1,7 +1,6 @@
 /**
- * Hot rows with their metas and small bodies, bounded by bytes. Two generations: what is written or read is young; when the young take half of the room they become
- * the old ones, and what was old and not used since goes, all at once. So a use costs a look-up: to keep one order of all rows, each would have to be taken out of
- * the map and put in again, and V8 walks over the places of those taken out.
+ * A size-limited cache of rows and small bodies, in two generations. When the young generation fills half of the cache it replaces the old one.
+ * A hit costs one lookup; a true LRU would delete and reinsert Map entries, which is slow in V8.
  */
 import type { RowState } from './row-state.ts';
 

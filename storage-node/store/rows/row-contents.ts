@@ -1,7 +1,4 @@
-/**
- * Rows with their bodies, many at once, for whoever copies them elsewhere: read in the order in which they lie on the disk, neighbours in one piece, without
- * holding up anybody while the disk seeks, and past the cache, which is for readers.
- */
+/** Bulk reads of rows with their bodies, for replication: asynchronous, in disk order, with adjacent records coalesced, and bypassing the row cache. */
 import type { Gate } from '#common';
 import type { Row } from '#wire';
 import type { Log } from '../../log/log.ts';
@@ -13,7 +10,7 @@ export interface ListedRow {
   readonly state: RowState;
 }
 
-/** A stretch of one log file in which some of the rows lie. */
+/** A stretch of one log file in which some of the rows are. */
 interface Stretch {
   readonly file: number;
   readonly from: number;

@@ -13,7 +13,7 @@ export interface RowState {
   readonly headBytes: number;
   /** The copy failed its checksum and waits for repair. */
   readonly lost: boolean;
-  /** Undefined when it lies in the log alone. */
+  /** Undefined when it is stored in the log alone. */
   readonly meta: Buffer | undefined;
   /** Undefined when not at hand. */
   readonly body: Buffer | undefined;

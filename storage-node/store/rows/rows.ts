@@ -289,7 +289,7 @@ export class Rows {
     }
   }
 
-  /** Writes the promise of an index entry anew when its record went bad; false when it had. */
+  /** Writes the promise of an index entry again when its record went bad; false when it had. */
   async verifyPromise(key: RowKey, text: string): Promise<boolean> {
     const promise = decodePromise(text);
     if (await this.options.heads.isGood(promise, promise.length)) return true;
@@ -311,7 +311,7 @@ export class Rows {
     return { rows: page.rows, more: found.cut || page.full, aggregate: aggregateOf(sums) };
   }
 
-  /** A scanned row whose meta lies in the log, or whose entry is bad. */
+  /** A scanned row whose meta is stored in the log, or whose entry is bad. */
   private rowBehind(key: RowKey, row: RowState | undefined): Row {
     if (row === undefined) {
       this.registers.parts.onIndexDamage();

@@ -1,7 +1,4 @@
-/**
- * What follows from a call's arguments alone. Replicas of one process are given the very same key or write, one right after the other: what the first one
- * makes of it serves the others.
- */
+/** Memoizes values derived from a request's arguments, since replicas in one process receive the same objects in succession. */
 import type { RowKey, RowWrite } from '#wire';
 import { rowKeyText } from '../../index/keys.ts';
 import { sumOf } from '../../log/record.ts';

@@ -15,7 +15,7 @@ export interface ModeChangesParts {
 
 const restMs = 5_000;
 
-/** Until it is acknowledged, by whichever front. */
+/** Until it is acknowledged, by whichever API node. */
 export async function changeMode(
   { time, random, fronts, note }: ModeChangesParts,
   names: readonly ObjectName[],

@@ -1,4 +1,4 @@
-/** Clients of S3 and Swift at one front: they write, read, put together, delete and list, go away in the middle, and remember what they were told. */
+/** Clients of S3 and Swift at one API node: they write, read, put together, delete and list, go away in the middle, and remember what they were told. */
 import type { Buffer } from 'node:buffer';
 import { Failure, isFailure, type Random, type VirtualClock } from '#common';
 import type { ObjectRef, ObjectService, PutOutcome } from '#objects';
@@ -43,7 +43,7 @@ export interface ObjectClientParts {
 const togetherMs = 10_000;
 const lockedMsMax = 3 * 3_600_000;
 const slowestPieceMs = 90_000;
-/** Clocks of fronts may be off by so much. */
+/** Clocks of API nodes may be off by so much. */
 const skewMs = 5_000;
 /** Shorter bodies are kept in copies whatever their class. */
 const fragmentBytesMin = 16_384;
@@ -128,7 +128,7 @@ export class ObjectClient {
     return found;
   }
 
-  /** Asks some front, as a request does: the container first. One client in twelve does not wait for the answer. */
+  /** Asks some API node, as a request does: the container first. One client in twelve does not wait for the answer. */
   async ask<T>(
     { box, name }: ObjectName,
     run: (service: ObjectService, ref: ObjectRef) => Promise<T>,

@@ -1,4 +1,4 @@
-/** A process with the whole object service and its background work, over a simulated front: with each life of that a new one begins. */
+/** A process with the whole object service and its background work, over a simulated API node: with each life of that a new one begins. */
 
 import { defaultsOf, isFailure, type Random, silentLogger } from '#common';
 import { lentBlobs, type ObjectService, objectReferrers } from '#objects';

@@ -61,7 +61,7 @@ class ObjectSimulation {
   private readonly network: Network;
   private readonly fronts: readonly ServiceFront[];
   private readonly clients: readonly ObjectClient[];
-  /** Do nothing by themselves: one at each front, ready for a moment that counts. */
+  /** Do nothing by themselves: one at each API node, ready for a moment that counts. */
   private readonly ready: readonly ObjectClient[];
   /** They keep their own account of what must be there. */
   private readonly others: readonly (Borrowers | BriefBoxes)[];
@@ -115,7 +115,7 @@ class ObjectSimulation {
     };
     const doubts = new Doubts({ time, random: random(), network, note });
     const parts = { time, contents, report, onDoubt, doubts, names: () => this.someNames() };
-    // Some know one front only, others go from one to the other.
+    // Some know one API node only, others go from one to the other.
     this.clients = [...fronts.map((front) => [front]), fronts].flatMap((known) =>
       Array.from(
         { length: clientsPerFront },

@@ -1,4 +1,4 @@
-/** What must hold once everything has healed: the promises of rooms, checked on every device by itself. */
+/** What must hold once everything has healed: the promises of modules, checked on every device by itself. */
 import { codeOfId, fragmentOf, isFragmentId, KeyHasher } from '#cluster';
 import { isFailure, type VirtualClock } from '#common';
 import type { RingView } from '#ring';
@@ -112,7 +112,7 @@ export class Checks {
     return wrong;
   }
 
-  /** Of a write in fragments that failed there may be too few to make a bad one anew: it waits to be reclaimed. */
+  /** Of a write in fragments that failed there may be too few to make a bad one again: it waits to be reclaimed. */
   private async badRecords(machine: Machine): Promise<string[]> {
     const ask = { what: 'quarantined', limit: 1000 } as const;
     const { quarantined } = await this.store(machine).survey(ask);
@@ -257,7 +257,7 @@ export class Checks {
     return wrong;
   }
 
-  /** A row that comes late may refer to an orphan between two checks: then its time begins anew at the next. */
+  /** A row that comes late may refer to an orphan between two checks: then its time begins again at the next. */
   noteRow(meta: Buffer): void {
     for (const id of Bodies.idsIn(meta.toString())) this.orphans.delete(id);
   }

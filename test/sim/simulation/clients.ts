@@ -1,4 +1,4 @@
-/** Clients of a front: they write, read, append, create, delete and list, and remember what they were told. */
+/** Clients of an API node: they write, read, append, create, delete and list, and remember what they were told. */
 import type { Blobs, Code, RowValue, StoredRow } from '#cluster';
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { blobReadBytesMax } from '#wire';
@@ -35,7 +35,7 @@ const largeEvery = 50;
 const largeBytes = 1_048_576;
 
 export function rowOf(text: string): RowValue {
-  // Part of it lies in the body, so that a body never goes with another version's meta unnoticed.
+  // Part of it is stored in the body, so that a body never goes with another version's meta unnoticed.
   return { meta: Buffer.from(text), bytes: text.length, body: Buffer.from(text.slice(-20)) };
 }
 

@@ -15,7 +15,7 @@ export interface FaultParts {
   readonly machines: readonly Machine[];
   readonly fronts: readonly Front[];
   readonly note: (what: string) => void;
-  /** How far the clocks of fronts may be off. */
+  /** How far the clocks of API nodes may be off. */
   readonly frontSkewMs?: number;
 }
 
@@ -113,7 +113,7 @@ export class Faults {
     network.weather = fair;
   }
 
-  /** Between one front and a zone, so that another front still reaches it. */
+  /** Between one API node and a zone, so that another API node still reaches it. */
   private async partition(machines: readonly Machine[], forMs: number): Promise<void> {
     const { fronts, random } = this.parts;
     await this.cut(random.below(2) === 0 ? fronts : [this.some(fronts)], machines, forMs);
@@ -185,7 +185,7 @@ export class Faults {
     await machine.start();
   }
 
-  /** Each front sees other zones, and one of them goes away with a change half sent. */
+  /** Each API node sees other zones, and one of them goes away with a change half sent. */
   private async splitView(forMs: number): Promise<void> {
     const { fronts, random, machines } = this.parts;
     const zones = [...new Set(machines.map(({ zone }) => zone))];

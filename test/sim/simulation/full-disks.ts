@@ -1,4 +1,4 @@
-/** Disks fill, and later have room again. */
+/** Disks fill, and later have space again. */
 import type { Random, VirtualClock } from '#common';
 import { type Machine, reserveBytes } from './machine.ts';
 

@@ -104,7 +104,7 @@ export class Machine implements Callee {
     this.clock = new HostClock(this.time, this.skew);
     this.disk = new SlowDisk(this.clock, left, this.random);
     this.store = undefined;
-    // Every second life finds no index and makes it anew from the log.
+    // Every second life finds no index and makes it again from the log.
     this.index = this.random.below(2) === 0 ? new MemoryIndex() : this.index.crash(this.random);
   }
 

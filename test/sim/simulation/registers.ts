@@ -13,7 +13,7 @@ const stepsMax = 100_000;
 export class Register {
   readonly partition: string;
   readonly sort: string;
-  /** Written with stand-ins where need be: the newest wins in the end, and that is all that is promised. */
+  /** Written with handoffs where need be: the newest wins in the end, and that is all that is promised. */
   readonly isAvailable: boolean;
   settled: Value;
   history: Operation[] = [];

@@ -1,6 +1,6 @@
 /**
  * An operator who changes the ring while everything else goes on: devices are added, drained, swapped and removed, weights and the number of copies change,
- * and some of it is undone halfway. Production code of the cluster's map and of ring changes (`membership/`) does it; the first front is the controller.
+ * and some of it is undone halfway. Production code of the cluster's map and of ring changes (`membership/`) does it; the first API node is the controller.
  */
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
 import type { ChangeFile, KeptChange } from '#membership/change-file';
@@ -60,7 +60,7 @@ export class RingChanges implements Told {
     return JSON.stringify(this.change?.ring.progress());
   }
 
-  /** First the fronts: devices send away whoever goes by an older map. */
+  /** First the API nodes: devices send away whoever goes by an older map. */
   async tell(map: ClusterMap): Promise<ReadonlySet<string>> {
     this.checkMotion(map);
     if (map.next === undefined) await this.moves.end(map.ring);

@@ -1,5 +1,5 @@
 /**
- * A whole cluster on virtual time from one seed: machines in zones, fronts with clients, weather and faults; days of alternating chaos and calm, and after
+ * A whole cluster on virtual time from one seed: machines in zones, API nodes with clients, weather and faults; days of alternating chaos and calm, and after
  * each chaos everything heals and every promise is checked.
  */
 import { createHash } from 'node:crypto';

@@ -31,7 +31,7 @@ export interface Tempo {
   readonly stuckMsMax: number;
   /** Every write of a value comes once more, so much later at the earliest. */
   readonly writesAgainMs?: number;
-  /** Of the names of a container so many are written with stand-ins where need be; one when left out. */
+  /** Of the names of a container so many are written with handoffs where need be; one when left out. */
   readonly availableNames?: number;
   readonly keepsRing?: boolean;
 }

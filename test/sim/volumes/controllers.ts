@@ -55,7 +55,7 @@ export class Controllers {
       const gateway = tries === 1 || at.stays === true ? at.home : other;
       note(`${what} at ${gateway.name}${tries === 1 ? '' : `, try ${tries}`}`);
       if (tries <= troubledTries) this.parts.onAttempt(gateway, at.id);
-      // Nobody begins anew beside itself.
+      // Nobody begins again beside itself.
       const lost = at.stays === true ? [] : [gateway.lostLease()];
       const outcome = await Promise.race([this.attempt(gateway, run), ...lost]);
       stalled = outcome === 'lost' ? gateway : undefined;

@@ -26,7 +26,7 @@ const pieceBytes = 16 * 1024;
 const segmentsMax = 100;
 const epochsMax = 10;
 const freeingMs = 20_000;
-/** So little that memory has room for all of it. */
+/** So little that memory has space for all of it. */
 const writersMax = 2;
 const writtenSectorsMax = 48;
 

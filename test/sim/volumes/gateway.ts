@@ -1,4 +1,4 @@
-/** A front with its block gateway: production code of the volume service and the NBD server, on a disk that outlives it. */
+/** An API node with its block gateway: production code of the volume service and the NBD server, on a disk that outlives it. */
 import type { Socket } from 'node:net';
 import { zstdCompressSync } from 'node:zlib';
 import {

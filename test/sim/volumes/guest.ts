@@ -36,7 +36,7 @@ export class Guest {
   /** Some guests flush often, some seldom. */
   private readonly flushMs: number;
   private flushedMs = 0;
-  /** Where it is at for a while: what lies there is written again and again, and then for long not. */
+  /** Where it is at for a while: what is stored there is written again and again, and then for long not. */
   private place = 0;
 
   constructor(parts: GuestParts) {

@@ -191,7 +191,7 @@ export class Operations {
     return point;
   }
 
-  /** Half of them lie between two writes to one place that came soon after each other, and so mostly into one segment. */
+  /** Half of them are between two writes to one place that came soon after each other, and so mostly into one segment. */
   private instantOf({ content }: KnownVolume): Moment {
     const { random, moments, instantMs } = this.parts;
     const now = moments.next();
