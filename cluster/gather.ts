@@ -1,6 +1,6 @@
 /** Two ways to ask replicas: all at once until a quorum is decided, or as few as needed with hedging. */
 
-import { putAside } from './handoff.ts';
+import { deviceSuspended } from './handoff.ts';
 import type { Answer, Quorum, ReplicaFailure, Verdict } from './quorum.ts';
 import type { CallClass, Replica } from './replica.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
@@ -33,7 +33,7 @@ export function awakeFirst(replicas: readonly Replica[], quorum: Quorum<unknown>
   const aside = replicas.filter((replica) => replica.aside);
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
     return { replicas };
-  for (const { device } of aside) quorum.failed(device, putAside(device));
+  for (const { device } of aside) quorum.failed(device, deviceSuspended(device));
   return {
     replicas: replicas.filter((replica) => !aside.includes(replica)),
     spare: () => aside.pop(),

@@ -35,7 +35,7 @@ export function spareOf(
 }
 
 /** The failure of a suspended device that was skipped in favour of a handoff. */
-export function putAside(device: number): Failure {
+export function deviceSuspended(device: number): Failure {
   const facts = { device };
   const message = 'The device is suspended after repeated failures. Check `pileus status`';
   return new Failure('unreachable', 'device-aside', message, { facts });

@@ -4,7 +4,7 @@
  */
 import { Failure, isFailure } from '#common';
 import type { BlobKey, BlobWriteOptions, BlobWriter } from '#wire';
-import { putAside } from './handoff.ts';
+import { deviceSuspended } from './handoff.ts';
 import { quorumFailure, type ReplicaFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
 
@@ -153,7 +153,7 @@ class Lane {
 
   private onWriter(bytes: number, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
     const { writer } = this;
-    if (writer === undefined) return Promise.reject(putAside(this.replica.device));
+    if (writer === undefined) return Promise.reject(deviceSuspended(this.replica.device));
     return this.replica.call('blob', bytes, () => run(writer));
   }
 

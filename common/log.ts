@@ -54,14 +54,14 @@ function boundedFile(file: string, bytesMax: number) {
     if (known === undefined) return;
     if (now?.ino !== known.ino) return reopen();
     bytes = Math.max(bytes, now.size);
-    if (bytes >= bytesMax) putAside();
+    if (bytes >= bytesMax) rotate();
   };
   const reopen = () => {
     known = undefined;
     bytes = 0;
     into.reopen();
   };
-  const putAside = () => {
+  const rotate = () => {
     bytes = 0;
     try {
       fs.renameSync(file, `${file}.1`);

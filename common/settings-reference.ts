@@ -62,22 +62,24 @@ replicator:
 
 A change takes effect at the next start. An alias is a setting's name in an earlier release: it is still accepted, and \`pileus settings show\` prints both names.`;
 
-/** Markdown: a table of the settings that operators touch first, and one a room for the others. */
+/** Markdown: a table of the settings that operators touch first, and one a section for the others. */
 export function renderSettingsReference(
-  rooms: Readonly<Record<string, SettingsDeclaration>>,
+  sections: Readonly<Record<string, SettingsDeclaration>>,
   first: readonly string[] = [],
 ): string {
-  const rows = Object.entries(rooms).flatMap(([room, declaration]) =>
-    Object.entries(declaration).map(([name, setting]) => ({ room, name, setting })),
+  const rows = Object.entries(sections).flatMap(([section, declaration]) =>
+    Object.entries(declaration).map(([name, setting]) => ({ section, name, setting })),
   );
-  const isFirst = ({ room, name }: { readonly room: string; readonly name: string }) =>
-    first.includes(`${room}.${name}`);
-  const begin = rows.filter(isFirst).map((row) => ({ ...row, label: `${row.room}.${row.name}` }));
-  const rest = Object.keys(rooms).flatMap((room) => {
-    const own = rows.filter((row) => row.room === room && !isFirst(row));
+  const isFirst = ({ section, name }: { readonly section: string; readonly name: string }) =>
+    first.includes(`${section}.${name}`);
+  const begin = rows
+    .filter(isFirst)
+    .map((row) => ({ ...row, label: `${row.section}.${row.name}` }));
+  const rest = Object.keys(sections).flatMap((section) => {
+    const own = rows.filter((row) => row.section === section && !isFirst(row));
     return own.length === 0
       ? []
-      : [`### ${room}`, table(own.map((row) => ({ ...row, label: row.name })))];
+      : [`### ${section}`, table(own.map((row) => ({ ...row, label: row.name })))];
   });
   const parts = [
     intro,

@@ -54,26 +54,26 @@ export function declareSettings<const D extends SettingsDeclaration>(declaration
 
 /** The declared defaults as frozen values: what a module runs with when nobody says otherwise. */
 export function defaultsOf<D extends SettingsDeclaration>(declaration: D): SettingsOf<D> {
-  return parseRoom('', declaration, {}, []);
+  return parseSection('', declaration, {}, []);
 }
 
-/** Parses `{room: {name: value}}` against the modules' declarations; throws one `invalid` Failure naming every problem. */
+/** Parses `{section: {name: value}}` against the modules' declarations; throws one `invalid` Failure naming every problem. */
 export function parseSettings<R extends Readonly<Record<string, SettingsDeclaration>>>(
-  rooms: R,
+  sections: R,
   document: unknown,
 ): { readonly [K in keyof R]: SettingsOf<R[K]> } {
   const problems: string[] = [];
   const given = asRecord(document, 'the settings document', problems);
   for (const name of Object.keys(given)) {
-    if (!Object.hasOwn(rooms, name))
-      problems.push(`${name}: there is no such section${suggest(name, Object.keys(rooms))}`);
+    if (!Object.hasOwn(sections, name))
+      problems.push(`${name}: there is no such section${suggest(name, Object.keys(sections))}`);
   }
   const parsed: Record<string, unknown> = {};
-  for (const [room, declaration] of Object.entries(rooms)) {
-    parsed[room] = parseRoom(
-      room,
+  for (const [section, declaration] of Object.entries(sections)) {
+    parsed[section] = parseSection(
+      section,
       declaration,
-      asRecord(given[room] ?? {}, room, problems),
+      asRecord(given[section] ?? {}, section, problems),
       problems,
     );
   }
@@ -94,8 +94,8 @@ function asRecord(value: unknown, name: string, problems: string[]): Record<stri
   return {};
 }
 
-function parseRoom<D extends SettingsDeclaration>(
-  room: string,
+function parseSection<D extends SettingsDeclaration>(
+  section: string,
   declaration: D,
   given: Record<string, unknown>,
   problems: string[],
@@ -104,7 +104,7 @@ function parseRoom<D extends SettingsDeclaration>(
   for (const name of Object.keys(given)) {
     if (!Object.hasOwn(declaration, name) && !aliases.includes(name)) {
       problems.push(
-        `${room}.${name}: there is no such setting${suggest(name, Object.keys(declaration))}`,
+        `${section}.${name}: there is no such setting${suggest(name, Object.keys(declaration))}`,
       );
     }
   }
@@ -116,10 +116,10 @@ function parseRoom<D extends SettingsDeclaration>(
     const value = key === undefined ? setting.default : meant(name, setting, given[key]);
     const problem = problemOf(setting, value);
     if (problem !== undefined)
-      problems.push(`${room}.${key ?? name}: ${problem}, got ${JSON.stringify(value)}`);
+      problems.push(`${section}.${key ?? name}: ${problem}, got ${JSON.stringify(value)}`);
     else if (alias !== undefined && meant(name, setting, given[alias]) !== value)
       problems.push(
-        `${room}.${alias}: this is the former name of ${room}.${name}, and the two values differ. Remove one of them`,
+        `${section}.${alias}: this is the former name of ${section}.${name}, and the two values differ. Remove one of them`,
       );
     values[name] = value;
   }

@@ -16,7 +16,7 @@ export async function nbdCertificates(
 ): Promise<NbdCertificates> {
   const shared = { clock: systemClock, random };
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
-  const authority = await authorityOf(folder, random, cluster);
+  const authority = await ensureClusterCa(folder, random, cluster);
   const hosts = ['localhost', '127.0.0.1', '::1'];
   const server = await kept(folder, 'nbd', () =>
     issueCertificate({ authority, name: 'nbd', hosts, ...shared }),
@@ -25,7 +25,7 @@ export async function nbdCertificates(
 }
 
 /** The cluster's own CA, made when it is first wanted. */
-export function authorityOf(
+export function ensureClusterCa(
   folder: DataFolder,
   random: Random,
   cluster: string,

@@ -24,9 +24,9 @@ test('an API node that does not say what it can is older than all that was added
   };
   await connect('old', {});
   await connect('new', { abilities });
-  expect(links.frontsWithout('container-shards')).toEqual(['old']);
+  expect(links.apiNodesWithout('container-shards')).toEqual(['old']);
   await connect('old', { abilities });
-  expect(links.frontsWithout('container-shards')).toEqual([]);
+  expect(links.apiNodesWithout('container-shards')).toEqual([]);
   links.close();
 });
 

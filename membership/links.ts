@@ -100,7 +100,7 @@ export class Links implements Told {
   }
 
   /** API nodes whose release does not support a feature. */
-  frontsWithout(ability: string): readonly string[] {
+  apiNodesWithout(ability: string): readonly string[] {
     return [...this.links].flatMap(([name, { role, abilities }]) =>
       role === 'front' && !abilities.includes(ability) ? [name] : [],
     );

@@ -11,11 +11,11 @@ import {
   type Ring,
   type RingDevice,
 } from '#ring';
-import type { Unwell } from './unwell.ts';
+import type { UnhealthyDevices } from './unhealthy-devices.ts';
 
 const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
 
-export const RingWish = Type.Object({
+export const RingChangeRequest = Type.Object({
   /** By device name; 0 drains it. */
   weights: Type.Record(DeviceName, Type.Number({ minimum: 0, maximum: 1e9 })),
   /** Are to be gone from the ring, drained or not. */
@@ -24,7 +24,7 @@ export const RingWish = Type.Object({
   overload: Type.Optional(Type.Number({ minimum: 0, maximum: 10 })),
   bytesPerSecond: Type.Optional(Type.Integer({ minimum: 1 })),
 });
-export type RingWish = Static<typeof RingWish>;
+export type RingChangeRequest = Static<typeof RingChangeRequest>;
 
 export interface PlannedDevice {
   readonly device: string;
@@ -73,14 +73,14 @@ export interface PlanParts {
   readonly replicator: Pick<Replicator, 'measure'>;
   readonly nodeOf: (device: number) => string;
   /** Devices that hold nothing of use: away, or being refilled. */
-  readonly unwell: Unwell;
+  readonly unwell: UnhealthyDevices;
   readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
 }
 
 /** The ring that is wanted, with as little moved as that allows. */
-export function targetOf(ring: Ring, wish: RingWish): Ring {
+export function targetOf(ring: Ring, wish: RingChangeRequest): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(wish.weights), ...wish.remove])
     if (!present.some(({ device }) => device === name)) {
@@ -191,7 +191,7 @@ function neededNodes(ring: Ring, nodeOf: PlanParts['nodeOf']): RingPlan['exposur
   return [...nodes].flatMap(([node, partitions]) => (partitions > 0 ? [{ node, partitions }] : []));
 }
 
-function countShort(ring: Ring, unwell: Unwell): number {
+function countShort(ring: Ring, unwell: UnhealthyDevices): number {
   if (unwell.size === 0) return 0;
   let short = 0;
   for (let partition = 0; partition < ring.partitionCount; partition++)

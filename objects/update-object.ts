@@ -7,8 +7,8 @@ import {
   type PresentContainer,
 } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
+import { decryptMetadata } from './encryption/encrypted-metadata.ts';
 import { encryptionField, encryptionFields } from './encryption/object-encryption.ts';
-import { openMetadata } from './encryption/sealed-metadata.ts';
 import { objectFailure } from './failures.ts';
 import { checkName, infoOf, isExpired, liveRow, missing } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
@@ -51,7 +51,7 @@ export async function updateObject(
       const message = "The key of the object's metadata is not loaded. Retry the request";
       throw objectFailure('encryption-key-missing', message);
     }
-    const opened = key === undefined ? old.info : openMetadata(old.info, key);
+    const opened = key === undefined ? old.info : decryptMetadata(old.info, key);
     const { size, etag, kind, parts, versionId: id } = opened;
     const modifiedUs = keepModified === true ? opened.modifiedUs : context.clock.nowUs();
     info = {

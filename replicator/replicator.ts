@@ -10,8 +10,8 @@ import {
   startWorker,
 } from '#common';
 import type { DeviceService } from '#wire';
-import { Mender } from './copy/mender.ts';
 import { Pace } from './copy/pace.ts';
+import { PartitionRepairer } from './copy/partition-repairer.ts';
 import type { RenewRow } from './copy/row-copy.ts';
 import type { CursorStore } from './cursor.ts';
 import { holdsAnything } from './holdings.ts';
@@ -113,7 +113,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const repair = new Repair({
     ...common,
     moves,
-    mender: new Mender({ ...common, log, copiesInFlightMax, renew: parts.renew }),
+    repairer: new PartitionRepairer({ ...common, log, copiesInFlightMax, renew: parts.renew }),
   });
   const rebuild = new Rebuild(common);
   const heal = new Heal({

@@ -9,7 +9,7 @@ export interface CertificateAndKey {
   readonly key: string;
 }
 
-export interface AuthorityParts {
+export interface CaParts {
   /** Names the cluster in the CA's subject. */
   readonly cluster: string;
   readonly clock: Clock;
@@ -39,7 +39,7 @@ async function loadX509(): Promise<typeof import('@peculiar/x509')> {
   return await import('@peculiar/x509');
 }
 
-export async function createAuthority(parts: AuthorityParts): Promise<CertificateAndKey> {
+export async function createAuthority(parts: CaParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
   const keys = await makeKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({

@@ -11,7 +11,7 @@ import type { BufferPool } from './segments/buffers.ts';
 import type { KeptSegments } from './segments/kept-segments.ts';
 import type { Compress } from './segments/packing.ts';
 import type { CacheIds } from './segments/segments.ts';
-import type { StoreRoom } from './segments/store-room.ts';
+import type { StoreSpace } from './segments/store-space.ts';
 
 export interface EngineContext {
   readonly tables: Tables;
@@ -20,7 +20,7 @@ export interface EngineContext {
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
   readonly buffers: BufferPool;
-  readonly storeRoom: StoreRoom;
+  readonly storeSpace: StoreSpace;
   readonly cache: LineCache;
   readonly cacheIds: CacheIds;
   readonly fetcher: LineFetcher;

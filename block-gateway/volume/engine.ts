@@ -14,7 +14,7 @@ import { BufferPool } from './segments/buffers.ts';
 import { KeptSegments } from './segments/kept-segments.ts';
 import { type Compress, zstd } from './segments/packing.ts';
 import { CacheIds } from './segments/segments.ts';
-import { StoreRoom } from './segments/store-room.ts';
+import { StoreSpace } from './segments/store-space.ts';
 import { pageBytes, sectorBytes } from './units.ts';
 import { pieceBytesOf, Volume } from './volume.ts';
 
@@ -81,7 +81,7 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
       idleMs: settings.segmentBuffersIdleMs,
       clock: options.clock,
     }),
-    storeRoom: new StoreRoom(options.clock, settings.retryMsMax),
+    storeSpace: new StoreSpace(options.clock, settings.retryMsMax),
     cache,
     cacheIds: new CacheIds(),
     boots: new Gate({

@@ -69,7 +69,7 @@ export class Flusher implements SegmentListener {
     const goal = queue.writes;
     queue.freeze();
     this.rounds++;
-    const logged = await this.writeLog(this.options.context.storeRoom.isRefusing);
+    const logged = await this.writeLog(this.options.context.storeSpace.isRefusing);
     if (!logged) await this.drain();
     this.safe = Math.max(this.safe, goal);
   }
@@ -138,7 +138,8 @@ export class Flusher implements SegmentListener {
       const dataOffset = pending.loggedBytes;
       const plain = pending.buffer.subarray(dataOffset, pending.usedBytes);
       const { number } = pending.segment;
-      const data = cipher?.sealBatch(plain, { number, epoch }, dataOffset / sectorBytes) ?? plain;
+      const data =
+        cipher?.encryptBatch(plain, { number, epoch }, dataOffset / sectorBytes) ?? plain;
       const header = encodeBatchHeader({
         volumeId,
         number,

@@ -21,21 +21,21 @@ export class LineCipher {
     this.key = key;
   }
 
-  seal(data: Buffer, place: LinePlace): Buffer {
+  encrypt(data: Buffer, place: LinePlace): Buffer {
     return whole(createCipheriv('aes-256-xts', this.key, tweakOf(place)), data);
   }
 
-  open(data: Buffer, place: LinePlace): Buffer {
+  decrypt(data: Buffer, place: LinePlace): Buffer {
     return whole(createDecipheriv('aes-256-xts', this.key, tweakOf(place)), data);
   }
 
   /** A batch of the write log, which begins `sector` sectors into the segment's data. */
-  sealBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
-    return this.units(data, (unit, line) => this.seal(unit, { ...place, line }), sector);
+  encryptBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
+    return this.units(data, (unit, line) => this.encrypt(unit, { ...place, line }), sector);
   }
 
-  openBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
-    return this.units(data, (unit, line) => this.open(unit, { ...place, line }), sector);
+  decryptBatch(data: Buffer, place: Omit<LinePlace, 'line'>, sector: number): Buffer {
+    return this.units(data, (unit, line) => this.decrypt(unit, { ...place, line }), sector);
   }
 
   private units(

@@ -27,7 +27,7 @@ import { Reclaimer } from './segments/reclaimer.ts';
 import { SegmentMover } from './segments/segment-mover.ts';
 import { SegmentQueue } from './segments/segment-queue.ts';
 import { SpaceFreer } from './segments/space-freer.ts';
-import { storeFull } from './segments/store-room.ts';
+import { storeFull } from './segments/store-space.ts';
 import { Uploader } from './segments/uploader.ts';
 import { checkRange, sectorBytes } from './units.ts';
 import type { VolumeStats } from './volume-stats.ts';
@@ -132,7 +132,7 @@ export class Volume {
     const { checkpointer } = this;
     this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue });
     this.movers = [
-      this.newMover(() => this.room().then(() => !context.storeRoom.isRefusing)),
+      this.newMover(() => this.room().then(() => !context.storeSpace.isRefusing)),
       this.newMover(async () => false),
     ];
     this.reclaimer = new Reclaimer({ ...shared, checkpointer, mover: this.movers[0] });
@@ -263,7 +263,7 @@ export class Volume {
     const { writes } = this.queue;
     const isTaken = this.writer.zeroNow(offset, length);
     if (this.queue.writes > writes) {
-      this.queue.expectRoom();
+      this.queue.expectSpace();
       this.freer.wake();
     }
     return isTaken;
@@ -287,7 +287,7 @@ export class Volume {
       gone?.throwIfAborted();
       if (take()) return;
       // Nobody knows for how long it would have to be waited.
-      if (this.context.storeRoom.isFull) throw storeFull();
+      if (this.context.storeSpace.isFull) throw storeFull();
       await this.room();
     }
   }

@@ -39,7 +39,7 @@ export class Writer {
       queue.noteWrite();
       return true;
     }
-    const open = queue.withRoom(length, !isGuests);
+    const open = queue.withSpace(length, !isGuests);
     if (open === undefined) return false;
     // What reclaim moved says when it was first written, and so would what took its place.
     if (!isGuests) open.segment.absorbs = false;
@@ -61,7 +61,7 @@ export class Writer {
     const start = offset / sectorBytes;
     const sectors = length / sectorBytes;
     if (state.map.isHole(start, sectors)) return true;
-    const open = queue.withRoom(0, true);
+    const open = queue.withSpace(0, true);
     if (open === undefined) return false;
     if (queue.timed) this.noteTime(open);
     open.add(start, sectors, zeroEntry);
@@ -72,7 +72,7 @@ export class Writer {
 
   /** Begins a segment that changes nothing, if there is space for one. */
   beginSegment(): void {
-    const open = this.options.queue.withRoom(0, true);
+    const open = this.options.queue.withSpace(0, true);
     if (open !== undefined) this.noteTime(open);
   }
 

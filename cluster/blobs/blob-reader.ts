@@ -43,7 +43,7 @@ export class BlobReader {
     const primaries = this.core.primariesOf(key.hash);
     const near = await this.ask(readOrder(primaries, key.hash, 'blob'), run, late);
     const answer = near.answers[0];
-    this.mendLater(key, near.failures, answer !== undefined);
+    this.repairLater(key, near.failures, answer !== undefined);
     if (answer !== undefined) return answer.value;
     const far = await this.ask(this.standIns(key.hash, primaries.length), run, late);
     const found = far.answers[0];
@@ -76,7 +76,7 @@ export class BlobReader {
     return standIns;
   }
 
-  private mendLater(key: BlobKey, failures: readonly ReplicaFailure[], found: boolean): void {
+  private repairLater(key: BlobKey, failures: readonly ReplicaFailure[], found: boolean): void {
     for (const { device, error } of failures) {
       const absent = found && isFailure(error, 'missing');
       if (absent || isFailure(error, 'corrupt')) this.repair.later(key, device);

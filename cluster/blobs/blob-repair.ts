@@ -37,7 +37,7 @@ export class BlobRepair {
       if (name === undefined || task === undefined) break;
       let outcome = 'failed';
       try {
-        outcome = await this.mend(task.key, this.core.replica(task.device));
+        outcome = await this.repair(task.key, this.core.replica(task.device));
       } catch (error) {
         this.core.log.debug({ err: error, device: task.device }, 'a blob repair failed');
       }
@@ -82,7 +82,7 @@ export class BlobRepair {
     return false;
   }
 
-  private async mend(key: BlobKey, bad: Replica): Promise<string> {
+  private async repair(key: BlobKey, bad: Replica): Promise<string> {
     for (const source of this.core.primariesOf(key.hash)) {
       if (source === bad) continue;
       const info = await statOf(source, key);

@@ -6,7 +6,7 @@ import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter, Release } from '..
 import type { Core } from '../core.ts';
 import { Fences } from '../fences.ts';
 import { gather } from '../gather.ts';
-import { handoffSpare, putAside } from '../handoff.ts';
+import { deviceSuspended, handoffSpare } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { blobKeyOf, bytesOf, checkBlobBytes, newBlobId } from './blob-key.ts';
@@ -53,7 +53,7 @@ export class ReplicatedBlobs implements Blobs {
       replicas,
       send: (replica) =>
         mayHandOff && replica.aside
-          ? Promise.reject(putAside(replica.device))
+          ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('blob', length, (device) =>
               readers.count(device.putBlob(key, chunks, write)),
             ),

@@ -3,7 +3,7 @@ import { isFailure } from '#common';
 import { bytesOf } from '../blobs/blob-key.ts';
 import type { BlobOptions, Release } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { putAside, spareOf } from '../handoff.ts';
+import { deviceSuspended, spareOf } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { fragmentsToWrite } from './code.ts';
@@ -31,7 +31,7 @@ export function putFragments(
     };
     const store = async (replica: Replica, index: number, mayWait: boolean): Promise<void> => {
       try {
-        if (replica.aside && !mayWait) throw putAside(replica.device);
+        if (replica.aside && !mayWait) throw deviceSuspended(replica.device);
         const pieces = fragments[index] ?? [];
         await replica.call('blob', bytesOf(pieces), (device) =>
           device.putBlob(fragmentKey(key, index), pieces, frees === true ? { frees } : {}),

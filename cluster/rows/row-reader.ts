@@ -76,7 +76,7 @@ export class RowReader {
     let seen = lookAt(first.answers, first.failures);
     if (seen.holders < majority && first.unasked.length > 0)
       seen = await this.widen(key, seen, first.unasked);
-    this.mendLater(key, seen);
+    this.repairLater(key, seen);
     // So that a write that follows this read is newer, however far behind this process's clock is.
     if (seen.newest !== undefined) this.core.versions.observe(seen.newest.version);
     if (seen.holders >= majority) return this.complete(key, body, seen);
@@ -164,7 +164,7 @@ export class RowReader {
     throw quorumFailure('read', quorum.failures.concat(seen.failures));
   }
 
-  private mendLater(key: RowKey, seen: Seen): void {
+  private repairLater(key: RowKey, seen: Seen): void {
     for (const { device, error } of seen.failures)
       if (isFailure(error, 'corrupt')) this.repair.later(key, device);
     if (seen.holders === seen.answers.length) return;

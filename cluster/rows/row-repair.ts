@@ -53,7 +53,7 @@ export class RowRepair {
   private async attempt(task: Task): Promise<void> {
     let outcome = 'failed';
     try {
-      outcome = await this.mend(task);
+      outcome = await this.repair(task);
     } catch (error) {
       // A device that cannot be repaired now is found again by the next read or by the replicator.
       this.core.log.debug({ err: error, device: task.device }, 'a read repair failed');
@@ -61,7 +61,7 @@ export class RowRepair {
     this.core.counters.repairs.inc({ what: 'row', outcome });
   }
 
-  private async mend({ key, device }: Task): Promise<string> {
+  private async repair({ key, device }: Task): Promise<string> {
     const others = this.core.primariesOf(key.hash).filter((replica) => replica.device !== device);
     const row = newestOf(await Promise.all(others.map((replica) => readWhole(replica, key))));
     if (row === undefined) return 'nothing';

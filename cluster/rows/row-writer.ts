@@ -13,7 +13,7 @@ import { Failure, isFailure } from '#common';
 import type { AcceptOutcome, RowKey, RowWrite } from '#wire';
 import type { Core } from '../core.ts';
 import { awakeFirst, gather } from '../gather.ts';
-import { handoffSpare, putAside } from '../handoff.ts';
+import { deviceSuspended, handoffSpare } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
   PutAt,
@@ -84,7 +84,7 @@ export class RowWriter {
         : { replicas: primaries, spare: handoffSpare(this.core, key.hash, 'row') }),
       send: (replica) =>
         mode === 'available' && replica.aside
-          ? Promise.reject(putAside(replica.device))
+          ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('row', bytes, (device) => device.acceptRow(write)),
       sort: (replica, reply) => {
         if (mode === 'strict' && reply.outcome === 'ok' && reply.refilling === true) {

@@ -3,8 +3,8 @@
 import { strict as assert } from 'node:assert';
 import type { Buffer } from 'node:buffer';
 import type { ObjectContext } from '../context.ts';
+import { decryptMetadata } from '../encryption/encrypted-metadata.ts';
 import { decryptInline, encryptionField, readDecrypted } from '../encryption/object-encryption.ts';
-import { openMetadata } from '../encryption/sealed-metadata.ts';
 import type { StoredObject } from '../object-service.ts';
 import type { BodyBlob, ObjectRow } from '../rows/object-row.ts';
 import { noBody } from './body-writer.ts';
@@ -29,7 +29,7 @@ async function openEncrypted(
 ): Promise<StoredObject> {
   const key = await context.encryption.keyOf(row.info.system, customerKey);
   if (key === undefined) return plain;
-  const info = openMetadata(row.info, key);
+  const info = decryptMetadata(row.info, key);
   const inline = plain.inline && decryptInline(info, key, plain.inline);
   return {
     info,

@@ -6,13 +6,13 @@ import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { type BodyKey, cipherBuffer, cipherStream } from './body-cipher.ts';
-import { defaultKeyName, type KeyStore } from './key-store.ts';
 import {
+  decryptMetadata,
+  encryptedMetadataField,
+  encryptMetadata,
   metadataNonceBytes,
-  openMetadata,
-  sealedMetadataField,
-  sealMetadata,
-} from './sealed-metadata.ts';
+} from './encrypted-metadata.ts';
+import { defaultKeyName, type KeyStore } from './key-store.ts';
 
 /** Fields of `system`: `AES256` and `aws:kms` under a key of the store, `SSE-C` under one that the client keeps. */
 export const encryptionField = 'sse';
@@ -30,7 +30,7 @@ export const encryptionFields: readonly string[] = [
 ];
 
 /** What is asked for a body that is written. */
-export type EncryptionWish =
+export type EncryptionRequest =
   | {
       readonly kind: 'AES256' | 'aws:kms';
       readonly keyName?: string;
@@ -56,7 +56,7 @@ export class ObjectEncryption {
     this.random = random;
   }
 
-  async forWrite(wish: EncryptionWish): Promise<WriteKey> {
+  async forWrite(wish: EncryptionRequest): Promise<WriteKey> {
     const iv = this.random.bytes(ivBytes);
     const ivText = iv.toString('base64');
     if (wish.kind === 'SSE-C') {
@@ -89,19 +89,19 @@ export class ObjectEncryption {
 
   /** An object's stored fields, with its metadata encrypted. */
   seal<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
-    return sealMetadata(fields, key, this.random.bytes(metadataNonceBytes));
+    return encryptMetadata(fields, key, this.random.bytes(metadataNonceBytes));
   }
 
   /** An object as it was given, its metadata opened. */
   async open(info: ObjectInfo): Promise<ObjectInfo> {
-    if (info.system[sealedMetadataField] === undefined) return info;
+    if (info.system[encryptedMetadataField] === undefined) return info;
     const key = await this.keyOf(info.system, undefined);
-    return key === undefined ? info : openMetadata(info, key);
+    return key === undefined ? info : decryptMetadata(info, key);
   }
 
   /** Synchronously finds the key of an object's metadata; undefined if the metadata is not encrypted. */
   metadataKeyAtHand({ system }: ObjectInfo): Buffer | 'not-at-hand' | undefined {
-    if (system[sealedMetadataField] === undefined) return undefined;
+    if (system[encryptedMetadataField] === undefined) return undefined;
     const name = system[keyNameField] ?? defaultKeyName;
     return this.keys.openAtHand(name, system[sealedField] ?? '') ?? 'not-at-hand';
   }
@@ -146,7 +146,7 @@ function proofOf(key: Buffer, iv: string): string {
 export function withoutEncryption(system: Fields): Fields {
   return Object.fromEntries(
     Object.entries(system).filter(
-      ([name]) => !encryptionFields.includes(name) && name !== sealedMetadataField,
+      ([name]) => !encryptionFields.includes(name) && name !== encryptedMetadataField,
     ),
   );
 }

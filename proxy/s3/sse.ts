@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import {
   type Container,
   customerMd5Field,
-  type EncryptionWish,
+  type EncryptionRequest,
   encryptionField,
   type Fields,
   keyNameField,
@@ -82,7 +82,7 @@ export function refuseEncryptionOnRead({ headers }: RequestHead): void {
   throw invalidArgument(sse, kind, `${sse} header is not supported for this operation.`);
 }
 
-function requestedEncryption(head: RequestHead): EncryptionWish | undefined {
+function requestedEncryption(head: RequestHead): EncryptionRequest | undefined {
   const customerKey = customerKeyOf(head);
   const kind = head.headers.get(sse);
   const keyId = head.headers.get(kmsKey);
@@ -110,7 +110,7 @@ function requestedEncryption(head: RequestHead): EncryptionWish | undefined {
   throw invalidArgument(sse, kind ?? 'null', 'The encryption method specified is not supported');
 }
 
-function defaultOf(container: Container): EncryptionWish | undefined {
+function defaultOf(container: Container): EncryptionRequest | undefined {
   const rule = documentOf(encryptionDocument, container);
   if (rule === undefined) return undefined;
   const { algorithm: kind, keyId } = rule;

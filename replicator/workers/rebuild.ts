@@ -11,9 +11,9 @@ import { type Code, fragmentId, fragmentsToWrite } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import { type Amiss, amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
 import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
+import { copySlots } from '../copy/copy-slots.ts';
 import { makeFragment } from '../copy/fragment-copy.ts';
 import type { Pace } from '../copy/pace.ts';
-import { roomFor } from '../copy/room.ts';
 import type { CopyOutcome } from '../copy/row-copy.ts';
 import { Window } from '../copy/window.ts';
 import type { IrreparableList } from '../irreparable.ts';
@@ -147,11 +147,11 @@ export class Rebuild {
     const pass: Pass = { isWhole, away, named: new Map(), hopeless: new Set(), signal };
     this.lacking = tasks.reduce((sum, { amiss }) => sum + amiss.lacking.length, 0);
     if (tasks.length > 0) await clock.sleep(settings.settleMs, signal);
-    const window = new Window(roomFor(Math.max(1, settings.copiesInFlightMax >> 3)));
+    const window = new Window(copySlots(Math.max(1, settings.copiesInFlightMax >> 3)));
     for (const task of tasks) {
       signal.throwIfAborted();
       if (layout.generation !== generation) break;
-      await window.run(() => this.mend(task, pass));
+      await window.run(() => this.repair(task, pass));
     }
     await window.drained();
     if (layout.generation !== generation) return;
@@ -202,7 +202,7 @@ export class Rebuild {
     return { lacking: amiss.lacking.filter(isThere), strange: amiss.strange.filter(isThere) };
   }
 
-  private async mend({ stripe, amiss }: Task, pass: Pass): Promise<void> {
+  private async repair({ stripe, amiss }: Task, pass: Pass): Promise<void> {
     const { layout, tally, irreparable, nowUs } = this.parts;
     const owners = layout.fragmentOwners(stripe.code, stripe.hash);
     for (const index of amiss.lacking) {

@@ -15,7 +15,7 @@ import {
   differencesIn,
 } from '../compare/ring-digests.ts';
 import { copyFences } from '../copy/fence-copy.ts';
-import type { Mender } from '../copy/mender.ts';
+import type { PartitionRepairer } from '../copy/partition-repairer.ts';
 import type { CursorStore } from '../cursor.ts';
 import type { Layout } from '../layout.ts';
 import type { ReplicatorSettings } from '../settings.ts';
@@ -23,7 +23,7 @@ import type { Moves } from './moves.ts';
 
 export interface RepairParts {
   readonly layout: Layout;
-  readonly mender: Mender;
+  readonly repairer: PartitionRepairer;
   readonly moves: Moves;
   readonly clock: Clock;
   readonly cursors: CursorStore;
@@ -159,7 +159,7 @@ export class Repair {
   private async advance(pass: Pass, signal: AbortSignal): Promise<void> {
     const { layout, cursors } = this.parts;
     if (pass.waiting.length > 0) {
-      await this.mendNext(pass, signal);
+      await this.repairNext(pass, signal);
       return;
     }
     if (pass.next >= layout.partitionCount) {
@@ -172,15 +172,15 @@ export class Repair {
   }
 
   /** One partition; while a device is being filled as many as can be begun within a moment, side by side. */
-  private async mendNext(pass: Pass, signal: AbortSignal): Promise<void> {
-    const { clock, layout, mender, moves } = this.parts;
+  private async repairNext(pass: Pass, signal: AbortSignal): Promise<void> {
+    const { clock, layout, repairer, moves } = this.parts;
     const isFilling = pass.refilling.size > 0 || layout.moves.size > 0;
     const untilMs = isFilling ? clock.monotonicMs() + fillingStepMs : 0;
     const lane = async () => {
       do {
         const difference = pass.waiting.shift();
         if (difference === undefined) return;
-        const behind = await mender.mend(difference, pass.reachable, signal);
+        const behind = await repairer.repair(difference, pass.reachable, signal);
         for (const device of behind) pass.behind.add(device);
         moves.note(difference.partition, { ...pass, behind });
       } while (clock.monotonicMs() < untilMs);
@@ -247,8 +247,8 @@ export class Repair {
     await this.parts.cursors.save(cursorName, undefined);
     this.pass = undefined;
     this.passes += 1;
-    this.lastError = this.parts.mender.lastError;
-    this.parts.mender.lastError = undefined;
+    this.lastError = this.parts.repairer.lastError;
+    this.parts.repairer.lastError = undefined;
     this.nextPassMs = clock.monotonicMs() + settings.passEveryMs;
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;

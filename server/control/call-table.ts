@@ -2,7 +2,7 @@
 import { type Static, type TObject, type TProperties, Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { RingProgress } from '#membership/ring-change';
-import { type RingPlan, RingWish } from '#membership/ring-plan';
+import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
@@ -84,8 +84,8 @@ export const callTable = {
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
-  'ring-plan': takes(RingWish.properties).returns<RingPlan>(),
-  'ring-apply': takes(RingWish.properties).returns<RingPlan>(),
+  'ring-plan': takes(RingChangeRequest.properties).returns<RingPlan>(),
+  'ring-apply': takes(RingChangeRequest.properties).returns<RingPlan>(),
   'ring-status': takes({}).returns<RingProgress>(),
   'ring-pause': takes({}).returns<RingProgress>(),
   'ring-resume': takes({}).returns<RingProgress>(),

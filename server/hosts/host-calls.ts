@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import type { Networks } from '#cloud/network';
 import { Failure, type Random, systemClock } from '#common';
 import type { Members } from '#compute-hooks';
-import { authorityOf, fingerprintOf } from '#membership/certificates';
+import { ensureClusterCa, fingerprintOf } from '#membership/certificates';
 import type { DataFolder } from '#membership/data-folder';
 import { issueCertificate } from '#wire';
 import type { HostAdded, HostLine } from '../cloud-types.ts';
@@ -75,7 +75,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
       'host-exists',
       `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
     );
-  const authority = await authorityOf(folder, random, clusterId);
+  const authority = await ensureClusterCa(folder, random, clusterId);
   const issued = await issueCertificate({
     authority,
     random,

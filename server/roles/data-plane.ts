@@ -280,12 +280,12 @@ function openObjects(
     secret: parts.salt,
     withoutShards: () =>
       // The controller alone knows what the others can do.
-      membership.isFollower ? undefined : links.frontsWithout('container-shards'),
+      membership.isFollower ? undefined : links.apiNodesWithout('container-shards'),
     // The controller is upgraded last.
     withoutVersionHeads: () =>
       parts.controllerLacks?.('version-heads')
         ? ['the controller']
-        : links.frontsWithout('version-heads'),
+        : links.apiNodesWithout('version-heads'),
     deviceCount: () => weightedDevices(membership.view),
     ...common,
   });

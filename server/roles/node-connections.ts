@@ -1,7 +1,7 @@
 /** How the controller reaches storage nodes on other machines: by the node protocol, with a certificate of its own. */
 import * as fs from 'node:fs';
 import { systemClock } from '#common';
-import { authorityOf } from '#membership/certificates';
+import { ensureClusterCa } from '#membership/certificates';
 import type { ClusterNode } from '#membership/cluster-map';
 import { type DataFolder, writePrivate } from '#membership/data-folder';
 import { connectNode, issueCertificate, type NodeClient, type TlsIdentity } from '#wire';
@@ -33,7 +33,7 @@ async function controllerIdentity(
   { random, clusterId }: RoleContext,
 ): Promise<TlsIdentity> {
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
-  const authority = await authorityOf(folder, random, clusterId);
+  const authority = await ensureClusterCa(folder, random, clusterId);
   const path = (ending: string) => folder.path('secrets', `controller.${ending}`);
   if (!fs.existsSync(path('pem'))) {
     const made = await issueCertificate({

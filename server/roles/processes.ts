@@ -11,11 +11,11 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { ApiNodeStartup } from '#membership/api-node-startup';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import { claimRunning, dataFolder, releaseRunning } from '#membership/data-folder';
 import { Membership } from '#membership/membership';
 import { stayLinked } from '#membership/node-link';
-import { OpeningFront } from '#membership/opening-front';
 import { decodeRingFile } from '#ring';
 import { dropAlignedMemory } from '#storage-node';
 import { connectNode, type DeviceServer, serveDevices } from '#wire';
@@ -151,7 +151,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
     const place = { host: config.host, portBase: config.port };
     const link = new Undo();
     opened.add(() => link.run());
-    const opening = new OpeningFront(async (map) => {
+    const opening = new ApiNodeStartup(async (map) => {
       await membership.adopt(map);
       return membership.map.epoch;
     });

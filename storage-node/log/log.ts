@@ -124,7 +124,7 @@ export class Log {
     if (end !== last.size) {
       last.end = end;
       this.dirtyTail = true;
-      await this.mendTail();
+      await this.repairTail();
     } else {
       // A process that was killed may have left a group unsynced, and later groups sync only themselves.
       await last.file.sync();
@@ -134,7 +134,7 @@ export class Log {
   /** Writes one group and syncs it; returns where it begins. On failure nothing of it will be found later. */
   async append(bytes: Buffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
-    await this.mendTail();
+    await this.repairTail();
     const tail = await this.tailFor(bytes.length);
     const offset = tail.end;
     this.dirtyTail = true;
@@ -150,7 +150,7 @@ export class Log {
     return { file: tail.number, offset };
   }
 
-  private async mendTail(): Promise<void> {
+  private async repairTail(): Promise<void> {
     if (!this.dirtyTail || this.tail === undefined) return;
     await this.extending;
     await this.tail.file.truncate(this.tail.end);
@@ -179,7 +179,7 @@ export class Log {
   /** Begins the next file now. Like `append`, never beside another write. */
   async roll(): Promise<void> {
     if (this.closed) throw refusalOf('closed');
-    await this.mendTail();
+    await this.repairTail();
     this.leave(this.tailNumber);
     await this.tailFor(0);
   }

@@ -111,7 +111,7 @@ export class Committer {
   }
 
   /** Throws when too much waits; to be asked before a change is decided. */
-  checkRoom(): void {
+  checkSpace(): void {
     if (this.closed) throw new Failure('closed', 'device-closed', 'The device was closed');
     if (this.waitingBytes > this.options.waitingBytesMax) {
       const facts = { waitingBytes: this.waitingBytes };

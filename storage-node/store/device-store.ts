@@ -233,7 +233,7 @@ export class DiskDevice implements DeviceStore {
     refill.checkWrite(write, this.clock);
     const bytes = write.body.length + write.meta.length;
     if (!space.isOpen(bytes)) await this.admit(bytes, classOfRow(write, rows.sizeOf(write.key)));
-    committer.checkRoom();
+    committer.checkSpace();
     this.turns.served();
     space.charge(bytes);
     try {
@@ -252,7 +252,7 @@ export class DiskDevice implements DeviceStore {
     this.parts.refill.check();
     // A promise may use the reserve: a conditional delete begins with one.
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
-    this.parts.committer.checkRoom();
+    this.parts.committer.checkSpace();
     try {
       return await this.parts.rows.prepare(key, ballot);
     } catch (error) {
@@ -280,7 +280,7 @@ export class DiskDevice implements DeviceStore {
     checkBlobLength(bytes);
     if (options.fence !== undefined) this.parts.refill.check();
     await this.writeBlobBytes(bytes, options, () => {
-      this.parts.committer.checkRoom();
+      this.parts.committer.checkSpace();
       this.turns.served();
       return this.parts.blobs.put(key, chunks, options);
     });
@@ -360,7 +360,7 @@ export class DiskDevice implements DeviceStore {
   async deleteBlob(key: BlobKey): Promise<void> {
     checkBlobKey(key);
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
-    this.parts.committer.checkRoom();
+    this.parts.committer.checkSpace();
     try {
       await this.parts.blobs.delete(key);
     } catch (error) {
@@ -377,7 +377,7 @@ export class DiskDevice implements DeviceStore {
   async raiseFence(fence: Fence): Promise<number> {
     checkFence(fence);
     if (!this.parts.space.isOpen(0)) await this.admit(0, 'deletion');
-    this.parts.committer.checkRoom();
+    this.parts.committer.checkSpace();
     try {
       return await this.parts.fences.raise(fence, this.parts.committer);
     } catch (error) {

@@ -32,7 +32,7 @@ export class Forgetting {
   /** Returns how many there were to forget. */
   async forget(rows: readonly ForgottenRow[]): Promise<number> {
     const { fences, committer } = this.parts;
-    committer.checkRoom();
+    committer.checkSpace();
     const times = rows.map((row) => this.decide(row) ?? 0);
     const epoch = Math.max(0, ...times);
     if (epoch > 0) await fences.raise({ scope: forgottenScope, epoch }, committer);

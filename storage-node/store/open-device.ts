@@ -32,12 +32,12 @@ import { Holdings } from './holdings.ts';
 import { type DeviceIdentity, ensureIdentity } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
 import { checkLog, markLostLog } from './lost-files/lost-log.ts';
-import { MendingDevice } from './mending-device.ts';
 import { type OpenedIndex, openIndex } from './open-index.ts';
 import { openSlots } from './open-slots.ts';
 import { recount } from './recount.ts';
 import { recover } from './recovery.ts';
 import { RefillMark } from './refill-mark.ts';
+import { ReindexingDevice } from './reindexing-device.ts';
 import { Registers } from './rows/registers.ts';
 import { RowCache } from './rows/row-cache.ts';
 import { RowContents } from './rows/row-contents.ts';
@@ -70,7 +70,7 @@ export interface OpenDeviceOptions {
 }
 
 export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStore> {
-  let device: MendingDevice | undefined;
+  let device: ReindexingDevice | undefined;
   let early: string | undefined;
   const onIndexDamage = (reason: string) => {
     if (device === undefined) early = reason;
@@ -86,7 +86,7 @@ export async function openDevice(options: OpenDeviceOptions): Promise<DeviceStor
     const guard: FileGuard = new FileGuard({ disk, folder, onLoss });
     return openOnce({ ...options, anew, onIndexDamage, guard, hasPeers: hasPeers() });
   };
-  device = new MendingDevice({ open, clock, logger }, await open(false));
+  device = new ReindexingDevice({ open, clock, logger }, await open(false));
   if (early !== undefined) device.damaged(early);
   return device;
 }

@@ -77,7 +77,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'lost hand-back: a stand-in lets go before the owners have it',
-    file: 'replicator/copy/mender.ts',
+    file: 'replicator/copy/partition-repairer.ts',
     from: 'const targets = strangers.length > 0 ? await withoutGood(owners, blob) : lacking;',
     to: `const targets = lacking;
         for (const one of strangers)

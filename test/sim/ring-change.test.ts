@@ -4,7 +4,7 @@ import { type Clock, silentLogger, systemClock, Undo } from '#common';
 import type { ChangeFile } from '#membership/change-file';
 import { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring-change';
-import { type RingWish, targetOf } from '#membership/ring-plan';
+import { type RingChangeRequest, targetOf } from '#membership/ring-plan';
 import { buildRing, parseRingSpec } from '#ring';
 import { World } from '../../replicator/testing/world.ts';
 
@@ -16,7 +16,7 @@ const quickClock: Clock = {
 const code = { k: 4, m: 2 };
 
 /** Nine devices in nine zones, the ring over them changed as wished while bodies are written and read in fragments; then the devices that it names are gone. */
-async function changed(world: World, wish: RingWish): Promise<void> {
+async function changed(world: World, wish: RingChangeRequest): Promise<void> {
   let file: ChangeFile | undefined;
   const devices = Array.from({ length: 9 }, (_, id) => ({
     id,

@@ -73,7 +73,7 @@ export function changeThisHead(
   });
 }
 
-export function sealedVolume(volumeId: string): Failure {
+export function readOnlyVolume(volumeId: string): Failure {
   const message = 'The volume is read-only. Clone it to get a writable copy';
   return new Failure('conflict', 'volume-sealed', message, { facts: { volumeId } });
 }

@@ -115,7 +115,7 @@ export function decodeLog(source: Buffer, cipher?: LineCipher): LoggedSegment | 
     previous = { entries: header.readUInt32LE(64), dataBytes: header.readUInt32LE(68) };
     together = Math.max(together, header.readUInt16LE(6));
     const sector = dataBytes / sectorBytes;
-    pieces.push(cipher === undefined ? data : cipher.openBatch(data, its, sector));
+    pieces.push(cipher === undefined ? data : cipher.decryptBatch(data, its, sector));
     dataBytes += data.length;
     at += header.length + roundUp(data.length, pageBytes);
   }

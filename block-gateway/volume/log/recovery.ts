@@ -14,7 +14,7 @@ import { Failure, isFailure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
-import { changeOwnHead, checkNotTaken, missingVolume, sealedVolume } from '../head/head-row.ts';
+import { changeOwnHead, checkNotTaken, missingVolume, readOnlyVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
 import type { RecoveredSegment } from '../pending.ts';
@@ -88,7 +88,7 @@ export async function openVolume(
   await context.openNotes.add(volumeId);
   const { epoch } = await raiseEpoch(context, volumeId, (head) => {
     if (head.state === 'deleting' || head.state === 'gone') throw missingVolume(volumeId);
-    if (head.sealed === true && head.state !== 'creating') throw sealedVolume(volumeId);
+    if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
     mayOpen?.(head);
     before = head;
     return { ...head, gateway: context.gateway };
@@ -357,7 +357,7 @@ class Recovery {
         return;
       }
     } catch (error) {
-      if (!context.storeRoom.noteFailed(error)) throw error;
+      if (!context.storeSpace.noteFailed(error)) throw error;
     }
     segment.durable = false;
     // The data may be a view of a much larger buffer.

@@ -27,7 +27,7 @@ export class Reclaimer implements BackgroundWork {
   async step(signal: AbortSignal): Promise<StepOutcome> {
     const { context, mover } = this.options;
     // Its copies would only wait in memory; `SpaceFreer` does this work on a full store.
-    const segment = context.storeRoom.isRefusing ? undefined : this.choose();
+    const segment = context.storeSpace.isRefusing ? undefined : this.choose();
     if (segment === undefined) return 'idle';
     await mover.empty(segment, signal);
     return 'busy';

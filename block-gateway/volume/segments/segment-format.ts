@@ -164,7 +164,7 @@ export function encodeLines(
   const trailers = Buffer.alloc(lines.length * lineTrailerBytes);
   const chunks: Buffer[] = [];
   for (const [line, plain] of lines.entries()) {
-    const bytes = cipher === undefined ? plain : cipher.seal(plain, { number, epoch, line });
+    const bytes = cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line });
     const trailer = trailers.subarray(line * lineTrailerBytes, (line + 1) * lineTrailerBytes);
     trailer.writeUInt32LE(line, 4);
     writeU64(trailer, number, 8);
@@ -221,7 +221,7 @@ export function openLine(
   const belongs = trailer.readUInt32LE(4) === line && readU64(trailer, 8) === number;
   if (!belongs || crc32c(trailer.subarray(4), crc32c(data)) !== trailer.readUInt32LE(0))
     throw corruptFormat('line-checksum', { number, line });
-  const opened = cipher === undefined ? data : cipher.open(data, { number, epoch, line });
+  const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, line });
   return opened.length < dataBytes ? unpackLine(opened, dataBytes) : opened;
 }
 

@@ -18,7 +18,7 @@ import { volumeIdBytes } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import type { BufferOwner } from './buffers.ts';
 import type { SegmentExtent } from './segment-format.ts';
-import { patienceMs, storeFull } from './store-room.ts';
+import { patienceMs, storeFull } from './store-space.ts';
 import { StoredMark } from './stored-mark.ts';
 
 export interface SegmentQueueOptions {
@@ -130,16 +130,16 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** Space may be freed soon, so nobody who waits for the store is refused for a while. */
-  expectRoom(): void {
+  expectSpace(): void {
     this.patientUntilMs = this.options.context.clock.monotonicMs() + patienceMs;
   }
 
   /** The store has refused the segment for lack of space. */
   noteFull(pending: Pending): void {
-    const { storeRoom, clock } = this.options.context;
+    const { storeSpace, clock } = this.options.context;
     pending.isRefused = true;
     for (const listener of this.listeners) listener.onFull?.();
-    if (storeRoom.isFull && clock.monotonicMs() >= this.patientUntilMs)
+    if (storeSpace.isFull && clock.monotonicMs() >= this.patientUntilMs)
       this.refuseWaiters(storeFull(), pending.segment.number);
   }
 
@@ -184,7 +184,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** The open segment, or a new one, with space for so many bytes; undefined as long as there is no memory for it. `frees`: for a trim or for moved data. */
-  withRoom(bytes: number, frees = false): Pending | undefined {
+  withSpace(bytes: number, frees = false): Pending | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
     if (this.open?.fits(bytes, fileBytes) === true) return this.open;
@@ -205,8 +205,8 @@ export class SegmentQueue implements BufferOwner {
   }
 
   private spare(bytes: number): Buffer | undefined {
-    const { storeRoom, kept, settings } = this.options.context;
-    if (!storeRoom.isRefusing && !this.isRefused) return undefined;
+    const { storeSpace, kept, settings } = this.options.context;
+    if (!storeSpace.isRefusing && !this.isRefused) return undefined;
     const [length, most] =
       bytes === 0 ? [0, trimSegmentsMax] : [settings.segmentBytes, spareSegmentsMax];
     const taken = this.all.filter(

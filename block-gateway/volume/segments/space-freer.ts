@@ -21,7 +21,7 @@ import {
   sparseLiveShare,
   type VolumeView,
 } from './space-plan.ts';
-import { isDeviceFull } from './store-room.ts';
+import { isDeviceFull } from './store-space.ts';
 
 export interface SpaceFreerOptions {
   readonly context: EngineContext;
@@ -65,7 +65,7 @@ export class SpaceFreer implements SegmentListener {
   /** A trim or FLUSH waits for the recovered segments. A few of them may use the reserve although they free nothing. */
   unblock(): void {
     this.allowanceBytes = uploadWindow * this.options.context.settings.segmentBytes;
-    this.options.queue.expectRoom();
+    this.options.queue.expectSpace();
     this.wake(0);
   }
 
@@ -83,7 +83,7 @@ export class SpaceFreer implements SegmentListener {
     const mayCompact = isActive && this.batch(fullLiveShare) !== undefined;
     if (!mayCompact && queue.unstored.every(({ usedBytes }) => usedBytes === 0)) return false;
     try {
-      const isShort = mayCompact && context.storeRoom.wasFullLately;
+      const isShort = mayCompact && context.storeSpace.wasFullLately;
       if (!isShort && !(await this.isFull())) return false;
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
@@ -134,12 +134,12 @@ export class SpaceFreer implements SegmentListener {
     if (freedBytes === 0 && !queue.isRefused && this.batch(fullLiveShare) === undefined)
       return false;
     const isFull = await this.isFull();
-    if (!isFull && !context.storeRoom.wasFullLately) {
+    if (!isFull && !context.storeSpace.wasFullLately) {
       await this.checkpointIfWorthwhile();
       return false;
     }
     // One volume at a time, so that all together borrow no more than one batch from the reserve.
-    const hasMoved = await context.storeRoom.borrow(async () => {
+    const hasMoved = await context.storeSpace.borrow(async () => {
       await this.checkpointFromReserve();
       return await this.compact(isFull ? fullLiveShare : sparseLiveShare);
     });
@@ -239,7 +239,7 @@ export class SpaceFreer implements SegmentListener {
       return true;
     } catch (error) {
       if (!isDeviceFull(error)) throw error;
-      context.storeRoom.noteFailed(error);
+      context.storeSpace.noteFailed(error);
       return false;
     }
   }

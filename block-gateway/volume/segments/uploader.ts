@@ -10,7 +10,7 @@ import { busyPressure } from './buffers.ts';
 import { packLines } from './packing.ts';
 import { encodeLines, encodeSegmentHeader, lineEndsOf, linesOf } from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
-import { isDeviceFull } from './store-room.ts';
+import { isDeviceFull } from './store-space.ts';
 
 export interface UploaderOptions {
   readonly context: EngineContext;
@@ -115,7 +115,7 @@ export class Uploader implements SegmentListener {
         const onReleased = (how: Release) => queue.noteReleased(pending, how);
         await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased, frees });
         if (pending.isDropped) return await context.blobs.delete(blobId);
-        if (!frees) context.storeRoom.noteStored();
+        if (!frees) context.storeSpace.noteStored();
         reportSuccess(context.log, uploadOf(volumeId));
         this.uploadedBytes += lengthHint;
         for (const line of lines) this.savedBytes -= line.length;
@@ -143,7 +143,7 @@ export class Uploader implements SegmentListener {
     const delayMs = Math.min(context.settings.retryMsMax, 20 * 2 ** Math.min(attempt, 20));
     context.log.warn({ err: error, volumeId, number, delayMs }, 'segment upload failed; retrying');
     reportFailure(context.log, uploadOf(volumeId), error);
-    if (context.storeRoom.noteFailed(error)) queue.noteFull(pending);
+    if (context.storeSpace.noteFailed(error)) queue.noteFull(pending);
     await queue.sleep(delayMs);
   }
 }

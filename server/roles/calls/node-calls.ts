@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, systemClock } from '#common';
-import { authorityOf, fingerprintOf } from '#membership/certificates';
+import { ensureClusterCa, fingerprintOf } from '#membership/certificates';
 import type { ClusterNode } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/data-folder';
 import type { DeviceIds } from '#membership/device-ids';
@@ -13,7 +13,7 @@ import { JoinTokens } from '#membership/join-tokens';
 import type { Links } from '#membership/links';
 import type { Membership } from '#membership/membership';
 import type { RingChange } from '#membership/ring-change';
-import { unwellOf } from '#membership/unwell';
+import { findUnhealthy } from '#membership/unhealthy-devices';
 import { version, worksWith } from '#membership/version';
 import type { Replicator } from '#replicator';
 import { Asking, issueCertificate } from '#wire';
@@ -64,7 +64,9 @@ export function nodeCalls(parts: NodeCallsParts): Handlers<'node-'> {
           'node-exists',
           `A node named ${name} already exists. Choose another name`,
         );
-      const authority = fingerprintOf((await authorityOf(folder, random, clusterId)).certificate);
+      const authority = fingerprintOf(
+        (await ensureClusterCa(folder, random, clusterId)).certificate,
+      );
       return { token: tokens.make({ name, zone }, { ...address, authority }) };
     },
     'node-list': async () => membership.map.nodes.map((node) => lineOf(node, parts)),
@@ -115,7 +117,7 @@ async function mayStop(
   const busy = (why: string) =>
     new Failure('busy', 'node-needed', `${node.name} is needed: ${why}`);
   const { lagMs } = replicator.status();
-  const unwell = await unwellOf(membership.devices);
+  const unwell = await findUnhealthy(membership.devices);
   const missed = new Set([...node.devices, ...unwell.keys()]);
   const { view } = membership;
   let short = 0;
@@ -160,7 +162,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const { name, zone } = invited;
   if (membership.map.nodes.some((one) => one.name === name))
     return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
-  const authority = await authorityOf(folder, random, clusterId);
+  const authority = await ensureClusterCa(folder, random, clusterId);
   const issued = await issueCertificate({
     authority,
     random,

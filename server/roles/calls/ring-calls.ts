@@ -6,8 +6,8 @@ import { deviceName } from '#membership/device-ids';
 import { checkPlace, linkDevice } from '#membership/link-device';
 import { type Membership, nodeName } from '#membership/membership';
 import type { RingChange } from '#membership/ring-change';
-import { planRing, type RingWish, targetOf } from '#membership/ring-plan';
-import { unwellOf } from '#membership/unwell';
+import { planRing, type RingChangeRequest, targetOf } from '#membership/ring-plan';
+import { findUnhealthy } from '#membership/unhealthy-devices';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
 import { Ring, type RingDevice } from '#ring';
@@ -55,7 +55,7 @@ export function ringCalls(parts: RingCallsParts): Handlers<'ring-'> {
   };
 }
 
-async function planned(parts: RingCallsParts, wish: RingWish) {
+async function planned(parts: RingCallsParts, wish: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
   if (change.isRunning)
     throw new Failure(
@@ -74,7 +74,7 @@ async function planned(parts: RingCallsParts, wish: RingWish) {
     partitionsMax,
     bytesPerSecond: wish.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
-    unwell: await unwellOf(membership.devices),
+    unwell: await findUnhealthy(membership.devices),
   });
   return { plan, target };
 }

@@ -147,7 +147,7 @@ export class Blobs implements BlobSink {
       }
       // No wait between this check and the append: a fence raised from now on comes after the blob.
       this.options.fences.check(options);
-      this.options.committer.checkRoom();
+      this.options.committer.checkSpace();
     } catch (error) {
       if (slot !== undefined) await this.returnSlot(slot);
       throw error;

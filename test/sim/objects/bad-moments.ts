@@ -4,9 +4,9 @@ import type { RowKey } from '#wire';
 import { objectTable } from '../../../objects/rows/tables.ts';
 import type { Doubts } from '../simulation/doubts.ts';
 import type { Network } from '../simulation/network.ts';
+import type { ObjectApiNode } from './object-api-node.ts';
 import type { ObjectClient } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
-import type { ServiceFront } from './service-front.ts';
 
 export interface MomentParts {
   readonly time: VirtualClock;
@@ -15,7 +15,7 @@ export interface MomentParts {
   readonly doubts: Doubts;
   /** One for each API node, which it alone uses. */
   readonly clients: readonly ObjectClient[];
-  readonly fronts: readonly ServiceFront[];
+  readonly fronts: readonly ObjectApiNode[];
 }
 
 /** Shorter than a call's timeout. */

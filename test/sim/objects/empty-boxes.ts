@@ -6,10 +6,10 @@ import type { Machine } from '../simulation/machine.ts';
 import type { Box } from './box.ts';
 import type { Contents } from './contents.ts';
 import { versionsIn } from './listings.ts';
+import { settings } from './object-api-node.ts';
 import type { ObjectChecks } from './object-checks.ts';
 import { account } from './object-clients.ts';
 import { readObject } from './read-object.ts';
-import { settings } from './service-front.ts';
 
 export interface EmptyingParts {
   readonly time: VirtualClock;

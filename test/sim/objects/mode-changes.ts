@@ -1,15 +1,15 @@
 /** Somebody turns versions on, suspends them and turns them on again, while everybody goes on. */
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { withVersioning } from '#objects';
+import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
-import type { ServiceFront } from './service-front.ts';
 import type { Mode } from './versions-model.ts';
 
 export interface ModeChangesParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  readonly fronts: readonly ServiceFront[];
+  readonly fronts: readonly ObjectApiNode[];
   readonly note: (what: string) => void;
 }
 
@@ -39,7 +39,7 @@ export async function changeMode(
 }
 
 async function changeOnce(
-  front: ServiceFront | undefined,
+  front: ObjectApiNode | undefined,
   name: string,
   state: 'enabled' | 'suspended',
 ): Promise<boolean> {

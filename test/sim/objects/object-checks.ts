@@ -5,15 +5,15 @@ import { Verdicts } from '../simulation/verdicts.ts';
 import type { Box } from './box.ts';
 import type { Contents } from './contents.ts';
 import { listAll, versionsIn } from './listings.ts';
+import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
 import type { ObjectName } from './object-name.ts';
 import { readObject } from './read-object.ts';
-import type { ServiceFront } from './service-front.ts';
 import { currentOf, type Entry, type Mode } from './versions-model.ts';
 
 export interface ObjectChecksParts {
   readonly time: VirtualClock;
-  readonly front: Pick<ServiceFront, 'ask'>;
+  readonly front: Pick<ObjectApiNode, 'ask'>;
   readonly contents: Contents;
   readonly report: (violation: string) => void;
 }

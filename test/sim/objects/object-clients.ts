@@ -9,10 +9,10 @@ import { outcomeOf, type RecordedSteps, record } from '../simulation/record.ts';
 import type { Box } from './box.ts';
 import type { Contents } from './contents.ts';
 import { listAll, versionsIn } from './listings.ts';
+import type { ObjectApiNode } from './object-api-node.ts';
 import type { ObjectName } from './object-name.ts';
 import { type Found, readObject } from './read-object.ts';
 import { quietly, refusedBy } from './refused-by.ts';
-import type { ServiceFront } from './service-front.ts';
 import { completeUpload } from './upload-client.ts';
 import {
   creates,
@@ -31,7 +31,7 @@ export const account = 'AUTH_sim';
 export interface ObjectClientParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  readonly fronts: readonly Pick<ServiceFront, 'ask' | 'name'>[];
+  readonly fronts: readonly Pick<ObjectApiNode, 'ask' | 'name'>[];
   /** What they have to do with at the moment. */
   readonly names: () => readonly ObjectName[];
   readonly contents: Contents;

@@ -18,10 +18,10 @@ import { drive } from '../simulation/drive.ts';
 import { record } from '../simulation/record.ts';
 import { Box } from './box.ts';
 import { Contents } from './contents.ts';
+import { settings } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
 import { ObjectName } from './object-name.ts';
-import { settings } from './service-front.ts';
 import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 

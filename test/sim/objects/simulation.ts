@@ -25,10 +25,10 @@ import { Contents } from './contents.ts';
 import { emptyWhileFull } from './empty-boxes.ts';
 import { LifecycleDeletions } from './lifecycle-deletions.ts';
 import { changeMode, type ModeChangesParts } from './mode-changes.ts';
+import { ObjectApiNode } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
 import { ObjectName } from './object-name.ts';
-import { ServiceFront } from './service-front.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1440 * minuteMs;
@@ -59,7 +59,7 @@ class ObjectSimulation {
   private readonly violations: string[] = [];
   private readonly machines = new Map<number, Machine>();
   private readonly network: Network;
-  private readonly fronts: readonly ServiceFront[];
+  private readonly fronts: readonly ObjectApiNode[];
   private readonly clients: readonly ObjectClient[];
   /** Do nothing by themselves: one at each API node, ready for a moment that counts. */
   private readonly ready: readonly ObjectClient[];
@@ -103,7 +103,7 @@ class ObjectSimulation {
     });
     this.fronts = ['f1', 'f2'].map(
       (name) =>
-        new ServiceFront({ name, time, random: random(), network, map, machines }, this.deletions),
+        new ObjectApiNode({ name, time, random: random(), network, map, machines }, this.deletions),
     );
     const { fronts } = this;
     const looks = random();

@@ -3,8 +3,8 @@ import { codeOfId, fragmentOf, isFragmentId, KeyHasher } from '#cluster';
 import { isFailure, type VirtualClock } from '#common';
 import type { RingView } from '#ring';
 import { type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
+import { type ApiNode, salt } from './api-node.ts';
 import { FragmentChecks, type Held } from './fragment-checks.ts';
-import { type Front, salt } from './front.ts';
 import type { Machine } from './machine.ts';
 import { Bodies, type Body, bytesOfBody, type Register } from './registers.ts';
 import type { Paces } from './tempo.ts';
@@ -17,7 +17,7 @@ export interface CheckParts {
   readonly machines: ReadonlyMap<number, Machine>;
   readonly registers: readonly Register[];
   readonly bodies: Bodies;
-  readonly front: Front;
+  readonly front: ApiNode;
   readonly paces: Paces;
   readonly report: (violation: string) => void;
 }

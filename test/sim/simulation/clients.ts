@@ -3,7 +3,7 @@ import type { Blobs, Code, RowValue, StoredRow } from '#cluster';
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { blobReadBytesMax } from '#wire';
 import type { Value } from '../../support/linearizability.ts';
-import type { Front } from './front.ts';
+import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
 import { Bodies, bytesOfBody, type Register } from './registers.ts';
 import type { Paces } from './tempo.ts';
@@ -11,7 +11,7 @@ import type { Paces } from './tempo.ts';
 export interface ClientParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  readonly front: Front;
+  readonly front: ApiNode;
   readonly registers: readonly Register[];
   readonly bodies: Bodies;
   /** Ways to keep a body in fragments; every third is kept in copies. */
@@ -266,7 +266,7 @@ export class Client {
     }
   }
 
-  private async read(tables: Front['cluster']['tables'], register: Register): Promise<Value> {
+  private async read(tables: ApiNode['cluster']['tables'], register: Register): Promise<Value> {
     const row = await tables.get(register.ref, { body: true });
     const text = row?.meta.toString();
     if (text !== undefined && (row?.body ?? nothing).toString() !== text.slice(-20))

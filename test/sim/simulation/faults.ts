@@ -3,7 +3,7 @@
  * had acknowledged (its disk rots or is swapped for an empty one), and none other does so before everything has healed.
  */
 import type { Random, VirtualClock } from '#common';
-import type { Front } from './front.ts';
+import type { ApiNode } from './api-node.ts';
 import { fillFor } from './full-disks.ts';
 import type { Machine } from './machine.ts';
 import { fair, type Network } from './network.ts';
@@ -13,7 +13,7 @@ export interface FaultParts {
   readonly random: Random;
   readonly network: Network;
   readonly machines: readonly Machine[];
-  readonly fronts: readonly Front[];
+  readonly fronts: readonly ApiNode[];
   readonly note: (what: string) => void;
   /** How far the clocks of API nodes may be off. */
   readonly frontSkewMs?: number;
@@ -120,7 +120,7 @@ export class Faults {
   }
 
   private async cut(
-    cut: readonly Front[],
+    cut: readonly ApiNode[],
     machines: readonly Machine[],
     forMs: number,
   ): Promise<void> {
@@ -145,20 +145,20 @@ export class Faults {
     await fillFor({ ...this.parts, machines }, forMs);
   }
 
-  private jump({ skew, name }: Machine | Front): void {
+  private jump({ skew, name }: Machine | ApiNode): void {
     const isFront = this.parts.fronts.some((front) => front.name === name);
     const mostMs = isFront ? (this.parts.frontSkewMs ?? 60 * minuteMs) : 60 * minuteMs;
     skew.us = Math.round((this.parts.random.unit() - 0.5) * 2 * mostMs * 1000);
     this.parts.note(`clock of ${name} off by ${skew.us}`);
   }
 
-  private crash(front: Front): void {
+  private crash(front: ApiNode): void {
     this.parts.note(`crash ${front.name}`);
     front.restart();
   }
 
   /** The next message of some kind, or the second or third, is the first that it does not send any more. */
-  private crashMidway(front: Front, what = this.kind()): void {
+  private crashMidway(front: ApiNode, what = this.kind()): void {
     const { network, random, note } = this.parts;
     const set = (left: number) => {
       const spring = () => {

@@ -6,7 +6,7 @@ import { KeyHasher } from '#cluster';
 import { isFailure } from '#common';
 import type { Ring } from '#ring';
 import { compareVersions, type RowKey, type Version } from '#wire';
-import { salt } from './front.ts';
+import { salt } from './api-node.ts';
 import type { Machine } from './machine.ts';
 import type { Register } from './registers.ts';
 

@@ -5,7 +5,7 @@
 import { KeyHasher } from '#cluster';
 import type { RingView } from '#ring';
 import { compareVersions, type Version } from '#wire';
-import { salt } from './front.ts';
+import { salt } from './api-node.ts';
 import type { Machine } from './machine.ts';
 import type { Register } from './registers.ts';
 

@@ -7,17 +7,17 @@ import type { ChangeFile, KeptChange } from '#membership/change-file';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { Told } from '#membership/membership';
 import { RingChange } from '#membership/ring-change';
-import { type RingWish, targetOf } from '#membership/ring-plan';
+import { type RingChangeRequest, targetOf } from '#membership/ring-plan';
 import { Ring, type RingDevice, type RingView } from '#ring';
-import type { Front } from './front.ts';
+import type { ApiNode } from './api-node.ts';
 import type { Machine } from './machine.ts';
 import { MoveCheck, type MoveCheckParts } from './move-check.ts';
 
 export interface RingChangesParts extends MoveCheckParts {
   readonly time: VirtualClock;
   readonly random: Random;
-  readonly controller: Front;
-  readonly others: readonly Front[];
+  readonly controller: ApiNode;
+  readonly others: readonly ApiNode[];
   /** So many devices hold something at all times. */
   readonly devicesMin: number;
   /** Whether this one may lose what it has: it may be off when it leaves, and is wiped then. */
@@ -117,7 +117,7 @@ export class RingChanges implements Told {
     return this.parts.controller.membership.map.ring;
   }
 
-  private wish(): RingWish {
+  private wish(): RingChangeRequest {
     const { random, devicesMin, machines, mayForget } = this.parts;
     const present = this.ring().devices.filter((device) => device !== undefined);
     const some = (from: readonly RingDevice[]) => from[random.below(from.length)];
@@ -125,7 +125,7 @@ export class RingChanges implements Told {
     const idle = some(present.filter(({ weight }) => weight === 0));
     const leaving = some(active);
     const weights: Record<string, number> = {};
-    const wish: RingWish = { weights, remove: [] };
+    const wish: RingChangeRequest = { weights, remove: [] };
     const kind = random.below(6);
     if (kind === 0 && active.length > replicasMax) {
       const { replicaCount } = this.ring();

@@ -7,12 +7,12 @@ import type { Code } from '#cluster';
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing, parseRingSpec, Ring } from '#ring';
+import { ApiNode } from './api-node.ts';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
 import { DeletionCheck } from './deletion-check.ts';
 import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
-import { Front } from './front.ts';
 import { whileFull } from './full-disks.ts';
 import { Machine } from './machine.ts';
 import { Network } from './network.ts';
@@ -114,7 +114,7 @@ class Simulation {
     network.stuckMsMax = stuckMsMax;
     network.writesAgainMs = writesAgainMs;
     const front = (name: string) =>
-      new Front({ name, time, random: random(), network, map, machines, paces });
+      new ApiNode({ name, time, random: random(), network, map, machines, paces });
     const [one, other] = [front('f1'), front('f2')];
     const bodies = new Bodies();
     const registers = this.registers();

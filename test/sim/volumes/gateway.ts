@@ -18,7 +18,7 @@ import {
   silentLogger,
   type VirtualClock,
 } from '#common';
-import type { Front } from '../simulation/front.ts';
+import type { ApiNode } from '../simulation/api-node.ts';
 import { SlowDisk } from '../simulation/slow-disk.ts';
 import { checkingCheckpoints } from './checkpoint-check.ts';
 import { diskOf } from './process-disk.ts';
@@ -30,7 +30,7 @@ const againMs = 1000;
 const operationLeaseMs = 10_000;
 
 export interface GatewayParts {
-  readonly front: Front;
+  readonly front: ApiNode;
   readonly time: VirtualClock;
   readonly random: Random;
   readonly settings: BlockGatewaySettings;
@@ -44,7 +44,7 @@ interface Life {
 
 export class Gateway {
   readonly name: string;
-  readonly front: Front;
+  readonly front: ApiNode;
   /** How often its machine lost its power: what it had not synced was lost then. */
   powerLosses = 0;
   private readonly parts: GatewayParts;

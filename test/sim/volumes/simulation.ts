@@ -7,8 +7,8 @@ import { volumeReferrers } from '#block-gateway';
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing, parseRingSpec, type Ring } from '#ring';
+import { ApiNode } from '../simulation/api-node.ts';
 import { drive } from '../simulation/drive.ts';
-import { Front } from '../simulation/front.ts';
 import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
@@ -83,7 +83,7 @@ class VolumeSimulation {
           return front.cluster.blobs;
         },
       };
-      const front: Front = new Front({ ...parts, referrers: volumeReferrers(store) });
+      const front: ApiNode = new ApiNode({ ...parts, referrers: volumeReferrers(store) });
       return new Gateway({ front, time, random: random(), settings, fail });
     });
     const report = (violation: string) => this.report(violation);

@@ -7,7 +7,7 @@ import type { Fields } from '../fields.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { openMetadata, sealedMetadataField, sealMetadata } from './sealed-metadata.ts';
+import { decryptMetadata, encryptedMetadataField, encryptMetadata } from './encrypted-metadata.ts';
 
 const key = Buffer.alloc(32, 1);
 const nonce = Buffer.alloc(12, 2);
@@ -21,22 +21,22 @@ test('the golden text is written and opened as ever', () => {
     join(import.meta.dirname, 'golden/sealed-metadata-v1.txt'),
     'utf8',
   );
-  const sealed = sealMetadata(given, key, nonce);
+  const sealed = encryptMetadata(given, key, nonce);
   expect(sealed).toEqual({
     metadata: {},
-    system: { sse: 'AES256', [sealedMetadataField]: golden.trim() },
+    system: { sse: 'AES256', [encryptedMetadataField]: golden.trim() },
   });
-  expect(openMetadata(sealed, key)).toEqual(given);
+  expect(decryptMetadata(sealed, key)).toEqual(given);
 });
 
 test('what was changed, or is of a later version, or under another key, does not open', () => {
-  const { system } = sealMetadata(given, key, nonce);
-  const raw = Buffer.from(system[sealedMetadataField] ?? '', 'base64url');
+  const { system } = encryptMetadata(given, key, nonce);
+  const raw = Buffer.from(system[encryptedMetadataField] ?? '', 'base64url');
   const opened =
     (bytes: Buffer, by = key) =>
     () =>
-      openMetadata(
-        { metadata: {}, system: { [sealedMetadataField]: bytes.toString('base64url') } },
+      decryptMetadata(
+        { metadata: {}, system: { [encryptedMetadataField]: bytes.toString('base64url') } },
         by,
       );
   expect(opened(raw)()).toEqual({ metadata: given.metadata, system: {} });
@@ -75,7 +75,7 @@ test.each([{}, { versioning: 'enabled' }])(
     await service.objects.put({ ...ref, body: Buffer.from('x'), encryption, metadata });
     const info = await service.objects.head(ref);
     expect(info.metadata).toEqual(metadata);
-    expect(info.system[sealedMetadataField]).toBeUndefined();
+    expect(info.system[encryptedMetadataField]).toBeUndefined();
     expect((await service.objects.get(ref)).info.metadata).toEqual(metadata);
     await service.keys.rotate('default');
     // Another process, which has opened no key.

@@ -10,12 +10,12 @@ import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
 /** Present on every object whose metadata is encrypted, even if that is empty. */
-export const sealedMetadataField = 'sse-metadata';
+export const encryptedMetadataField = 'sse-metadata';
 
 const version = 1;
 
 /** The fields that encryption changes. */
-interface Sealable {
+interface MetadataFields {
   readonly metadata: Fields;
   readonly system: Fields;
 }
@@ -25,19 +25,23 @@ function metadataKey(key: Buffer): Buffer {
 }
 
 /** The fields as they are stored. */
-export function sealMetadata<T extends Sealable>(fields: T, key: Buffer, nonce: Buffer): T {
+export function encryptMetadata<T extends MetadataFields>(
+  fields: T,
+  key: Buffer,
+  nonce: Buffer,
+): T {
   const message = encryptGcm(metadataKey(key), JSON.stringify(fields.metadata), { nonce });
   const text = Buffer.concat([Buffer.of(version), message]).toString('base64url');
   return {
     ...fields,
     metadata: noFields,
-    system: { ...fields.system, [sealedMetadataField]: text },
+    system: { ...fields.system, [encryptedMetadataField]: text },
   };
 }
 
 /** The stored fields as they were given. */
-export function openMetadata<T extends Sealable>(fields: T, key: Buffer): T {
-  const { [sealedMetadataField]: text, ...system } = fields.system;
+export function decryptMetadata<T extends MetadataFields>(fields: T, key: Buffer): T {
+  const { [encryptedMetadataField]: text, ...system } = fields.system;
   if (text === undefined) return fields;
   return { ...fields, metadata: unseal(Buffer.from(text, 'base64url'), key), system };
 }

@@ -16,12 +16,12 @@ import type { Layout } from '../layout.ts';
 import type { Peer } from '../peer.ts';
 import type { Tally } from '../tally.ts';
 import { copyBlob, holdingOf } from './blob-copy.ts';
+import { copySlots, slotsOf } from './copy-slots.ts';
 import type { Pace } from './pace.ts';
-import { placesOf, roomFor } from './room.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
 import { Window } from './window.ts';
 
-export interface MenderParts {
+export interface PartitionRepairerParts {
   readonly layout: Layout;
   readonly pace: Pace;
   readonly tally: Tally;
@@ -37,20 +37,20 @@ const sentMsMax = 30_000;
 /** What became of it: devices that something could not be brought to, or that could not be compared. */
 export type Behind = ReadonlySet<number>;
 
-export class Mender {
+export class PartitionRepairer {
   /** The last error that kept something from being compared or copied; `Repair` resets it with each pass. */
   lastError: unknown;
-  private readonly parts: MenderParts;
+  private readonly parts: PartitionRepairerParts;
   /** For all partitions that are repaired at a time. */
   private readonly room: Gate;
 
-  constructor(parts: MenderParts) {
+  constructor(parts: PartitionRepairerParts) {
     this.parts = parts;
-    this.room = roomFor(parts.copiesInFlightMax);
+    this.room = copySlots(parts.copiesInFlightMax);
   }
 
   /** `reachable`: who answered; the others are left for a later pass. */
-  async mend(
+  async repair(
     difference: Difference,
     reachable: ReadonlySet<number>,
     signal: AbortSignal,
@@ -67,9 +67,9 @@ export class Mender {
     const strange = difference.strangers.length > 0;
     try {
       if (difference.rows || strange)
-        await this.mendRows(rowDifferences(sides, hashes), behind, signal);
+        await this.repairRows(rowDifferences(sides, hashes), behind, signal);
       if (difference.blobs || strange)
-        await this.mendBlobs(blobDifferences(sides, hashes), sides.owners, behind, signal);
+        await this.repairBlobs(blobDifferences(sides, hashes), sides.owners, behind, signal);
     } catch (error) {
       if (!isFailure(error) || signal.aborted) throw error;
       const facts = { partition: difference.partition, reason: messageOf(error) };
@@ -80,7 +80,7 @@ export class Mender {
     return behind;
   }
 
-  private async mendRows(
+  private async repairRows(
     differences: AsyncIterable<RowDifference>,
     behind: Set<number>,
     signal: AbortSignal,
@@ -120,7 +120,7 @@ export class Mender {
     }
   }
 
-  private async mendBlobs(
+  private async repairBlobs(
     differences: AsyncIterable<BlobDifference>,
     owners: readonly Peer[],
     behind: Set<number>,
@@ -130,7 +130,7 @@ export class Mender {
     const wait = (bytes: number) => this.parts.pace.wait(bytes, signal);
     for await (const { blob, behind: lacking, strangers } of differences) {
       signal.throwIfAborted();
-      const mend = async () => {
+      const repair = async () => {
         // The primaries' copies are verified before a handoff's is deleted. Otherwise corrupt copies are left to `workers/heal.ts`.
         const targets = strangers.length > 0 ? await withoutGood(owners, blob) : lacking;
         const sources = [...owners.filter((owner) => !targets.includes(owner)), ...strangers];
@@ -140,7 +140,7 @@ export class Mender {
         }
         if (strangers.length > 0) await this.handBack(blob, strangers);
       };
-      await window.run(mend, placesOf(blob.length));
+      await window.run(repair, slotsOf(blob.length));
     }
     await window.drained();
   }

@@ -8,7 +8,7 @@ import type { ClusterMap } from './cluster-map.ts';
 /** A controller that takes connections and says nothing, or whose machine is gone, is not waited for any longer. */
 const controllerMsMax = 10_000;
 
-export class OpeningFront {
+export class ApiNodeStartup {
   private readonly heard = Promise.withResolvers<void>();
   private readonly open = Promise.withResolvers<void>();
   private readonly adopt: (map: ClusterMap) => Promise<number>;

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '#common';
+import { ApiNodeStartup } from './api-node-startup.ts';
 import type { ClusterMap } from './cluster-map.ts';
-import { OpeningFront } from './opening-front.ts';
 
 const mapOf = (epoch: number) => ({ epoch }) as ClusterMap;
 
 function opening() {
   const adopted: number[] = [];
-  const front = new OpeningFront(async ({ epoch }) => {
+  const front = new ApiNodeStartup(async ({ epoch }) => {
     adopted.push(epoch);
     return epoch;
   });

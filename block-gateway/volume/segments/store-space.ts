@@ -8,7 +8,7 @@ import { type Clock, Failure, isFailure } from '#common';
 export const patienceMs = 10_000;
 const latelyMs = 600_000;
 
-export class StoreRoom {
+export class StoreSpace {
   private readonly clock: Clock;
   private readonly retryMs: number;
   /** The first refusal since something was stored, and the last. */

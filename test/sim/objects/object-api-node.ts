@@ -6,7 +6,7 @@ import { proxySettings, s3Settings } from '#proxy';
 import { createObjectService } from '../../../objects/create-service.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
-import { Front, type FrontParts } from '../simulation/front.ts';
+import { ApiNode, type ApiNodeParts } from '../simulation/api-node.ts';
 import { paces } from '../simulation/tempo.ts';
 import { lifecycleDayMs } from './box.ts';
 import type { LifecycleDeletions } from './lifecycle-deletions.ts';
@@ -27,21 +27,21 @@ export const settings = {
   classPolicies: 'GLACIER_IR=cold',
 };
 
-export class ServiceFront {
-  readonly front: Front;
+export class ObjectApiNode {
+  readonly front: ApiNode;
   private readonly random: Random;
   private readonly fail: (error: unknown) => void;
   private readonly deletions: Pick<LifecycleDeletions, 'delete'>;
   private service: ObjectService;
 
   constructor(
-    parts: Omit<FrontParts, 'referrers' | 'stillNeeded'>,
+    parts: Omit<ApiNodeParts, 'referrers' | 'stillNeeded'>,
     deletions: Pick<LifecycleDeletions, 'delete'>,
   ) {
     this.deletions = deletions;
     this.random = parts.random;
     this.fail = (error) => parts.network.fail(error);
-    this.front = new Front({ ...parts, referrers: objectReferrers, stillNeeded: lentBlobs });
+    this.front = new ApiNode({ ...parts, referrers: objectReferrers, stillNeeded: lentBlobs });
     this.service = this.begin();
     this.front.onBegin = () => {
       this.service = this.begin();

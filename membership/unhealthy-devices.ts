@@ -4,20 +4,22 @@ import type { DeviceService } from '#wire';
 import { deviceName } from './device-ids.ts';
 
 /** By ring id. */
-export type Unwell = ReadonlyMap<number, string>;
+export type UnhealthyDevices = ReadonlyMap<number, string>;
 
-export async function unwellOf(devices: ReadonlyMap<number, DeviceService>): Promise<Unwell> {
+export async function findUnhealthy(
+  devices: ReadonlyMap<number, DeviceService>,
+): Promise<UnhealthyDevices> {
   const unwell = new Map<number, string>();
   await Promise.all(
     [...devices].map(async ([id, device]) => {
-      const why = await whyUnwell(device);
+      const why = await whyUnhealthy(device);
       if (why !== undefined) unwell.set(id, `${deviceName(id)} ${why}`);
     }),
   );
   return unwell;
 }
 
-async function whyUnwell(device: DeviceService): Promise<string | undefined> {
+async function whyUnhealthy(device: DeviceService): Promise<string | undefined> {
   try {
     const { refilling } = await device.status();
     return refilling === true ? 'is being refilled' : undefined;

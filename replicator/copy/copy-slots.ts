@@ -5,10 +5,10 @@ import { blobReadBytesMax } from '#wire';
 const placeBytes = blobReadBytesMax / 8;
 
 /** Comparison waits at this gate before it looks for the next difference. */
-export function roomFor(copiesInFlightMax: number): Gate {
+export function copySlots(copiesInFlightMax: number): Gate {
   return new Gate({ name: 'copies', inFlightMax: copiesInFlightMax, waitingMax: 1024 });
 }
 
-export function placesOf(blobBytes: number): number {
+export function slotsOf(blobBytes: number): number {
   return Math.max(1, Math.ceil(Math.min(blobBytes, blobReadBytesMax) / placeBytes));
 }

@@ -12,7 +12,7 @@ import type { DeviceService, DeviceStatus } from '#wire';
 import type { DeviceStore, DiskDevice } from './device-store.ts';
 import type { DeviceIdentity } from './identity.ts';
 
-export interface MendingParts {
+export interface ReindexingParts {
   /** `anew`: throw the index away first. */
   readonly open: (anew: boolean) => Promise<DiskDevice>;
   readonly clock: Clock;
@@ -28,9 +28,9 @@ function reindexing(): Failure {
   return new Failure('busy', 'device-reindexing', message);
 }
 
-export class MendingDevice implements DeviceStore {
+export class ReindexingDevice implements DeviceStore {
   readonly identity: DeviceIdentity;
-  private readonly parts: MendingParts;
+  private readonly parts: ReindexingParts;
   private readonly stop = new AbortController();
   private now: DiskDevice | undefined;
   private lastStatus: DeviceStatus;
@@ -40,7 +40,7 @@ export class MendingDevice implements DeviceStore {
   private loss: Failure | undefined;
   private closingLost: Promise<void> | undefined;
 
-  constructor(parts: MendingParts, opened: DiskDevice) {
+  constructor(parts: ReindexingParts, opened: DiskDevice) {
     this.parts = parts;
     this.now = opened;
     this.identity = opened.identity;
@@ -51,7 +51,7 @@ export class MendingDevice implements DeviceStore {
   damaged(reason: string): void {
     if (this.stop.signal.aborted || this.mending !== undefined) return;
     this.parts.logger.error({ reason }, 'the index is damaged; rebuilding it from the log');
-    this.mending = this.mend(reason)
+    this.mending = this.reindex(reason)
       .catch((error: unknown) => {
         if (isFailure(error, 'unreachable'))
           this.parts.logger.error({ err: error }, 'the index cannot be rebuilt');
@@ -77,7 +77,7 @@ export class MendingDevice implements DeviceStore {
       );
   }
 
-  private async mend(reason: string): Promise<void> {
+  private async reindex(reason: string): Promise<void> {
     const { clock, logger } = this.parts;
     const { signal } = this.stop;
     const waitMs = this.mendedMs + betweenMs - clock.monotonicMs();

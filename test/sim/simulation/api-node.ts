@@ -40,7 +40,7 @@ const ofRegisters: Referrers = {
   },
 };
 
-export interface FrontParts {
+export interface ApiNodeParts {
   readonly name: string;
   readonly time: VirtualClock;
   readonly random: Random;
@@ -65,10 +65,10 @@ interface Life {
   turn: Promise<void>;
 }
 
-export class Front {
+export class ApiNode {
   readonly name: string;
   readonly skew = { us: 0 };
-  private readonly parts: FrontParts;
+  private readonly parts: ApiNodeParts;
   private readonly paces: Paces;
   /** What outlives it: the replicator's cursors. */
   private readonly kept = new Map<string, string | number>();
@@ -79,7 +79,7 @@ export class Front {
   /** Called with every life but the first. */
   onBegin: () => void = () => undefined;
 
-  constructor(parts: FrontParts) {
+  constructor(parts: ApiNodeParts) {
     this.parts = parts;
     this.paces = parts.paces ?? paces;
     this.name = parts.name;
