@@ -13,6 +13,7 @@ export * from './http/client.ts';
 export * from './http/forwarding.ts';
 export * from './http/listener.ts';
 export * from './http/outgoing.ts';
+export * from './http/ranges.ts';
 export * from './http/trusted-proxies.ts';
 export * from './if-there.ts';
 export * from './kept-memory.ts';

@@ -15,7 +15,6 @@ export type {
   NeighbourRequest,
 } from './neighbour-calls.ts';
 export * from './policy.ts';
-export * from './ranges.ts';
 export * from './resources/caller.ts';
 export * from './resources/collection.ts';
 export * from './resources/fields.ts';

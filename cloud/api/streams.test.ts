@@ -6,7 +6,6 @@ import Type from 'typebox';
 import { request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ApiBounds } from './bounds.ts';
-import { parseRange, rangedReply } from './ranges.ts';
 import { type Caller, routesFor } from './routes.ts';
 import type { ApiServer } from './server.ts';
 import { startTestServer } from './testing/service.ts';
@@ -40,16 +39,16 @@ const routes = [
     method: 'GET',
     path: '/file',
     policy: 'public',
-    handle: (request) =>
-      rangedReply(request.headers, {
-        sizeBytes: stored.length,
-        mediaType: 'application/octet-stream',
-        etag: '"v1"',
-        open: ({ offset, length }) => {
-          opened++;
-          return Readable.from([stored.subarray(offset, offset + length)]);
-        },
-      }),
+    handle: () => ({
+      headers: {
+        'Content-Type': 'application/octet-stream',
+        'Content-Length': String(stored.length),
+      },
+      stream: () => {
+        opened++;
+        return Readable.from([stored]);
+      },
+    }),
   }),
   route({
     method: 'GET',
@@ -210,32 +209,12 @@ describe('bodies that stream', () => {
   });
 });
 
-describe('ranges', () => {
-  it('sends what was asked for', async () => {
+describe('downloads', () => {
+  it('opens the body for GET, but not for HEAD', async () => {
     const url = await start();
-    const get = (range: string, headers = {}) =>
-      send(`${url}/file`, { headers: { range, ...headers } });
-    const part = await get('bytes=10-14');
-    expect([part.status, part.text, part.headers['content-range']]).toEqual([
-      206,
-      '01234',
-      'bytes 10-14/1000',
-    ]);
-    expect((await get('bytes=-3')).text).toBe('789');
-    expect((await get('bytes=990-5000')).text).toBe('0123456789');
-    const beyond = await get('bytes=1000-');
-    expect([beyond.status, beyond.headers['content-range']]).toEqual([416, 'bytes */1000']);
-    expect((await get('bytes=0-1', { 'if-range': '"other"' })).status).toBe(200);
-    expect((await get('bytes=0-1', { 'if-range': '"v1"' })).status).toBe(206);
+    expect((await send(`${url}/file`, {})).text).toBe(stored.toString());
     opened = 0;
     const head = await send(`${url}/file`, { method: 'HEAD' });
     expect([head.status, head.headers['content-length'], opened]).toEqual([200, '1000', 0]);
-  });
-
-  it('ignores what is no single range of bytes', () => {
-    for (const header of ['bytes=5-1', 'bytes=1-2,4-5', 'lines=1-2', 'bytes=-', 'x', undefined])
-      expect(parseRange(header, 10)).toBe('whole');
-    expect(parseRange('bytes=-0', 10)).toBe('unsatisfiable');
-    expect(parseRange('bytes=0-', 0)).toBe('unsatisfiable');
   });
 });

@@ -1,7 +1,7 @@
 /** An image's bytes: upload, stage, download. */
 
-import { parseRange, type Route } from '#cloud/api';
-import { lendForeign } from '#common';
+import type { Route } from '#cloud/api';
+import { lendForeign, parseSingleRange } from '#common';
 import { type ImageCaller, isAdmin, type Request, route } from '../caller.ts';
 import { openContent } from '../content/contents.ts';
 import { recordingChecksums } from '../content/from-volume.ts';
@@ -109,7 +109,7 @@ function rangeOf(request: Request, size: number) {
     String(request.headers['content-range'] ?? ''),
   );
   const asked = range ?? (older === null ? undefined : `bytes=${older[1]}-${older[2]}`);
-  const parsed = parseRange(asked, size);
+  const parsed = parseSingleRange(asked, size);
   if (parsed === 'unsatisfiable') throw imageFailure('range-invalid', {});
   if (parsed === 'whole') return { offset: 0, length: size, partial: false };
   return { ...parsed, partial: true };

@@ -1,4 +1,5 @@
 /** What GetObject and HeadObject share: which part of the object is meant, and the headers that describe it. */
+import { type ByteRange, parseSingleRange } from '#common';
 import type { Container, Fields, ObjectInfo } from '#objects';
 import { checksumOfPart } from '../body/multipart-checksum.ts';
 import { lockHeaders } from '../config/object-lock.ts';
@@ -8,7 +9,6 @@ import { bytesOf, renderFields } from '../object-fields.ts';
 import { failedReadCondition, judge, rangeApplies, readConditions } from '../request/conditions.ts';
 import { httpDate } from '../request/http-date.ts';
 import { numberParameter } from '../request/numbers.ts';
-import { type ByteRange, parseRange } from '../request/range.ts';
 import type { S3Request } from '../request/request.ts';
 import { encryptionHeaders } from '../sse.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
@@ -151,4 +151,14 @@ function override(headers: Record<string, string>, request: S3Request): void {
       throw invalidArgument(`response-${name}`, value, 'Header value cannot contain line breaks.');
     headers[name] = bytesOf(value);
   }
+}
+
+/** Undefined for the whole object. */
+function parseRange(header: string | undefined, size: number): ByteRange | undefined {
+  const range = parseSingleRange(header, size);
+  if (range !== 'unsatisfiable') return range === 'whole' ? undefined : range;
+  throw new S3Failure('InvalidRange', {
+    details: { RangeRequested: header ?? '', ActualObjectSize: String(size) },
+    headers: { 'content-range': `bytes */${size}` },
+  });
 }

@@ -1,4 +1,5 @@
-/** The `Range` header over a body of known length. Pure. */
+/** Swift's limits on requests for several ranges. */
+import { parseRanges } from '#common';
 
 export interface ByteRange {
   readonly first: number;
@@ -8,42 +9,18 @@ export interface ByteRange {
 
 /** `undefined`: there is no (usable) Range, send it all. An empty list: none can be satisfied. */
 export function parseRange(header: string | undefined, length: number): ByteRange[] | undefined {
-  if (header === undefined) return undefined;
-  // Swift takes blanks anywhere, and numbers of any length.
-  const match = /^bytes=([\d,-]+)$/i.exec(header.replaceAll(' ', ''));
-  const listed = match?.[1];
-  if (listed === undefined) return undefined;
-  const ranges: ByteRange[] = [];
-  const specs = listed.split(',');
-  // What asks for this much in pieces is no reader (RFC 9110 §14.2 warns of it).
-  if (specs.length > rangesMax) return [];
-  for (const spec of specs) {
-    const parts = /^(\d*)-(\d*)$/.exec(spec);
-    if (parts === null) return undefined;
-    const [, first = '', last = ''] = parts;
-    if (first === '' && last === '') return undefined;
-    if (first !== '' && last !== '' && Number(last) < Number(first)) return undefined;
-    const range = resolve(first, last, length);
-    if (range !== undefined) ranges.push(range);
-  }
-  return isAbusive(ranges) ? [] : ranges;
+  const ranges = parseRanges(header, length)?.map((range) => ({
+    first: range.offset,
+    last: range.offset + range.length - 1,
+  }));
+  if (header === undefined || ranges === undefined) return undefined;
+  // RFC 9110 §14.2 warns of denial of service by many or overlapping ranges.
+  return header.split(',').length > rangesMax || isAbusive(ranges) ? [] : ranges;
 }
 
 const rangesMax = 50;
 const overlapsMax = 2;
 const descendingMax = 8;
-
-function resolve(first: string, last: string, length: number): ByteRange | undefined {
-  if (first === '') {
-    const count = Math.min(Number(last), length);
-    return count === 0 ? undefined : { first: length - count, last: length - 1 };
-  }
-  if (Number(first) >= length) return undefined;
-  return {
-    first: Number(first),
-    last: last === '' ? length - 1 : Math.min(Number(last), length - 1),
-  };
-}
 
 function isAbusive(ranges: readonly ByteRange[]): boolean {
   if (ranges.length < 2) return false;

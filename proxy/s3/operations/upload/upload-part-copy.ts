@@ -1,4 +1,5 @@
 /** UploadPartCopy: a part made of an object, or of a range of it. */
+import type { ByteRange } from '#common';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { checksumPlanOf } from '../../body/multipart-checksum.ts';
@@ -10,7 +11,6 @@ import { xmlReply } from '../../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
 import { openCopySource } from '../../request/copy-source.ts';
 import { listingDate } from '../../request/http-date.ts';
-import type { ByteRange } from '../../request/range.ts';
 import { partNumber, uploadRef } from '../../request/upload-id.ts';
 import { customerKeyOf, encryptionHeaders } from '../../sse.ts';
 import { element, s3Document } from '../../xml/write.ts';
