@@ -145,13 +145,32 @@ describe('seams', () => {
 });
 
 describe('documents', () => {
-  test('every link to a file in the repository leads somewhere', () => {
+  /** GitHub's heading anchors: lower case without punctuation, with a number on repeats. */
+  function anchorsOf(file: string): Set<string> {
+    const anchors = new Set<string>();
+    const text = fs.readFileSync(file, 'utf8').replaceAll(/^```.*?^```/gms, '');
+    for (const [, heading = ''] of text.matchAll(/^#+ (.+)$/gm)) {
+      const slug = heading
+        .toLowerCase()
+        .replaceAll(/\]\(.*?\)|[^\p{L}\p{N} _-]/gu, '')
+        .replaceAll(' ', '-');
+      let anchor = slug;
+      for (let repeat = 1; anchors.has(anchor); repeat++) anchor = `${slug}-${repeat}`;
+      anchors.add(anchor);
+    }
+    return anchors;
+  }
+
+  test('every link within the repository points to an existing file and heading', () => {
     const wrong: string[] = [];
     for (const path of trackedFiles().filter((name) => name.endsWith('.md'))) {
       const text = fs.readFileSync(join(root, path), 'utf8');
-      for (const [, target = ''] of text.matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)) {
+      for (const [link, target = '', anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
         if (/^[a-z]+:/.test(target)) continue;
-        if (!fs.existsSync(join(root, dirname(path), target))) wrong.push(`${path}: ${target}`);
+        const file = target === '' ? join(root, path) : join(root, dirname(path), target);
+        const isHeading = anchor !== undefined && file.endsWith('.md');
+        if (!fs.existsSync(file) || (isHeading && !anchorsOf(file).has(anchor)))
+          wrong.push(`${path}: ${link}`);
       }
     }
     expect(wrong).toEqual([]);
@@ -180,7 +199,7 @@ describe('documents', () => {
       const named = [...text.matchAll(/`([\w./-]+\.(?:test|contract)\.ts)`/g)].map(
         ([, name]) => name,
       );
-      if (/\b(promises?|invariant)\b/i.test(text) && named.length === 0)
+      if (/\b(promises?|guarantees|invariant)\b/i.test(text) && named.length === 0)
         wrong.push(`${page} names none`);
       for (const name of named) {
         const isHere = (path: string) => path.startsWith(`${folder}/`) && path.endsWith(`/${name}`);
