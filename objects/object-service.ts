@@ -140,7 +140,7 @@ export interface CopyObject {
   readonly encryption?: WriteKey;
 }
 
-/** A run of an object's bytes, as it is stored in the store. */
+/** A run of an object's bytes, as it is stored in the cluster. */
 export interface HeldBlob {
   readonly id: string;
   readonly length: number;

@@ -128,7 +128,7 @@ export class BenchStore {
   }
 }
 
-/** As writes in random order leave it: neighbours are stored in different segments. In the order of the volume, since that is a tenth of the work. */
+/** As writes in random order leave it: neighbours are in different segments. In the order of the volume, since that is a tenth of the work. */
 function scattered({ virtualBytes, writtenBytes, pieceBytes }: Written, slots: number): ExtentMap {
   const random = seededRandom(1);
   const map = new ExtentMap(() => {});
@@ -142,7 +142,7 @@ function scattered({ virtualBytes, writtenBytes, pieceBytes }: Written, slots: n
   return map;
 }
 
-/** Leaves as they are stored in memory, slack and all. */
+/** Leaves as they are in memory, slack and all. */
 export function mapBytesOf(map: ExtentMap): number {
   let bytes = 0;
   for (const leaves of map.snapshot().regions.values())

@@ -1,4 +1,4 @@
-/** Incremental backups when an instant is involved: it is stored in the midst of a segment, and reclaim moves what was written there before and after it. */
+/** Incremental backups when an instant is involved: it is in the middle of a segment, and reclaim moves what was written there before and after it. */
 import { expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryBackups } from '../testing/memory-backups.ts';

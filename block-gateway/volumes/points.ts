@@ -183,7 +183,7 @@ export class Points {
     return still;
   }
 
-  /** Of a volume as it is stored in the store. */
+  /** Of a volume as it is stored in the cluster. */
   private pinOf(head: VolumeHead, { id, name, state }: PinRequest): Pin {
     const { checkpoint, sizeBytes } = head;
     const border = endOf(head);

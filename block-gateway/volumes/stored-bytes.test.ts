@@ -1,4 +1,4 @@
-/** Volumes over bytes that are stored in the store already: nothing of them is copied, nothing of them is lost, and what was held is released with the last user. */
+/** Volumes over bytes that are stored in the cluster already: nothing of them is copied, nothing of them is lost, and what was held is released with the last user. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -104,7 +104,7 @@ describe('erasure-coded blobs over devices', () => {
     }
   });
 
-  it('ask nothing of devices that a range does not are stored on', async () => {
+  it('ask nothing of devices that a range does not touch', async () => {
     const world = worldOf();
     const { blobs } = world.cluster();
     const { id } = await blobs.put([seededRandom(4).bytes(mebibyte)], { code });

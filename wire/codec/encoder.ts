@@ -122,7 +122,7 @@ export class Encoder {
     this.payload(value);
   }
 
-  /** Bytes that are stored in several pieces, as one field. */
+  /** Bytes that are in several pieces, as one field. */
   chunks(field: number, pieces: readonly Buffer[], length: number): void {
     this.header(field, length);
     for (const piece of pieces) this.payload(piece);
