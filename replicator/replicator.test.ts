@@ -684,9 +684,7 @@ describe('reclaim', () => {
     stranger?.setState('read-only');
     for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
     expect(await held()).toBe(3);
-    expect(world.warnings).toContain(
-      'tombstones were not purged: a device did not accept the fence',
-    );
+    expect(world.warnings).toContain('tombstones not purged: a device rejected the fence');
     stranger?.setState('ok');
     for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
     expect(await held()).toBe(0);

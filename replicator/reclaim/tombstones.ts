@@ -76,10 +76,7 @@ export class Tombstones {
       return true;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      this.parts.log.warn(
-        { err: error },
-        'tombstones were not purged: a device did not accept the fence',
-      );
+      this.parts.log.warn({ err: error }, 'tombstones not purged: a device rejected the fence');
       return false;
     }
   }
