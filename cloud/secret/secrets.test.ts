@@ -97,14 +97,17 @@ describe.each(engines)('the key manager on %s', (engine) => {
   test('a quota that is reached refuses, and is free again after deletion', async () => {
     const path = `/project-quotas/${projects.two}`;
     expect((await cloud.call('member', 'GET', path)).status).toBe(403);
-    const limits = { project_quotas: { secrets: 1 } };
+    const limits = { project_quotas: { secrets: 1, orders: -2 } };
     expect((await cloud.call('system', 'PUT', path, limits)).status).toBe(204);
     const first = await store('other', { name: 'only' });
     const second = await cloud.call('other', 'POST', '/secrets', { name: 'more' });
     expect(second.status).toBe(403);
     expect((await cloud.call('other', 'DELETE', first)).status).toBe(204);
     await store('other', { name: 'again' });
-    expect((await cloud.call('system', 'GET', path)).body.project_quotas.secrets).toBe(1);
+    expect((await cloud.call('system', 'GET', path)).body.project_quotas).toMatchObject({
+      secrets: 1,
+      orders: -1,
+    });
     expect((await cloud.call('system', 'DELETE', path)).status).toBe(204);
     expect((await cloud.call('system', 'GET', path)).status).toBe(404);
   });

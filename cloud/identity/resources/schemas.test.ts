@@ -16,6 +16,7 @@ const rules = [{ local: [{ user: { name: '{0}' } }], remote: [{ type: 'sub' }] }
 test.each([
   ['PUT', 'mappings/a.test', { mapping: { id: 'a.test', rules } }, 201],
   ['PATCH', 'mappings/a.test', { mapping: { rules, links: {}, schema_version: null } }, 200],
+  ['PATCH', 'mappings/a.test', { mapping: { rules, schema_version: '2.0' } }, 501],
   ['PUT', 'identity_providers/idp', { identity_provider: {} }, 201],
   [
     'PUT',

@@ -74,12 +74,6 @@ export const extensions: readonly Extension[] = [
     '2015-08-15T18:00:00-00:00',
   ),
   has(
-    'dns-integration-domain-keywords',
-    'DNS domain names with keywords allowed',
-    'Allows to use keywords like <project_id>, <project_name>, <user_id> and <user_name> as DNS domain name',
-    '2020-06-15T18:00:00-00:00',
-  ),
-  has(
     'empty-string-filtering',
     'Empty String Filtering Extension',
     'Allow filtering by attributes with empty string value',

@@ -16,13 +16,15 @@ const base = '/v3/OS-FEDERATION';
 /** Open, as in Keystone: openstacksdk repeats the `id`, and other clients send back the `links` that they read. */
 const newMapping = Type.Object({
   rules: mappingRules,
-  schema_version: Type.Optional(Type.Union([Type.Enum(['1.0', '']), Type.Null()])),
+  schema_version: Type.Optional(Type.Union([Type.Enum(['1.0', '2.0', '3.0', '']), Type.Null()])),
 });
 
 const mappingView = (row: MappingRow): View => ({ ...row, rules: JSON.parse(row.rules) });
 
 /** Expressions that do not compile would refuse every login; better said now. */
-function refuseBadExpressions(rules: Static<typeof mappingRules>): void {
+function checkMapping({ rules, schema_version: version }: Static<typeof newMapping>): void {
+  if (version && version !== '1.0')
+    throw identityFailure('not-implemented', { what: 'A mapping schema_version other than 1.0' });
   for (const part of rules.flatMap((rule) => rule.remote)) {
     if (!('regex' in part) || part.regex !== true) continue;
     const expressions = Object.values(part).filter(Array.isArray).flat();
@@ -55,7 +57,7 @@ export function mappingRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         throw identityFailure('method-not-allowed');
       },
       changed: (before, given) => {
-        refuseBadExpressions(given.rules);
+        checkMapping(given);
         return { ...before, rules: JSON.stringify(given.rules) };
       },
     }),
@@ -66,7 +68,7 @@ export function mappingRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       body: Type.Object({ mapping: newMapping }),
       handle: async (request) => {
         const { rules } = request.body.mapping;
-        refuseBadExpressions(rules);
+        checkMapping(request.body.mapping);
         const row = {
           id: parameter(request, 'mapping_id'),
           rules: JSON.stringify(rules),
