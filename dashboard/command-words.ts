@@ -6,3 +6,7 @@ export const operands = (...names: readonly string[]): readonly string[] =>
 
 export const option = (flag: string, value: string): readonly string[] =>
   value.startsWith('-') ? [`${flag}=${value}`] : [flag, value];
+
+/** An option that is left out when its value is empty. */
+export const optional = (flag: string, value: string): readonly string[] =>
+  value === '' ? [] : option(flag, value);

@@ -43,8 +43,36 @@ export function followLinks(): void {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
     const isPlain =
       event.button === 0 && !(event.ctrlKey || event.metaKey || event.shiftKey || event.altKey);
-    if (link === null || !isPlain || link.target !== '' || link.origin !== location.origin) return;
+    if (
+      link === null ||
+      link.download !== '' ||
+      !isPlain ||
+      link.target !== '' ||
+      link.origin !== location.origin
+    )
+      return;
     event.preventDefault();
     go(link.href);
   });
+}
+
+/** The current address with some query parameters changed; `undefined` removes one. */
+export function withQuery(changes: Readonly<Record<string, string | undefined>>): string {
+  const query = new URLSearchParams(place.value.query);
+  for (const [name, value] of Object.entries(changes))
+    if (value === undefined) query.delete(name);
+    else query.set(name, value);
+  return query.size === 0 ? location.pathname : `${location.pathname}?${query}`;
+}
+
+export const queryParam = (name: string): string => place.value.query.get(name) ?? '';
+
+/** Browsers normalize empty, `.` and `..` path segments, so folders with those go into the query. */
+export function bucketHref(bucket: string, folder = '', file?: string): string {
+  const segments = folder.split('/').slice(0, -1);
+  const isPlain = segments.every((segment) => !/^\.{0,2}$/.test(segment));
+  const query = new URLSearchParams(isPlain ? {} : { prefix: folder });
+  if (file !== undefined) query.set('file', file);
+  const path = [bucket, ...(isPlain ? segments : [])].map(encodeURIComponent).join('/');
+  return `/buckets/${path}${query.size === 0 ? '' : `?${query}`}`;
 }

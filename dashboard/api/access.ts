@@ -1,12 +1,14 @@
 /** What programs log in with: application credentials and S3 keys of who is logged in. */
+
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
-import { own } from './session.ts';
+import { own, who } from './session.ts';
 
 const user = () => `/api/identity/v3/users/${own('user')}`;
 
 export interface ApplicationCredential extends Named {
   readonly project_id: string;
+  readonly expires_at: string | null;
   /** Told once, when it is made. */
   readonly secret?: string;
 }
@@ -36,8 +38,11 @@ export const s3Keys = new Collection<S3Key>(async () => {
     .map((key) => ({ id: key.access, ...key }));
 });
 
-export async function createCredential(name: string): Promise<ApplicationCredential> {
-  const body = { application_credential: { name } };
+export async function createCredential(
+  name: string,
+  expiry: string,
+): Promise<ApplicationCredential> {
+  const body = { application_credential: { name, expires_at: expiry || null } };
   const path = `${user()}/application_credentials`;
   const made = await call<{ application_credential: ApplicationCredential }>(path, {
     method: 'POST',
@@ -63,6 +68,13 @@ export const deleteCredential = (id: string, keepalive = false): Promise<void> =
 export const deleteS3Key = (id: string, keepalive = false): Promise<void> =>
   call(`${user()}/credentials/OS-EC2/${encodeURIComponent(id)}`, { method: 'DELETE', keepalive });
 
+/** Revokes the user's tokens, and so ends the session. */
+export const changePassword = (change: {
+  readonly original_password: string;
+  readonly password: string;
+}): Promise<void> =>
+  call(`${user()}/password`, { method: 'POST', body: { user: change }, mayBeRefused: true });
+
 interface CatalogEntry {
   readonly type: string;
   readonly endpoints: readonly { readonly interface: string; readonly url: string }[];
@@ -70,6 +82,7 @@ interface CatalogEntry {
 
 /** Where programs find the services, as everybody is told who logs in. */
 export async function addressOf(type: string): Promise<string> {
+  if (type === 's3' && who.value) return who.value.s3.endpoint;
   const { catalog } = await call<{ catalog: readonly CatalogEntry[] }>(
     '/api/identity/v3/auth/catalog',
   );

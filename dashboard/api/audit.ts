@@ -1,5 +1,6 @@
 /** Who has changed what, for operators. */
-import { Collection } from '../live/collection.ts';
+
+import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { call } from './http.ts';
 
 export interface AuditRecord {
@@ -7,6 +8,7 @@ export interface AuditRecord {
   readonly at: string;
   readonly service: string;
   readonly action: string;
+  readonly method: string;
   readonly path: string;
   readonly status: number;
   readonly user_id: string | null;
@@ -14,17 +16,17 @@ export interface AuditRecord {
   readonly request_id: string | null;
 }
 
-export const shownMax = 100;
-
 export interface AuditQuery {
   readonly user: string;
   readonly onlyFailed: boolean;
 }
 
-export const auditRecords = ({ user, onlyFailed }: AuditQuery): Collection<AuditRecord> =>
-  new Collection(async () => {
-    const query = new URLSearchParams({ limit: String(shownMax) });
-    if (user !== '') query.set('user_id', user);
-    if (onlyFailed) query.set('failed', 'true');
-    return (await call<{ audit: readonly AuditRecord[] }>(`/api/control/v1/audit?${query}`)).audit;
-  });
+export async function listAudit(
+  { user, onlyFailed }: AuditQuery,
+  page: PageRequest<AuditRecord>,
+): Promise<readonly AuditRecord[]> {
+  const query = pageQuery(page);
+  if (user !== '') query.set('user_id', user);
+  if (onlyFailed) query.set('failed', 'true');
+  return (await call<{ audit: readonly AuditRecord[] }>(`/api/control/v1/audit?${query}`)).audit;
+}

@@ -1,5 +1,8 @@
 /** Servers, and what they are made of, as the compute API has them. */
-import { Collection, type Named } from '../live/collection.ts';
+
+import { Collection, type Named, refreshWatched } from '../live/collection.ts';
+import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
+import { saveAs } from '../transfers/save.ts';
 import { type Call, call, type Method, Problem } from './http.ts';
 import { beyondStorage } from './session.ts';
 
@@ -49,25 +52,22 @@ export function ask<T>(method: Method, path: string, body?: unknown, more: Call 
   });
 }
 
-/** A page of a list is what a person looks through; whoever looks for more narrows it down. */
-export const shownMax = 200;
+export async function listServers(
+  name: string,
+  page: PageRequest<Server>,
+): Promise<readonly Server[]> {
+  const query = pageQuery(page);
+  if (name !== '') query.set('name~', name);
+  return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
+}
 
-/** What the list is narrowed down to. */
-let nameLike = '';
-
+/** The newest 1,000, for forms and for naming servers on other pages. */
 export const servers = new Collection<Server>(
-  beyondStorage(async () => {
-    const query = new URLSearchParams({ limit: String(shownMax) });
-    // The API reads names as regular expressions.
-    if (nameLike !== '') query.set('name', nameLike.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
-    return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
-  }),
+  beyondStorage(() => listServers('', { after: undefined, limit: 1_000, order: undefined })),
 );
 
-export function narrowServers(name: string): void {
-  nameLike = name;
-  servers.touch();
-}
+export const renameServer = (id: string, name: string): Promise<unknown> =>
+  ask('PUT', `/servers/${id}`, { server: { name } });
 
 export const flavors = new Collection<Flavor>(async () =>
   (await ask<{ flavors: readonly Flavor[] }>('GET', '/flavors/detail')).flavors.toSorted(
@@ -87,24 +87,61 @@ export async function createKeyPair(name: string, publicKey: string): Promise<vo
   keyPairs.touch();
 }
 
+/** Downloads the private key. The request has no microversion, because 2.92 removed key generation. */
+export async function generateKeyPair(name: string): Promise<void> {
+  // Not keyed for idempotency, which would store the answer with the private key.
+  const { keypair } = await call<{ keypair: { private_key: string } }>(`${root}/os-keypairs`, {
+    method: 'POST',
+    body: { keypair: { name } },
+    mayBeRefused: true,
+  });
+  saveAs(new Blob([keypair.private_key]), `${name}.pem`);
+}
+
 export async function deleteKeyPair(name: string, keepalive = false): Promise<void> {
   await ask('DELETE', `/os-keypairs/${encodeURIComponent(name)}`, undefined, { keepalive });
   await keyPairs.refresh();
 }
 
-export interface NewServer {
+/** Empty optional values are left out of the request. */
+export interface ServerSpec {
   readonly name: string;
-  readonly imageRef: string;
-  readonly flavorRef: string;
+  readonly image: string;
+  readonly flavor: string;
   readonly network: string;
-  readonly key_name?: string;
+  readonly key: string;
+  readonly count: string;
+  readonly bootGib: string;
+  readonly securityGroup: string;
+  readonly userData: string;
 }
 
-export async function createServer({ network, ...server }: NewServer): Promise<string> {
-  const body = { server: { ...server, networks: [{ uuid: network }] } };
-  const made = await ask<{ server: { id: string } }>('POST', '/servers', body);
-  servers.touch();
-  return made.server.id;
+export function createServer(spec: ServerSpec): Promise<unknown> {
+  const bootVolume = {
+    boot_index: 0,
+    uuid: spec.image,
+    source_type: 'image',
+    destination_type: 'volume',
+    volume_size: Number(spec.bootGib),
+  };
+  return ask('POST', '/servers', {
+    server: {
+      name: spec.name,
+      flavorRef: spec.flavor,
+      networks: [{ uuid: spec.network }],
+      ...(spec.bootGib ? { block_device_mapping_v2: [bootVolume] } : { imageRef: spec.image }),
+      key_name: spec.key || undefined,
+      min_count: Number(spec.count),
+      max_count: Number(spec.count),
+      security_groups: spec.securityGroup ? [{ name: spec.securityGroup }] : undefined,
+      user_data:
+        btoa(
+          Array.from(new TextEncoder().encode(spec.userData), (byte) =>
+            String.fromCharCode(byte),
+          ).join(''),
+        ) || undefined,
+    },
+  });
 }
 
 export const findServer = async (id: string): Promise<Server> =>
@@ -114,17 +151,19 @@ export const findServer = async (id: string): Promise<Server> =>
 export async function deleteServer(id: string, keepalive = false): Promise<void> {
   await ask('DELETE', `/servers/${id}?restorable=true`, undefined, { keepalive });
   deletedServers.touch();
-  await servers.refresh();
+  await refreshWatched();
 }
 
 export const deletedServers = new Collection<Server>(
-  async () =>
-    (await ask<{ servers: readonly Server[] }>('GET', '/servers/detail?status=SOFT_DELETED'))
-      .servers,
+  beyondStorage(
+    async () =>
+      (await ask<{ servers: readonly Server[] }>('GET', '/servers/detail?status=SOFT_DELETED'))
+        .servers,
+  ),
 );
 
 /** Whether it is deleted for good now, or comes back. */
-export async function settleDeleted(id: string, isWanted: boolean): Promise<void> {
+export async function settleDeletedServer(id: string, isWanted: boolean): Promise<void> {
   if (isWanted) await act(id, 'restore', null);
   else await ask('DELETE', `/servers/${id}`);
   deletedServers.touch();
@@ -168,7 +207,7 @@ export const attach = (id: string, volumeId: string): Promise<unknown> =>
 export const detach = (id: string, volumeId: string): Promise<unknown> =>
   ask('DELETE', `/servers/${id}/os-volume_attachments/${volumeId}`);
 
-export interface NewFlavor {
+export interface FlavorSpec {
   readonly name: string;
   readonly vcpus: number;
   /** In MiB. */
@@ -177,7 +216,7 @@ export interface NewFlavor {
   readonly disk: number;
 }
 
-export async function createFlavor(flavor: NewFlavor): Promise<void> {
+export async function createFlavor(flavor: FlavorSpec): Promise<void> {
   await ask('POST', '/flavors', { flavor });
   flavors.touch();
 }

@@ -7,7 +7,10 @@ export class Problem extends Error {
   readonly code: string;
   readonly requestId: string | undefined;
 
-  constructor(message: string, more: { status: number; code?: string; requestId?: string }) {
+  constructor(
+    message: string,
+    more: { readonly status: number; readonly code?: string; readonly requestId?: string },
+  ) {
     super(message);
     this.status = more.status;
     this.code = more.code ?? '';
@@ -15,11 +18,25 @@ export class Problem extends Error {
   }
 }
 
-/** Set when the cloud says that nobody is logged in any more. */
+export const hasStatus = (error: unknown, status: number): boolean =>
+  error instanceof Problem && error.status === status;
+
+/** The result, or undefined if the request fails with this status. */
+export async function unless<T>(status: number, request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (hasStatus(error, status)) return undefined;
+    throw error;
+  }
+}
+
+/** Set when the session has expired. */
 export const isLocked = signal(false);
 
 const workMs = 60_000;
 let lastWork = Date.now();
+
 for (const type of ['pointerdown', 'keydown'])
   addEventListener(type, () => {
     lastWork = Date.now();
@@ -39,6 +56,7 @@ export interface Call {
   readonly mayBeRefused?: boolean;
   /** Goes on when the page is closed. */
   readonly keepalive?: boolean;
+  readonly signal?: AbortSignal;
   /** For `JSON.parse` of the answer. */
   readonly reviver?: (key: string, value: unknown) => unknown;
 }
@@ -106,6 +124,7 @@ async function ask(path: string, options: Call): Promise<Response> {
   const init: RequestInit = {
     method,
     keepalive,
+    signal: options.signal ?? null,
     // A part that the browser kept of a former version would be put before the present one.
     cache: 'no-store',
     headers: {
@@ -123,8 +142,10 @@ async function ask(path: string, options: Call): Promise<Response> {
   const answer = await send(path, init, isKeyed || method !== 'POST' ? againMs : []);
   const status = Number(answer.headers.get(refusal) ?? answer.status);
   if (status < 400) return answer;
-  if (status === 401 && path.startsWith('/api/')) isLocked.value = true;
-  throw problemOf(answer, status, await answer.text());
+  // A password change answers 401 to a wrong current password.
+  if (status === 401 && path.startsWith('/api/') && !/^\/api\/identity\/.*\/password$/.test(path))
+    isLocked.value = true;
+  throw problemOf(status, await answer.text(), answer.headers.get('X-Openstack-Request-Id'));
 }
 
 /** Not `randomUUID`, which browsers have on safe connections alone. */
@@ -144,6 +165,7 @@ async function send(
   try {
     return await fetch(path, init);
   } catch (error) {
+    init.signal?.throwIfAborted();
     if (waitMs === undefined) throw new Problem(String(error), { status: 0, code: 'unreachable' });
     await new Promise((resolve) => setTimeout(resolve, waitMs));
     return send(path, init, later);
@@ -159,8 +181,7 @@ interface Said {
 }
 
 /** Each service wraps its message in a way of its own. */
-function problemOf(answer: Response, status: number, text: string): Problem {
-  const requestId = answer.headers.get('X-Openstack-Request-Id');
+export function problemOf(status: number, text: string, requestId: string | null): Problem {
   const more = { status, ...(requestId === null ? {} : { requestId }) };
   try {
     const parts = Object.values(JSON.parse(text) as Record<string, unknown>);
@@ -170,9 +191,14 @@ function problemOf(answer: Response, status: number, text: string): Problem {
     const code = said?.code ?? said?.cause;
     return new Problem(words, { ...more, ...(typeof code === 'string' ? { code } : {}) });
   } catch {
-    // Not JSON: S3's documents, a plain sentence, or nothing.
-    const [, said] = /<Message>(.*?)<\/Message>/s.exec(text) ?? [];
-    const words = said ?? text;
-    return new Problem(words === '' ? `${status} ${answer.statusText}` : words, more);
+    // Not JSON: an S3 error document, Swift's HTML, a plain sentence, or nothing.
+    const markup = text.startsWith('<')
+      ? new DOMParser().parseFromString(text, 'text/html')
+      : undefined;
+    const message = markup?.querySelector('message, p')?.textContent ?? text;
+    return new Problem(message || `HTTP ${status}`, {
+      ...more,
+      code: markup?.querySelector('code')?.textContent ?? '',
+    });
   }
 }

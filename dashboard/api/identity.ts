@@ -26,7 +26,7 @@ export const projects = new Collection<Project>(
   async () => (await call<{ projects: readonly Project[] }>(`${root}/projects`)).projects,
 );
 
-export const people = new Collection<User>(
+export const users = new Collection<User>(
   async () => (await call<{ users: readonly User[] }>(`${root}/users`)).users,
 );
 
@@ -47,22 +47,19 @@ export const memberships = new Collection<Membership>(async () => {
 });
 
 const touch = (): void => {
-  for (const one of [projects, people, memberships]) one.touch();
+  for (const one of [projects, users, memberships]) one.touch();
 };
 
-async function roleNamed(name: string): Promise<string> {
-  const { roles } = await call<{ roles: readonly Named[] }>(`${root}/roles?name=${name}`);
-  const [role] = roles;
-  if (role === undefined)
-    throw new Error(`Role ${name} does not exist. Create it with "openstack role create".`);
-  return role.id;
-}
+export const roles = new Collection<Named>(
+  async () => (await call<{ roles: readonly Named[] }>(`${root}/roles`)).roles,
+);
 
 const roleOf = (project: string, user: string, role: string): string =>
   `${root}/projects/${project}/users/${user}/roles/${role}`;
 
-export async function addMember(project: string, user: string): Promise<void> {
-  await call(roleOf(project, user, await roleNamed('member')), { method: 'PUT' });
+export async function addMember(project: string, user: string, roleName: string): Promise<void> {
+  const role = (await roles.get()).find(({ name }) => name === roleName);
+  await call(roleOf(project, user, role?.id ?? roleName), { method: 'PUT' });
   touch();
 }
 
@@ -78,17 +75,20 @@ export async function createProject(name: string): Promise<string> {
   return made.project.id;
 }
 
-export async function createPerson(name: string, password: string): Promise<string> {
+export async function createUser(name: string, password: string): Promise<string> {
   const body = { user: { name, password } };
   const made = await call<{ user: User }>(`${root}/users`, { method: 'POST', body });
   touch();
   return made.user.id;
 }
 
-export async function enableUser(id: string, enabled: boolean): Promise<void> {
-  await call(`${root}/users/${id}`, { method: 'PATCH', body: { user: { enabled } } });
-  touch();
-}
+export const updateUser = (
+  id: string,
+  user: { readonly enabled?: boolean; readonly password?: string },
+): Promise<unknown> => call(`${root}/users/${id}`, { method: 'PATCH', body: { user } });
+
+export const deleteUser = (id: string): Promise<void> =>
+  call(`${root}/users/${id}`, { method: 'DELETE' });
 
 export async function deleteProject(id: string): Promise<void> {
   await call(`${root}/projects/${id}`, { method: 'DELETE' });

@@ -1,8 +1,10 @@
 /** Images that servers start from, snapshots of servers among them. */
+
 import { Collection, type Named } from '../live/collection.ts';
+import type { TransferControl } from '../transfers/queue.ts';
+import { upload } from '../transfers/upload.ts';
 import { call } from './http.ts';
 import { beyondStorage } from './session.ts';
-import { upload } from './upload.ts';
 
 const root = '/api/image/v2/images';
 
@@ -43,13 +45,16 @@ async function formatOf(file: File): Promise<string> {
 }
 
 /** Makes an image of a disk in a file; one that could not be sent whole is taken away again. */
-export async function sendImage(file: File, progress: (bytes: number) => void): Promise<void> {
+export async function sendImage(file: File, control: TransferControl): Promise<void> {
   const name = file.name.replace(/\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)$/i, '');
   const body = { name, disk_format: await formatOf(file), container_format: 'bare' };
   const { id } = await call<Image>(root, { method: 'POST', body });
   images.touch();
   try {
-    await upload(`${root}/${id}/file`, file, 'application/octet-stream', progress);
+    await upload(`${root}/${id}/file`, file, {
+      ...control,
+      headers: { 'Content-Type': 'application/octet-stream' },
+    });
   } catch (error) {
     await deleteImage(id);
     throw error;

@@ -1,20 +1,24 @@
-/** Networks, and how servers are reached, as the network API has them. */
+/** Networks, ports, security groups and floating IPs. */
+
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
-import { beyondStorage } from './session.ts';
+import { beyondStorage, own } from './session.ts';
 
-const root = '/api/network/v2.0';
+export const networkApi = '/api/network/v2.0';
 
 export interface Network extends Named {
   readonly 'router:external': boolean;
   readonly shared: boolean;
   readonly project_id: string;
+  readonly mtu: number;
   readonly subnets: readonly string[];
 }
 
 export interface Port extends Named {
   readonly device_id: string;
+  readonly device_owner: string;
   readonly network_id: string;
+  readonly mac_address: string;
   readonly fixed_ips: readonly { readonly ip_address: string }[];
   readonly security_groups: readonly string[];
 }
@@ -22,73 +26,102 @@ export interface Port extends Named {
 export interface FloatingIp {
   readonly id: string;
   readonly floating_ip_address: string;
+  readonly floating_network_id: string;
+  readonly fixed_ip_address: string | null;
   readonly port_id: string | null;
 }
 
 export interface Rule {
   readonly id: string;
-  readonly direction: 'ingress' | 'egress';
-  readonly ethertype: 'IPv4' | 'IPv6';
+  readonly direction: string;
+  readonly ethertype: string;
   readonly protocol: string | null;
   readonly port_range_min: number | null;
   readonly port_range_max: number | null;
   readonly remote_ip_prefix: string | null;
   readonly remote_group_id: string | null;
+  readonly remote_address_group_id?: string | null;
 }
 
 export interface SecurityGroup extends Named {
+  readonly description: string;
   readonly security_group_rules: readonly Rule[];
 }
 
+/** Lists the current project's resources by default: an administrator would otherwise get those of all projects. */
+export async function listNetworking<T>(
+  kind: string,
+  filter: Readonly<Record<string, string>> = { project_id: own('project') },
+): Promise<readonly T[]> {
+  const answer = await call<Record<string, readonly T[]>>(
+    `${networkApi}/${kind}?${new URLSearchParams(filter)}`,
+  );
+  return answer[kind.replaceAll('-', '_')] ?? [];
+}
+
+/** The project's own networks, then shared and external ones. */
 export const networks = new Collection<Network>(async () =>
-  (await call<{ networks: readonly Network[] }>(`${root}/networks`)).networks.toSorted(
-    // What is one's own comes first.
-    (a, b) =>
-      Number(a['router:external']) - Number(b['router:external']) || a.name.localeCompare(b.name),
-  ),
+  (await listNetworking<Network>('networks', {}))
+    .filter(
+      (network) =>
+        network.project_id === own('project') || network.shared || network['router:external'],
+    )
+    .toSorted(
+      (a, b) =>
+        Number(a['router:external']) - Number(b['router:external']) || a.name.localeCompare(b.name),
+    ),
 );
 
-export const groups = new Collection<SecurityGroup>(
-  beyondStorage(
-    async () =>
-      (await call<{ security_groups: readonly SecurityGroup[] }>(`${root}/security-groups`))
-        .security_groups,
-  ),
+export const securityGroups = new Collection<SecurityGroup>(
+  beyondStorage(() => listNetworking('security-groups')),
 );
 
-export const floatingIps = new Collection<FloatingIp>(
-  async () =>
-    (await call<{ floatingips: readonly FloatingIp[] }>(`${root}/floatingips`)).floatingips,
-);
+export const floatingIps = new Collection<FloatingIp>(() => listNetworking('floatingips'));
 
-export const portsOf = async (serverId: string): Promise<readonly Port[]> =>
-  (await call<{ ports: readonly Port[] }>(`${root}/ports?device_id=${serverId}`)).ports;
+export const createSecurityGroup = (
+  group: Pick<SecurityGroup, 'name' | 'description'>,
+): Promise<unknown> =>
+  call(`${networkApi}/security-groups`, { method: 'POST', body: { security_group: group } });
 
-/** Lets everybody reach a port of the servers in a group. */
-export async function openPort(group: string, protocol: string, port: number): Promise<void> {
-  const rule = { security_group_id: group, direction: 'ingress', protocol };
-  const range = { port_range_min: port, port_range_max: port };
+export const deleteSecurityGroup = (id: string, keepalive = false): Promise<void> =>
+  call(`${networkApi}/security-groups/${id}`, { method: 'DELETE', keepalive });
+
+export const addGroupRule = (group: string, rule: Partial<Rule>): Promise<unknown> =>
+  call(`${networkApi}/security-group-rules`, {
+    method: 'POST',
+    body: { security_group_rule: { ...rule, security_group_id: group } },
+  });
+
+/** Allows a TCP port from anywhere. */
+export async function openPort(group: string, port: number): Promise<void> {
   for (const ethertype of ['IPv4', 'IPv6'])
-    await call(`${root}/security-group-rules`, {
-      method: 'POST',
-      body: { security_group_rule: { ...rule, ...range, ethertype } },
+    await addGroupRule(group, {
+      direction: 'ingress',
+      protocol: 'tcp',
+      port_range_min: port,
+      port_range_max: port,
+      ethertype,
     });
-  groups.touch();
 }
 
-export async function closePort(rules: readonly string[]): Promise<void> {
-  for (const id of rules) await call(`${root}/security-group-rules/${id}`, { method: 'DELETE' });
-  groups.touch();
-}
+export const deleteGroupRule = (id: string): Promise<void> =>
+  call(`${networkApi}/security-group-rules/${id}`, { method: 'DELETE' });
 
-/** An address of the outer network that leads to this port. */
-export async function addFloatingIp(port: string, network: string): Promise<void> {
-  const floatingip = { floating_network_id: network, port_id: port };
-  await call(`${root}/floatingips`, { method: 'POST', body: { floatingip } });
-  floatingIps.touch();
-}
+export const setPortGroups = (port: string, ids: readonly string[]): Promise<unknown> =>
+  call(`${networkApi}/ports/${port}`, { method: 'PUT', body: { port: { security_groups: ids } } });
 
-export async function releaseFloatingIp(id: string): Promise<void> {
-  await call(`${root}/floatingips/${id}`, { method: 'DELETE' });
-  floatingIps.touch();
-}
+export const allocateFloatingIp = (network: string, port?: string): Promise<unknown> =>
+  call(`${networkApi}/floatingips`, {
+    method: 'POST',
+    body: { floatingip: { floating_network_id: network, port_id: port } },
+  });
+
+/** A null port disassociates it. */
+export const associateFloatingIp = (id: string, port: string | null): Promise<unknown> =>
+  call(`${networkApi}/floatingips/${id}`, {
+    method: 'PUT',
+    body: { floatingip: { port_id: port } },
+  });
+
+export const releaseFloatingIp = (id: string): Promise<void> =>
+  call(`${networkApi}/floatingips/${id}`, { method: 'DELETE' });

@@ -1,5 +1,7 @@
 /** What the cloud is doing and has done: the changes that take longer than a moment. */
+
 import { Collection } from '../live/collection.ts';
+import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { call } from './http.ts';
 
 export interface Operation {
@@ -17,17 +19,16 @@ export interface Operation {
 }
 
 const root = '/api/control/v1/operations';
-export const shownMax = 100;
-
-let request = '';
 
 const list = async (query: Readonly<Record<string, string>>): Promise<readonly Operation[]> =>
   (await call<{ operations: readonly Operation[] }>(`${root}?${new URLSearchParams(query)}`))
     .operations;
 
-export const operations = new Collection<Operation>(() =>
-  list({ limit: String(shownMax), ...(request === '' ? {} : { request_id: request }) }),
-);
+export const listOperations = (
+  requestId: string,
+  page: PageRequest<Operation>,
+): Promise<readonly Operation[]> =>
+  list({ ...Object.fromEntries(pageQuery(page)), ...(requestId && { request_id: requestId }) });
 
 const latestMax = '6';
 
@@ -37,13 +38,6 @@ export const latest = new Collection<Operation>(() => list({ limit: latestMax })
 export const isUnderWay = ({ state }: Operation): boolean =>
   state === 'running' || state === 'waiting' || state === 'undoing';
 
-/** Only what one request has set going. */
-export function narrowOperations(id: string): void {
-  request = id.trim();
-  operations.touch();
-}
-
 export async function cancelOperation(id: string): Promise<void> {
   await call(`${root}/${id}/cancel`, { method: 'POST' });
-  operations.touch();
 }

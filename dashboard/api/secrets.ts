@@ -39,29 +39,26 @@ const secretOf = (told: Told): Secret => ({
 const ask = <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`${root}${path}`, { ...options, headers });
 
-/** What the cloud answers with at once; whoever looks for more narrows it down. */
-export const shownMax = 100;
-
-let nameLike = '';
+const pageMax = 100;
 
 /** The newest first. */
 export const secrets = new Collection<Secret>(async () => {
-  const query = new URLSearchParams({ limit: String(shownMax), sort: 'created:desc' });
-  if (nameLike !== '') query.set('name~', nameLike);
-  return (await ask<{ secrets: readonly Told[] }>(`?${query}`)).secrets.map(secretOf);
+  const all: Secret[] = [];
+  for (let offset = 0; all.length === offset; offset += pageMax)
+    all.push(
+      ...(
+        await ask<{ secrets: readonly Told[] }>(
+          `?limit=${pageMax}&offset=${offset}&sort=created:desc`,
+        )
+      ).secrets.map(secretOf),
+    );
+  return all;
 });
-
-/** The list is asked for anew when it is looked for by another part of the names. */
-export function narrowSecrets(name: string): void {
-  if (name === nameLike) return;
-  nameLike = name;
-  secrets.touch();
-}
 
 export const findSecret = async (id: string): Promise<Secret> =>
   secretOf(await ask<Told>(`/${encodeURIComponent(id)}`));
 
-export interface NewSecret {
+export interface SecretSpec {
   readonly name: string;
   readonly text: string;
   readonly type: string;
@@ -69,7 +66,7 @@ export interface NewSecret {
   readonly ends: string;
 }
 
-export async function storeSecret({ name, text, type, ends }: NewSecret): Promise<void> {
+export async function storeSecret({ name, text, type, ends }: SecretSpec): Promise<void> {
   const body = {
     name,
     secret_type: type,

@@ -15,6 +15,9 @@ export interface Session {
   readonly may: readonly string[];
   readonly projects: readonly Named[];
   readonly only: 'all' | 'storage';
+  readonly roles: readonly string[];
+  /** The catalog's S3 endpoint has a path, which clients such as restic cannot use. */
+  readonly s3: { readonly endpoint: string; readonly region: string };
 }
 
 /** Undefined until the door has said. */

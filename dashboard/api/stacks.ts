@@ -1,6 +1,7 @@
 /** Stacks: what templates say there shall be, and how far that has come. */
 
 import { Collection, type Named } from '../live/collection.ts';
+import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { type Call, call, Problem } from './http.ts';
 import { own } from './session.ts';
 import { keepingNumbers } from './written-number.ts';
@@ -132,13 +133,14 @@ export interface StackEvent {
   readonly resource_status_reason: string;
 }
 
-export const eventsMax = 100;
-
 /** The latest first. */
-export const eventsOf = async (place: StackRef): Promise<readonly StackEvent[]> =>
+export const eventsOf = async (
+  place: StackRef,
+  page: PageRequest<StackEvent>,
+): Promise<readonly StackEvent[]> =>
   (
     await ask<{ events: readonly StackEvent[] }>(
-      `${pathOf(place)}/events?sort_dir=desc&limit=${eventsMax}`,
+      `${pathOf(place)}/events?sort_dir=desc&${pageQuery(page)}`,
     )
   ).events;
 

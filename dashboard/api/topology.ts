@@ -1,13 +1,18 @@
 /** Whole networks: their ranges of addresses, and the routers that lead out of them. */
+
+import { p } from '../i18n/pages.ts';
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
-import { type Network, networks } from './network.ts';
+import { listNetworking, type Network, networks, type Port } from './network.ts';
 
 const root = '/api/network/v2.0';
 
 export interface Subnet extends Named {
   readonly network_id: string;
   readonly cidr: string;
+  readonly gateway_ip: string | null;
+  readonly enable_dhcp: boolean;
+  readonly dns_nameservers: readonly string[];
 }
 
 export interface Router extends Named {
@@ -25,9 +30,7 @@ export const subnets = new Collection<Subnet>(
   async () => (await call<{ subnets: readonly Subnet[] }>(`${root}/subnets`)).subnets,
 );
 
-export const routers = new Collection<Router>(
-  async () => (await call<{ routers: readonly Router[] }>(`${root}/routers`)).routers,
-);
+export const routers = new Collection<Router>(() => listNetworking('routers'));
 
 export const routerInterfaces = new Collection<RouterInterface>(async () => {
   const path = `${root}/ports?device_owner=network:router_interface`;
@@ -42,24 +45,31 @@ export const touchNetworks = (): void => {
 export function freeRange(used: readonly Subnet[]): string {
   const taken = new Set(used.map(({ cidr }) => cidr.split('.').slice(0, 2).join('.')));
   for (let n = 1; n < 256; n++) if (!taken.has(`10.${n}`)) return `10.${n}.0.0/24`;
-  throw new Error('All ranges 10.N.0.0/24 are in use');
+  return '';
 }
 
-interface NewNetwork {
+interface NetworkSpec {
+  readonly dns: readonly string[];
   readonly name: string;
   readonly cidr: string;
   /** The network that its router leads to. */
-  readonly outer?: string;
+  readonly outer: string | undefined;
 }
 
 /** A private network with addresses, and a router out of it where one is wanted. What cannot be made whole is taken away again. */
-export async function createNetwork({ name, cidr, outer }: NewNetwork): Promise<void> {
+export async function createNetwork({ name, cidr, dns, outer }: NetworkSpec): Promise<void> {
   const post = <T>(path: string, body: unknown) =>
     call<T>(`${root}/${path}`, { method: 'POST', body });
   const { network } = await post<{ network: Named }>('networks', { network: { name } });
   let router: Named | undefined;
   try {
-    const subnet = { name, network_id: network.id, ip_version: 4, cidr };
+    const subnet = {
+      name,
+      network_id: network.id,
+      ip_version: cidr.includes(':') ? 6 : 4,
+      cidr,
+      dns_nameservers: dns.length > 0 ? dns : undefined,
+    };
     const made = await post<{ subnet: Named }>('subnets', { subnet });
     if (outer === undefined) return;
     const external_gateway_info = { network_id: outer };
@@ -78,7 +88,11 @@ export async function createNetwork({ name, cidr, outer }: NewNetwork): Promise<
 
 /** With the routers that lead from this network only. */
 export async function deleteNetwork(network: Network): Promise<void> {
-  const all = routerInterfaces.items.value ?? [];
+  // Checked first, so that a refused deletion does not leave the servers without their router.
+  const ports = await listNetworking<Port>('ports', { network_id: network.id });
+  if (ports.some(({ device_owner }) => !device_owner.startsWith('network:')))
+    throw new Error(p.networks.inUse(network.name));
+  const all = await routerInterfaces.get();
   try {
     for (const { id, device_id } of all.filter((leg) => leg.network_id === network.id)) {
       const body = { port_id: id };

@@ -7,6 +7,10 @@ export interface Volume extends Named {
   readonly status: string;
   /** In GiB. */
   readonly size: number;
+  readonly volume_type: string;
+  readonly encrypted: boolean;
+  readonly bootable: string;
+  readonly created_at: string;
   readonly attachments: readonly { readonly server_id: string }[];
   /** What it was made of. */
   readonly snapshot_id: string | null;
@@ -20,16 +24,15 @@ export interface Snapshot extends Named {
 }
 
 const headers = { 'OpenStack-API-Version': 'volume 3.59' };
+
 export const ask = async <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`/api/volume/v3/${own('project')}${path}`, { ...options, headers });
 
 const pageMax = 1_000;
-/** Who has more finds the newest here. */
-const pagesMax = 3;
 
 export const volumes = new Collection<Volume>(async () => {
   const all: Volume[] = [];
-  for (let page = 0; page < pagesMax && all.length === page * pageMax; page++) {
+  for (let page = 0; all.length === page * pageMax; page++) {
     const marker = all.at(-1)?.id;
     const query = new URLSearchParams({ limit: String(pageMax), ...(marker && { marker }) });
     all.push(...(await ask<{ volumes: readonly Volume[] }>(`/volumes/detail?${query}`)).volumes);
@@ -42,6 +45,17 @@ export const defaultType = new Collection<Named>(async () => [
   (await ask<{ volume_type: Named }>('/types/default')).volume_type,
 ]);
 
+export const volumeTypes = new Collection<Named>(
+  async () => (await ask<{ volume_types: readonly Named[] }>('/types')).volume_types,
+);
+
+export const findVolume = async (id: string): Promise<Volume> =>
+  (await ask<{ volume: Volume }>(`/volumes/${encodeURIComponent(id)}`, { mayBeRefused: true }))
+    .volume;
+
+export const renameVolume = (id: string, name: string): Promise<unknown> =>
+  ask(`/volumes/${id}`, { method: 'PUT', body: { volume: { name } } });
+
 export const deletedVolumes = new Collection<Volume>(
   async () => (await ask<{ volumes: readonly Volume[] }>('/volumes/detail?status=deleted')).volumes,
 );
@@ -50,14 +64,15 @@ export const snapshots = new Collection<Snapshot>(
   async () => (await ask<{ snapshots: readonly Snapshot[] }>('/snapshots/detail')).snapshots,
 );
 
-export interface NewVolume {
+export interface VolumeSpec {
+  readonly volume_type?: string;
   readonly name: string;
   readonly size?: number;
   readonly snapshot_id?: string;
   readonly source_volid?: string;
 }
 
-export async function beginVolume(volume: NewVolume): Promise<string> {
+export async function beginVolume(volume: VolumeSpec): Promise<string> {
   const made = await ask<{ volume: Volume }>('/volumes', { method: 'POST', body: { volume } });
   volumes.touch();
   return made.volume.id;
@@ -69,7 +84,7 @@ const againMs = 300;
 export async function createVolume(name: string, size: number): Promise<string> {
   const id = await beginVolume({ name, size });
   for (;;) {
-    const { volume } = await ask<{ volume: Volume }>(`/volumes/${id}`);
+    const volume = await findVolume(id);
     if (volume.status === 'available') return id;
     if (volume.status === 'error')
       throw new Error(`Volume ${name} could not be created. See Activity for the cause.`);
@@ -85,7 +100,7 @@ export async function deleteVolume(id: string, keepalive = false): Promise<void>
 }
 
 /** Whether it is deleted for good now, or comes back. */
-export async function settleDeleted(id: string, isWanted: boolean): Promise<void> {
+export async function settleDeletedVolume(id: string, isWanted: boolean): Promise<void> {
   if (isWanted) await ask(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });
   else await ask(`/volumes/${id}?cascade=true`, { method: 'DELETE' });
   deletedVolumes.touch();

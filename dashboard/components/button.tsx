@@ -1,22 +1,28 @@
 /** A button that does one thing at a time, and says so while it does. */
+
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { touchAll } from '../live/collection.ts';
+import { Icon, type IconName } from './icon.tsx';
 import { report } from './toasts.tsx';
 
 export interface ButtonProps {
-  readonly do: () => Promise<unknown> | unknown;
-  readonly children: ComponentChildren;
-  readonly kind?: 'main' | 'plain' | 'danger' | 'link';
-  readonly disabled?: boolean;
-  readonly label?: string;
+  readonly do: () => unknown;
+  readonly children?: ComponentChildren;
+  readonly kind?: 'main' | 'plain' | 'danger' | 'quiet';
+  readonly icon?: IconName | undefined;
+  readonly disabled?: boolean | undefined;
+  readonly label?: string | undefined;
 }
 
-export function Button({ do: work, children, kind = 'plain', disabled, label }: ButtonProps) {
+export function Button({ do: work, children, kind = 'plain', icon, disabled, label }: ButtonProps) {
   const isBusy = useSignal(false);
   const click = async () => {
+    if (isBusy.value) return;
     isBusy.value = true;
     try {
-      await work();
+      const result = work();
+      if (result instanceof Promise) await result.finally(touchAll);
     } catch (error) {
       report(error);
     } finally {
@@ -27,11 +33,12 @@ export function Button({ do: work, children, kind = 'plain', disabled, label }: 
     <button
       type="button"
       class={kind}
-      disabled={disabled === true || isBusy.value}
+      disabled={disabled === true}
       aria-busy={isBusy.value}
       {...(label === undefined ? {} : { 'aria-label': label, title: label })}
       onClick={click}
     >
+      {icon && <Icon name={isBusy.value ? 'working' : icon} />}
       {children}
     </button>
   );

@@ -1,69 +1,166 @@
-/** How something went over time: one or two lines, with the most there was and what there is now. */
-import { moment } from '../i18n/index.ts';
+/** Time-series charts with a period selector. */
 
-type Point = readonly [atMs: number, value: number];
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import uPlot from 'uplot';
+import { type Point, type SpanName, spans } from '../api/usage/measures.ts';
+import { size, w } from '../i18n/index.ts';
+import { language } from '../i18n/language.ts';
+import { p } from '../i18n/pages.ts';
+import { useAnswer } from '../live/use-answer.ts';
+import { Card, Empty } from './layout.tsx';
+import { textOf } from './toasts.tsx';
 
-export interface Curve {
-  readonly name: string;
-  readonly points: readonly Point[];
-}
-
-interface CurvesProps {
+export interface ChartData {
   readonly title: string;
-  readonly of: readonly Curve[];
-  /** From when to when, in ms since 1970. */
-  readonly from: number;
-  readonly to: number;
-  readonly stepMs: number;
-  /** Where the upper edge is at least. */
-  readonly most?: number;
-  readonly text: (value: number) => string;
+  readonly series: Readonly<Record<string, readonly Point[]>>;
+  readonly format: (value: number) => string;
 }
 
-const [width, height] = [300, 72];
+interface MetricsProps {
+  readonly id: string;
+  readonly load: (span: SpanName) => Promise<readonly ChartData[]>;
+}
 
-export function Chart({ title, of, from, to, stepMs, most = 0, text }: CurvesProps) {
-  const values = of.flatMap(({ points }) => points.map(([, value]) => value));
-  const top = Math.max(most, ...values) || 1;
-  const drawn = of.filter(({ points }) => points.length > 0);
-  if (drawn.length === 0) return null;
-  const latest = drawn.map(({ name, points }) => `${name} ${text(points.at(-1)?.[1] ?? 0)}`.trim());
-  const place = ([atMs, value]: Point) =>
-    `${(((atMs - from) / (to - from)) * width).toFixed(1)} ${(height * (1 - value / top)).toFixed(1)}`;
+const refreshMs = 60_000;
+
+/** Polls, because new samples cause no event. */
+export function Metrics({ id, load }: MetricsProps) {
+  const span = useSignal<SpanName>('hour');
+  const tick = useSignal(0);
+  useEffect(() => {
+    const timer = setInterval(() => {
+      if (!document.hidden) tick.value++;
+    }, refreshMs);
+    return () => clearInterval(timer);
+  }, []);
+  const { found, refusal } = useAnswer(`${id} ${span.value} ${tick.value}`, () => load(span.value));
+  const charts = found?.filter(({ series }) =>
+    Object.values(series).some((points) => points.length > 0),
+  );
   return (
-    <figure class="curves">
-      <figcaption>
-        {title} <small>{latest.join(' · ')}</small>
-      </figcaption>
-      <svg
-        viewBox={`0 0 ${width} ${height}`}
-        preserveAspectRatio="none"
-        role="img"
-        aria-label={`${title}: ${latest.join(', ')}`}
-      >
-        {drawn.map(({ name, points }) => (
-          <path key={name} d={pathOf(points, stepMs, place)} vector-effect="non-scaling-stroke">
-            <title>{name}</title>
-          </path>
+    <Card
+      title={p.server.load}
+      actions={
+        <div class="tabs">
+          {(['hour', 'day', 'week'] as const).map((name) => (
+            <button
+              key={name}
+              type="button"
+              aria-current={name === span.value}
+              onClick={() => (span.value = name)}
+            >
+              {p.server.spans[name]}
+            </button>
+          ))}
+        </div>
+      }
+    >
+      {refusal !== undefined && <p class="problem">{textOf(refusal)}</p>}
+      {charts?.length === 0 && <Empty icon="usage" text={p.server.notMeasured} />}
+      <div class="columns">
+        {charts?.map((chart) => (
+          <Chart key={chart.title} data={chart} span={span.value} />
         ))}
-      </svg>
-      <small class="ends">
-        <span>{moment(new Date(from).toISOString())}</span>
-        <span>≤ {text(top)}</span>
-      </small>
-    </figure>
+      </div>
+    </Card>
   );
 }
 
-/** Where nothing was measured, there is no line. */
-function pathOf(points: readonly Point[], stepMs: number, place: (point: Point) => string): string {
-  let last = Number.NEGATIVE_INFINITY;
-  return points
-    .map((point) => {
-      const isOn = point[0] - last <= stepMs * 2.5;
-      last = point[0];
-      // A point that stands alone is seen as a dot.
-      return isOn ? `L${place(point)}` : `M${place(point)}h.1`;
-    })
-    .join('');
+const heightPx = 180;
+const powersOfTwo = Array.from({ length: 53 }, (_, power) => 2 ** power);
+/** The longest interval at which the cloud samples a metric. */
+const sampleS = 300;
+
+/** A null between distant samples breaks the line, so that an outage is not drawn over. */
+function alignedData({ series }: ChartData, stepS: number): uPlot.AlignedData {
+  const lines = Object.values(series).map(
+    (points) => new Map(points.map(([atMs, value]) => [atMs / 1_000, value])),
+  );
+  const times = [...new Set(lines.flatMap((line) => [...line.keys()]))]
+    .sort((a, b) => a - b)
+    .flatMap((time, at, all) =>
+      (all[at + 1] ?? time) - time > 2.5 * Math.max(stepS, sampleS) ? [time, time + 1] : [time],
+    );
+  return [times, ...lines.map((line) => times.map((time) => line.get(time) ?? null))];
+}
+
+function Chart({ data, span }: { readonly data: ChartData; readonly span: SpanName }) {
+  const holder = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const element = holder.current;
+    if (element === null) return;
+    const style = getComputedStyle(element);
+    const [seconds, stepS] = spans[span];
+    const now = Date.now() / 1_000;
+    const clock = new Intl.DateTimeFormat(
+      language,
+      span === 'week' ? { weekday: 'short', hour: 'numeric' } : { timeStyle: 'short' },
+    );
+    const axis = {
+      stroke: () => style.color,
+      font: `12px ${style.fontFamily}`,
+      ticks: { show: false },
+      grid: { stroke: () => style.borderTopColor, width: 1 },
+    };
+    const plot = new uPlot(
+      {
+        width: element.clientWidth,
+        height: heightPx,
+        cursor: { y: false, drag: { x: false } },
+        scales: {
+          x: { range: [now - seconds, now] },
+          y: { range: (_plot, _min, max) => [0, max * 1.1 || 1] },
+        },
+        axes: [
+          {
+            ...axis,
+            size: 30,
+            space: 90,
+            values: (_, times) => times.map((time) => clock.format(time * 1_000)),
+          },
+          {
+            ...axis,
+            size: 84,
+            ...(data.format === size && { incrs: powersOfTwo }),
+            values: (_, values) => values.map(data.format),
+          },
+        ],
+        series: [
+          {
+            label: w.activity.begun,
+            value: ({ data: [times] }, time) =>
+              clock.format((time ?? times[times.length - 1]) * 1_000),
+          },
+          ...Object.entries(data.series).map(
+            ([label, points], at): uPlot.Series => ({
+              label,
+              width: 2,
+              stroke: () => (at === 0 ? style.fill : style.stroke),
+              value: (_plot, value, _series, index) => {
+                const shown = index === null ? points.at(-1)?.[1] : value;
+                return typeof shown === 'number' ? data.format(shown) : '–';
+              },
+            }),
+          ),
+        ],
+      },
+      alignedData(data, stepS),
+      element,
+    );
+    const observer = new ResizeObserver(() =>
+      plot.setSize({ width: element.clientWidth, height: heightPx }),
+    );
+    observer.observe(element);
+    return () => {
+      observer.disconnect();
+      plot.destroy();
+    };
+  }, [data, span]);
+  return (
+    <div class="field">
+      <h3>{data.title}</h3>
+      <div ref={holder} class="chart" />
+    </div>
+  );
 }

@@ -1,13 +1,14 @@
 /** What does the same as a form, ready to be copied: command lines, and the request that the form itself sends. */
+
 import { captureRequest } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
-import { Copied } from './copied.tsx';
+import { CodeBlock } from './copy.tsx';
 
 /** The words of one command, as the program gets them. */
 export type Line = readonly string[];
 
 /** As one word of a shell, whatever is in it. */
-const quote = (word: string): string =>
+export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 const textOf = (lines: readonly Line[]): string =>
@@ -23,28 +24,22 @@ function Request({ send }: SentProps) {
   if (told === undefined) return null;
   const { method, path, body } = told;
   const text = body === undefined ? '' : `\n${JSON.stringify(body, undefined, 2)}`;
-  return <Copied text={`${method} ${path}${text}`} />;
+  return (
+    <>
+      <p>
+        <small>{w.apiCall}</small>
+      </p>
+      <CodeBlock text={`${method} ${path}${text}`} />
+    </>
+  );
 }
-
-/** In sight, with the request behind it. */
-export const Command = ({ line, send }: SentProps & { readonly line: Line }) => (
-  <>
-    <Copied text={textOf([line])} />
-    {send !== undefined && (
-      <details class="commands">
-        <summary>{w.apiCall}</summary>
-        <Request send={send} />
-      </details>
-    )}
-  </>
-);
 
 /** Out of the way until somebody wants them. */
 export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) => (
-  <details class="commands">
+  <details>
     <summary>{w.commandLine}</summary>
-    <Copied text={textOf(lines)} />
-    {send !== undefined && <small>{w.apiCall}</small>}
+    <CodeBlock text={textOf(lines)} />
+
     <Request send={send} />
   </details>
 );

@@ -1,40 +1,33 @@
-/** Things that were deleted, and can still be put back. */
+/** Soft-deleted resources, which can still be restored. */
 
 import { w } from '../i18n/index.ts';
 import { type Collection, type Named, useCollection } from '../live/collection.ts';
-import { Button } from './button.tsx';
-import { Name } from './name.tsx';
+import { confirmedDelete } from './form.tsx';
+import type { IconName } from './icon.tsx';
+import { Section } from './layout.tsx';
+import { displayName } from './name.tsx';
+import { nameColumn, Table } from './table.tsx';
 
 interface DeletedProps {
   readonly of: Collection<Named>;
-  /** What it means that they are still there. */
-  readonly why?: string;
-  /** Puts it back, or else deletes it for good. */
-  readonly settle: (id: string, isWanted: boolean) => Promise<void>;
+  readonly icon: IconName;
+  /** Restores the resource, or else deletes it permanently. */
+  readonly settle: (id: string, restore: boolean) => Promise<void>;
 }
 
-export function Deleted({ of, why = w.deletedWhy, settle }: DeletedProps) {
-  const all = useCollection(of) ?? [];
-  if (all.length === 0) return null;
+export function Deleted({ of, icon, settle }: DeletedProps) {
+  const rows = useCollection(of) ?? [];
+  if (rows.length === 0) return null;
   return (
-    <details class="below">
-      <summary>{w.recentlyDeleted(all.length)}</summary>
-      <small>{why}</small>
-      <ul class="rows">
-        {all.map(({ id, name }) => (
-          <li key={id}>
-            <Name of={name || id} />
-            <span class="actions">
-              <Button label={w.putBackIt(name || id)} do={() => settle(id, true)}>
-                {w.putBack}
-              </Button>
-              <Button label={w.deleteForGood(name || id)} do={() => settle(id, false)}>
-                ✕
-              </Button>
-            </span>
-          </li>
-        ))}
-      </ul>
-    </details>
+    <Section title={w.recentlyDeleted(rows.length)} hint={w.deletedWhy}>
+      <Table
+        rows={rows}
+        columns={[nameColumn(icon)]}
+        actions={(row) => [
+          { label: w.putBack, icon: 'history', inline: 'text', run: () => settle(row.id, true) },
+          confirmedDelete(displayName(row), w.irreversible, () => settle(row.id, false)),
+        ]}
+      />
+    </Section>
   );
 }

@@ -1,21 +1,70 @@
 /** A form or a question over the page, which stays where it is. */
-import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useRef } from 'preact/hooks';
+
+import { signal } from '@preact/signals';
+import { type ComponentChildren, createContext } from 'preact';
+import { useContext, useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { w } from '../i18n/index.ts';
+import { place, replace, withQuery } from '../routes.ts';
+import { Icon } from './icon.tsx';
 import { dialogs, Toasts } from './toasts.tsx';
 
-interface DialogProps {
-  readonly title: string;
-  /** Missing when the dialog must be answered. */
-  readonly close?: () => void;
-  readonly kind?: 'side' | 'side broad' | 'middle';
-  readonly children: ComponentChildren;
+/** Closes the enclosing dialog. Without it, a dialog cannot be dismissed. */
+export const CloseDialog = createContext<(() => void) | undefined>(undefined);
+const opened = signal<readonly { readonly id: number; readonly dialog: ComponentChildren }[]>([]);
+let lastId = 0;
+
+export function showDialog(dialog: ComponentChildren): void {
+  opened.value = [...opened.value, { id: ++lastId, dialog }];
 }
 
-export function Dialog({ title, close, kind = 'side', children }: DialogProps) {
+/** Renders the dialogs of `showDialog`, and closes them when the page changes. */
+export function OpenDialogs() {
+  useLayoutEffect(() => {
+    opened.value = [];
+  }, [place.value.path.join('/')]);
+  return (
+    <>
+      {opened.value.map(({ id, dialog }) => (
+        <CloseDialog.Provider
+          key={id}
+          value={() => (opened.value = opened.value.filter((other) => other.id !== id))}
+        >
+          {dialog}
+        </CloseDialog.Provider>
+      ))}
+    </>
+  );
+}
+
+/** A dialog with an address: it is open while the query has `param`. */
+export function QueryDialog({
+  param,
+  children,
+}: {
+  readonly param: string;
+  readonly children: ComponentChildren;
+}) {
+  if (!place.value.query.has(param)) return null;
+  return (
+    <CloseDialog.Provider value={() => replace(withQuery({ [param]: undefined }))}>
+      {children}
+    </CloseDialog.Provider>
+  );
+}
+
+export interface DialogProps {
+  readonly title: string;
+  readonly close?: () => void;
+  readonly kind?: 'side' | 'side broad' | 'middle' | undefined;
+  readonly children?: ComponentChildren;
+}
+
+export function Dialog({ title, close: ownClose, kind = 'side', children }: DialogProps) {
+  const inherited = useContext(CloseDialog);
+  const close = ownClose ?? inherited;
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();
-  useEffect(() => {
+  useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
     dialog?.querySelector<HTMLElement>('[autofocus]')?.focus();
@@ -31,6 +80,8 @@ export function Dialog({ title, close, kind = 'side', children }: DialogProps) {
       class={kind}
       aria-labelledby={id}
       onCancel={(event) => {
+        // Dismissing a file picker fires this event too.
+        if (event.target !== event.currentTarget) return;
         event.preventDefault();
         close?.();
       }}
@@ -40,8 +91,8 @@ export function Dialog({ title, close, kind = 'side', children }: DialogProps) {
           <bdi>{title}</bdi>
         </h2>
         {close !== undefined && (
-          <button type="button" class="plain icon" aria-label={w.close} onClick={close}>
-            ✕
+          <button type="button" class="quiet" aria-label={w.close} onClick={close}>
+            <Icon name="close" />
           </button>
         )}
       </div>

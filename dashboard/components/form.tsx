@@ -1,128 +1,173 @@
-/** Fields of forms, out of the browser's own elements. */
+/** Forms: they submit once at a time, keep their input on failure, and show the error at its field. */
+
+import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useId } from 'preact/hooks';
-import { Name } from './name.tsx';
+import { useContext, useEffect, useRef } from 'preact/hooks';
+import { Problem } from '../api/http.ts';
+import { w } from '../i18n/index.ts';
+import { touchAll } from '../live/collection.ts';
+import type { Action } from './actions.tsx';
+import { Button } from './button.tsx';
+import { CloseDialog, Dialog, type DialogProps, showDialog } from './dialog.tsx';
+import { Field, FieldError, FormError, useFields } from './fields.tsx';
+import { Icon, type IconName } from './icon.tsx';
+import { notify, textOf } from './toasts.tsx';
 
-interface FieldProps {
-  readonly label: string;
-  readonly value: string;
-  readonly set: (value: string) => void;
-  readonly hint?: string;
-  readonly type?: 'text' | 'password' | 'number' | 'search' | 'date';
-  readonly autocomplete?: string;
-  readonly placeholder?: string;
-  readonly focus?: boolean;
-  readonly required?: boolean;
-  readonly min?: number | string;
-  readonly max?: number;
-  readonly rows?: number;
-  /** Lines stay whole, however long. */
-  readonly isCode?: boolean;
-}
-
-export function Field(props: FieldProps) {
-  const { label, value, set, hint, focus, rows, isCode, type, ...more } = props;
-  const id = useId();
-  useEffect(() => {
-    if (focus === true) document.getElementById(id)?.focus();
-  }, [focus]);
-  const own = {
-    id,
-    value,
-    autofocus: focus === true,
-    spellcheck: false,
-    'aria-describedby': hint === undefined ? undefined : `${id}-hint`,
-    onInput: (event: { currentTarget: { value: string } }) => set(event.currentTarget.value),
-  };
-  return (
-    <div class="field">
-      <label for={id}>{label}</label>
-      {/* The types know each kind of input apart, and no choice among them. */}
-      {rows === undefined ? (
-        <input type={(type ?? 'text') as 'text'} autocomplete="off" {...more} {...own} />
-      ) : (
-        <textarea
-          {...{ rows, required: more.required }}
-          wrap={isCode === true ? 'off' : 'soft'}
-          {...own}
-        />
-      )}
-      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
-    </div>
-  );
-}
-
-interface PickProps {
-  readonly label: string;
-  readonly options: readonly Option[];
-  readonly value: string | undefined;
-  readonly set: (id: string) => void;
-  readonly hint?: string | undefined;
-  readonly required?: boolean;
-}
-
-/** One of many, by the browser's own list. */
-export function Pick({ label, options, value, set, hint, required }: PickProps) {
-  const id = useId();
-  return (
-    <div class="field">
-      <label for={id}>{label}</label>
-      <select
-        {...{ id, value, required }}
-        aria-describedby={hint === undefined ? undefined : `${id}-hint`}
-        onChange={(event) => set(event.currentTarget.value)}
-      >
-        {options.map((option) => (
-          <option key={option.id} value={option.id}>
-            {option.name} {option.detail}
-          </option>
-        ))}
-      </select>
-      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
-    </div>
-  );
-}
-
-interface Option {
-  readonly id: string;
-  readonly name: string;
-  readonly detail?: string;
-}
-
-interface ChoiceProps {
-  readonly label: string;
-  readonly options: readonly Option[];
-  readonly value: string | undefined;
-  readonly set: (id: string) => void;
+interface FormProps {
+  readonly button: string;
+  readonly submit: () => Promise<unknown>;
+  /** Field name → the server messages that are about that field. */
+  readonly errors?: Readonly<Record<string, RegExp>>;
+  /** A toast that confirms success, where the page would not show it. */
+  readonly success?: string;
+  readonly disabled?: boolean;
+  readonly isInline?: boolean;
+  readonly isDangerous?: boolean;
+  readonly secondary?: ComponentChildren;
   readonly children?: ComponentChildren;
 }
 
-const inSightMax = 12;
-
-/** One of several, all in sight as long as they are few. */
-export function Choice({ label, options, value, set, children }: ChoiceProps) {
-  const name = useId();
-  if (options.length > inSightMax) return <Pick {...{ label, options, value, set }} />;
+export function Form({
+  button,
+  submit,
+  errors = {},
+  success,
+  disabled,
+  isInline,
+  isDangerous,
+  secondary,
+  children,
+}: FormProps) {
+  const isBusy = useSignal(false);
+  const failure = useSignal<unknown>(undefined);
+  const send = async (event: Event) => {
+    event.preventDefault();
+    if (isBusy.value) return;
+    isBusy.value = true;
+    failure.value = undefined;
+    try {
+      await submit();
+      if (success !== undefined) notify(success);
+    } catch (error) {
+      const message = textOf(error);
+      const field =
+        error instanceof Problem &&
+        error.status >= 400 &&
+        error.status < 500 &&
+        Object.keys(errors).find((name) => errors[name]?.test(message));
+      failure.value = field ? new FieldError(field, message) : error;
+    } finally {
+      isBusy.value = false;
+      touchAll();
+    }
+  };
+  const error = failure.value;
   return (
-    <fieldset>
-      <legend>{label}</legend>
-      <div class="choices">
-        {options.map((option) => (
-          <label key={option.id} class="choice">
-            <input
-              type="radio"
-              name={name}
-              checked={option.id === value}
-              onChange={() => set(option.id)}
-            />
-            <span>
-              <Name of={option.name} />
-              {option.detail !== undefined && <small>{option.detail}</small>}
-            </span>
-          </label>
-        ))}
+    <form class={isInline ? 'inline' : undefined} onSubmit={send}>
+      <FormError.Provider value={error instanceof FieldError ? error : undefined}>
+        {children}
+      </FormError.Provider>
+      {error !== undefined && !(error instanceof FieldError) && <FormProblem error={error} />}
+      <div class="actions submit">
+        <button
+          type="submit"
+          class={isDangerous ? 'destructive' : isInline ? 'plain' : 'main'}
+          disabled={disabled}
+          aria-busy={isBusy.value}
+        >
+          {isBusy.value && <Icon name="working" />}
+          {button}
+        </button>
+        {secondary}
       </div>
-      {children}
-    </fieldset>
+    </form>
   );
 }
+
+function FormProblem({ error }: { readonly error: unknown }) {
+  const element = useRef<HTMLParagraphElement>(null);
+  useEffect(() => {
+    element.current?.scrollIntoView({ block: 'nearest' });
+  }, [error]);
+  return (
+    <p ref={element} class="problem" role="alert">
+      {textOf(error)}{' '}
+      {error instanceof Problem && error.requestId && <small>{w.requestId(error.requestId)}</small>}
+    </p>
+  );
+}
+
+type FormDialogProps = Omit<FormProps, 'button'> &
+  Omit<DialogProps, 'close'> & { readonly button?: string };
+
+/** A form in a panel that closes on success. The button repeats the title unless it has its own text. */
+export function FormDialog({ title, kind, button = title, submit, ...form }: FormDialogProps) {
+  const close = useContext(CloseDialog);
+  return (
+    <Dialog title={title} kind={kind}>
+      <Form
+        {...form}
+        button={button}
+        submit={() => submit().then(close)}
+        secondary={<Button do={() => close?.()}>{w.cancel}</Button>}
+      />
+    </Dialog>
+  );
+}
+
+/** Asks before an action that cannot be undone. */
+export function confirmAction(
+  title: string,
+  warning: ComponentChildren,
+  submit: () => Promise<unknown>,
+): void {
+  showDialog(
+    <FormDialog title={title} kind="middle" isDangerous submit={submit}>
+      <div>{warning}</div>
+    </FormDialog>,
+  );
+}
+
+export const confirmedDelete = (
+  name: string,
+  warning: ComponentChildren,
+  remove: () => Promise<unknown>,
+): Action => ({
+  label: w.delete,
+  icon: 'delete',
+  inline: 'icon',
+  isDangerous: true,
+  run: () => confirmAction(w.deleteNamed(name), warning, remove),
+});
+
+interface NamePromptProps {
+  readonly title: string;
+  readonly initial: string;
+  readonly submit: (name: string) => Promise<unknown>;
+}
+
+function NamePrompt({ title, initial, submit }: NamePromptProps) {
+  const [{ name }, bind] = useFields({ name: initial });
+  return (
+    <FormDialog
+      title={title}
+      kind="middle"
+      errors={{ name: /name|exists/i }}
+      submit={() => submit(name)}
+    >
+      <Field label={w.name} {...bind('name')} focus required />
+    </FormDialog>
+  );
+}
+
+/** An action that first asks for a name. */
+export const namingAction = (
+  label: string,
+  icon: IconName,
+  initial: string,
+  submit: NamePromptProps['submit'],
+): Action => ({
+  label,
+  icon,
+  run: () => showDialog(<NamePrompt title={label} initial={initial} submit={submit} />),
+});

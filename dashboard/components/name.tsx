@@ -1,6 +1,40 @@
 /** What somebody called a thing: one line however long it is, and apart from the direction of the words around it. */
+
+import { Icon, type IconName } from './icon.tsx';
+
 export const Name = ({ of }: { readonly of: string }) => (
   <bdi class="name" title={of}>
     {of}
   </bdi>
 );
+
+interface ResourceNameProps {
+  readonly of: string;
+  readonly icon: IconName;
+  readonly href?: string;
+}
+
+/** The first cell of a table row. */
+export function ResourceName({ of, icon, href }: ResourceNameProps) {
+  const content = (
+    <>
+      <Icon name={icon} />
+      <Name of={of} />
+    </>
+  );
+  return href === undefined ? (
+    <span class="resource">{content}</span>
+  ) : (
+    <a class="resource" href={href}>
+      {content}
+    </a>
+  );
+}
+
+export const displayName = ({
+  id,
+  name,
+}: {
+  readonly id: string;
+  readonly name?: string | null;
+}): string => name || id;

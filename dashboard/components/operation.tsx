@@ -1,9 +1,11 @@
 /** One change that takes longer than a moment: what is done, to what, and how far it has come. */
+
+import { backups } from '../api/backups.ts';
 import { servers } from '../api/compute.ts';
 import { images } from '../api/images.ts';
 import { isUnderWay, type Operation } from '../api/operations.ts';
 import { pathOf, stacks } from '../api/stacks.ts';
-import { volumes } from '../api/volumes.ts';
+import { snapshots, volumes } from '../api/volumes.ts';
 import { w } from '../i18n/index.ts';
 import { type Collection, type Named, useCollection } from '../live/collection.ts';
 import { Name } from './name.tsx';
@@ -19,7 +21,9 @@ const named = ({ name }: Named) => new URLSearchParams({ name });
 /** Where things are listed, by the kind that operations call them. */
 const places: Readonly<Record<string, Place>> = {
   server: { all: servers, page: ({ id }) => `/servers/${id}` },
-  volume: { all: volumes, page: (one) => `/volumes?${named(one)}` },
+  volume: { all: volumes, page: ({ id }) => `/volumes/${id}` },
+  snapshot: { all: snapshots, page: (one) => `/volumes?${named(one)}` },
+  backup: { all: backups, page: (one) => `/volumes?${named(one)}` },
   image: { all: images, page: (one) => `/images?${named(one)}` },
   stack: { all: stacks, page: pathOf },
 };
@@ -34,10 +38,14 @@ export function OperationName({ of }: { readonly of: Operation }) {
   );
 }
 
-/** What has gone since has no name any more. */
+/** A deleted resource is known only by its ID. */
 function NameIn({ all, page, id }: Place & { readonly id: string | null }) {
   const found = useCollection(all)?.find((one) => one.id === id);
-  return found === undefined || found.name === '' ? null : (
+  return found === undefined || found.name === '' ? (
+    <small class="mono" title={id ?? ''}>
+      {id?.slice(0, 8)}
+    </small>
+  ) : (
     <a href={page(found)}>
       <Name of={found.name} />
     </a>

@@ -12,6 +12,17 @@ export function Price({ of }: { readonly of: readonly Priced[] }) {
   if (found === undefined) return null;
   const { currency, hour, month } = found;
   return (
-    <p class="price">{w.price(money(Number(hour), currency), money(Number(month), currency))}</p>
+    <p class="muted">{w.price(money(Number(hour), currency), money(Number(month), currency))}</p>
   );
+}
+
+export function VolumePrice({
+  sizeGib,
+  type,
+}: {
+  readonly sizeGib: number;
+  readonly type: string | undefined;
+}) {
+  if (!type || !Number.isInteger(sizeGib) || sizeGib < 1) return null;
+  return <Price of={[{ kind: 'volume', facts: { size_gib: sizeGib, type } }]} />;
 }

@@ -1,18 +1,22 @@
 /** How a thing is: a sign and a word, never a colour alone. */
 
-const signs = { good: '●', working: '◐', off: '○', bad: '▲' } as const;
-export type StateKind = keyof typeof signs;
+import { w } from '../i18n/index.ts';
+import { Icon, type IconName } from './icon.tsx';
+
+export type StateKind = 'good' | 'working' | 'off' | 'bad';
 
 interface StateProps {
   readonly word: string;
   /** What is not known is on its way to something. */
   readonly kind?: StateKind;
+  readonly icon?: IconName;
 }
 
-export function State({ word, kind = 'working' }: StateProps) {
+export function State({ word, kind = 'working', icon = kind }: StateProps) {
   return (
     <span class={`state ${kind}`}>
-      <span aria-hidden="true">{signs[kind]}</span> {word}
+      <Icon name={icon} />
+      {word}
     </span>
   );
 }
@@ -31,6 +35,11 @@ const kinds: Readonly<Record<string, StateKind>> = {
   available: 'off',
   'in-use': 'good',
   error: 'bad',
+  error_deleting: 'bad',
+  error_extending: 'bad',
+  error_restoring: 'bad',
+  alarm: 'bad',
+  'insufficient data': 'off',
   active: 'good',
   queued: 'off',
   killed: 'bad',
@@ -56,4 +65,8 @@ export const kindOf = (state: string): StateKind | undefined => kinds[state];
 /** What an API calls it, in the words of whoever reads. */
 export const KnownState = ({ of, words }: KnownProps) => (
   <State word={words[of] ?? of} kind={kinds[of] ?? 'working'} />
+);
+
+export const EnabledState = ({ isEnabled }: { readonly isEnabled: boolean }) => (
+  <State word={isEnabled ? w.enabled : w.disabled} kind={isEnabled ? 'good' : 'off'} />
 );

@@ -1,26 +1,336 @@
-import type { ComponentChildren } from 'preact';
+/** The one table: headers, sorting, selection, paging, row actions and the empty state. */
 
-interface TableProps {
-  /** What stands above each column; nothing above buttons. */
-  readonly columns: readonly string[];
-  readonly children: ComponentChildren;
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
+import { integer, w, when } from '../i18n/index.ts';
+import { language } from '../i18n/language.ts';
+import type { Loading, Named } from '../live/collection.ts';
+import { isDeleting } from '../live/pending-deletes.ts';
+import type { Order, Paging } from '../live/use-loaded.ts';
+import { queryParam } from '../routes.ts';
+import { ActionButtons, type ActionList, RowActions } from './actions.tsx';
+import { Button } from './button.tsx';
+import { Filter, matchesFilter } from './fields.tsx';
+import { confirmedDelete } from './form.tsx';
+import { Icon, type IconName } from './icon.tsx';
+import { Empty } from './layout.tsx';
+import { displayName, ResourceName } from './name.tsx';
+import { LoadProblem } from './problem.tsx';
+import { KnownState } from './state.tsx';
+
+export interface Column<T> {
+  readonly title: string;
+  readonly cell: (row: T) => ComponentChildren;
+  /** Sorts in the browser, which is offered only when all rows are loaded. */
+  readonly sort?: (row: T) => string | number;
+  /** Sorts on the server. */
+  readonly sortKey?: string;
+  readonly kind?: 'number' | 'time' | 'long';
 }
 
-export const Table = ({ columns, children }: TableProps) => (
-  <table class="things">
-    <thead>
-      <tr>
-        {columns.map((column, at) =>
-          column === '' ? (
-            <td key={at} />
-          ) : (
-            <th key={at} scope="col">
-              {column}
-            </th>
-          ),
+interface TableRow {
+  readonly id: string;
+  readonly name?: string | null;
+}
+
+interface TableProps<T> {
+  readonly rows: readonly T[] | undefined;
+  readonly source?: Loading;
+  /** The first column is the row header. */
+  readonly columns: readonly (Column<T> | false)[];
+  readonly empty?: readonly [IconName, string];
+  readonly actions?: (row: T) => ActionList;
+  /** Makes rows selectable. */
+  readonly bulk?: (rows: readonly T[]) => ActionList;
+  /** Adds a field that filters the loaded rows by name. */
+  readonly hasFilter?: boolean;
+  /** The caller has filtered the rows, so no rows means no matches. */
+  readonly isFiltered?: boolean;
+  readonly toolbar?: ComponentChildren;
+  /** Rows that stay on top in every order, such as folders. */
+  readonly isPinned?: (row: T) => boolean;
+  readonly paging?: Paging;
+}
+
+const pageSize = 100;
+const collator = new Intl.Collator(language, { numeric: true });
+
+const compare = (a: string | number, b: string | number): number =>
+  typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(String(a), String(b));
+
+export const nameColumn = <T extends TableRow>(
+  icon: IconName,
+  hrefOf?: (row: T) => string,
+): Column<T> => ({
+  title: w.name,
+  sort: displayName,
+  cell: (row) => (
+    <ResourceName icon={icon} of={displayName(row)} {...(hrefOf && { href: hrefOf(row) })} />
+  ),
+});
+
+export const textColumn = <T,>(title: string, text: (row: T) => string): Column<T> => ({
+  title,
+  cell: (row) => text(row) && <bdi>{text(row)}</bdi>,
+  sort: text,
+  kind: 'long',
+});
+
+export const numberColumn = <T,>(
+  title: string,
+  value: (row: T) => number | null | undefined,
+  format = integer,
+): Column<T> => ({
+  title,
+  kind: 'number',
+  sort: (row) => value(row) ?? -1,
+  cell: (row) => {
+    const number = value(row);
+    return typeof number === 'number' && format(number);
+  },
+});
+
+export const timeColumn = <T,>(
+  title: string,
+  time: (row: T) => string | null | undefined,
+  format = when,
+): Column<T> => ({
+  title,
+  kind: 'time',
+  sort: (row) => Date.parse(time(row) ?? '') || 0,
+  cell: (row) => {
+    const text = time(row);
+    return text ? format(text) : null;
+  },
+});
+
+export const statusColumn = <T extends { readonly status: string }>(
+  words: Readonly<Record<string, string>>,
+): Column<T> => ({
+  title: w.status,
+  sort: (row) => row.status,
+  cell: (row) => <KnownState of={row.status} words={words} />,
+});
+
+/** The `bulk` of a table whose selected rows can only be deleted. */
+export const bulkDelete =
+  <T extends Named>(remove: (id: string) => Promise<unknown>) =>
+  (rows: readonly T[]): ActionList => [
+    confirmedDelete(w.selectedCount(rows.length), rows.map(displayName).join(', '), async () => {
+      for (const { id } of rows) await remove(id);
+    }),
+  ];
+
+export function Table<T extends TableRow>(props: TableProps<T>) {
+  const { rows, source, empty, actions, bulk, hasFilter, toolbar, isPinned, paging } = props;
+  const columns = props.columns.filter((column) => column !== false);
+  const order = useSignal<Order | undefined>(undefined);
+  const wantedPage = useSignal(0);
+  const selection = useSignal<ReadonlySet<string>>(new Set());
+  useLayoutEffect(() => {
+    wantedPage.value = 0;
+  }, [paging?.listing, hasFilter && queryParam('name')]);
+  const isComplete = !paging?.next && !paging?.previous;
+
+  const all = (rows ?? []).filter(
+    (row) => !isDeleting(row.id) && (!hasFilter || matchesFilter(displayName(row))),
+  );
+  const sort = columns.find(({ title }) => title === order.value?.key)?.sort;
+  if (sort && isComplete)
+    all.sort((a, b) => compare(sort(a), sort(b)) * (order.value?.isDescending ? -1 : 1));
+  if (isPinned) all.sort((a, b) => Number(isPinned(b)) - Number(isPinned(a)));
+  const page = Math.max(0, Math.min(wantedPage.value, Math.ceil(all.length / pageSize) - 1));
+  const shown = all.slice(page * pageSize, (page + 1) * pageSize);
+  // Bulk actions never reach a row that is out of sight.
+  const selected = shown.filter(({ id }) => selection.value.has(id));
+  const select = (next: readonly T[]) => (selection.value = new Set(next.map(({ id }) => id)));
+  const sortBy = ({ title, sortKey }: Column<T>) => {
+    const isDescending = order.value?.key === title && !order.value.isDescending;
+    order.value = { key: title, isDescending };
+    wantedPage.value = 0;
+    if (sortKey !== undefined) paging?.sort({ key: sortKey, isDescending });
+  };
+  const isFiltered = props.isFiltered || (hasFilter && queryParam('name') !== '');
+
+  return (
+    <>
+      {source && <LoadProblem of={source} />}
+      <div class="table" aria-busy={paging?.isLoading}>
+        {(hasFilter || toolbar || bulk) && (
+          <div class="toolbar">
+            {hasFilter && <Filter />}
+            {toolbar}
+            {bulk && selected.length > 0 && (
+              <div class="actions">
+                <span class="muted" role="status">
+                  {w.selectedCount(selected.length)}
+                </span>
+                <ActionButtons of={bulk(selected)} />
+              </div>
+            )}
+          </div>
         )}
-      </tr>
-    </thead>
-    <tbody>{children}</tbody>
-  </table>
-);
+        {rows === undefined && !source?.problem.value && <p class="empty">{w.loading} …</p>}
+        {rows !== undefined &&
+          all.length === 0 &&
+          (isFiltered ? (
+            <Empty icon="search" text={w.noMatch} />
+          ) : (
+            empty && <Empty icon={empty[0]} text={empty[1]} />
+          ))}
+        {all.length > 0 && (
+          <table>
+            <thead>
+              <tr>
+                {bulk && (
+                  <th class="select">
+                    <label>
+                      <span class="visually-hidden">{w.selectAll}</span>
+                      <input
+                        type="checkbox"
+                        checked={selected.length === shown.length}
+                        onChange={(event) => select(event.currentTarget.checked ? shown : [])}
+                      />
+                    </label>
+                  </th>
+                )}
+                {columns.map((column) => (
+                  <Header
+                    key={column.title}
+                    column={column}
+                    order={order.value}
+                    sort={column.sortKey || (column.sort && isComplete) ? sortBy : undefined}
+                  />
+                ))}
+                {actions && (
+                  <th scope="col">
+                    <span class="visually-hidden">{w.actions}</span>
+                  </th>
+                )}
+              </tr>
+            </thead>
+            <tbody>
+              {shown.map((row) => (
+                <tr key={row.id} class={selected.includes(row) ? 'selected' : undefined}>
+                  {bulk && (
+                    <td class="select">
+                      <input
+                        type="checkbox"
+                        aria-label={w.select(displayName(row))}
+                        checked={selected.includes(row)}
+                        onChange={(event) =>
+                          select(
+                            event.currentTarget.checked
+                              ? [...selected, row]
+                              : selected.filter((other) => other !== row),
+                          )
+                        }
+                      />
+                    </td>
+                  )}
+                  {columns.map(({ title, cell, kind }, at) =>
+                    at === 0 ? (
+                      <th key={title} scope="row" class={kind}>
+                        {cell(row)}
+                      </th>
+                    ) : (
+                      <td key={title} class={kind} data-label={title}>
+                        {cell(row)}
+                      </td>
+                    ),
+                  )}
+                  {actions && (
+                    <td class="row-actions">
+                      <RowActions of={actions(row)} name={displayName(row)} />
+                    </td>
+                  )}
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        )}
+        {(!isComplete || all.length > pageSize) && (
+          <Pager
+            page={page}
+            count={all.length}
+            paging={paging}
+            turn={(next) => (wantedPage.value = next)}
+          />
+        )}
+      </div>
+    </>
+  );
+}
+
+interface HeaderProps<T> {
+  readonly column: Column<T>;
+  readonly order: Order | undefined;
+  readonly sort: ((column: Column<T>) => void) | undefined;
+}
+
+function Header<T>({ column, order, sort }: HeaderProps<T>) {
+  const direction =
+    sort && order?.key === column.title
+      ? order.isDescending
+        ? 'descending'
+        : 'ascending'
+      : undefined;
+  return (
+    <th scope="col" class={column.kind === 'number' ? 'number' : undefined} aria-sort={direction}>
+      {sort ? (
+        <button type="button" class="quiet" onClick={() => sort(column)}>
+          {column.title}
+          {direction && <Icon name={direction} />}
+        </button>
+      ) : (
+        column.title
+      )}
+    </th>
+  );
+}
+
+interface PagerProps {
+  readonly page: number;
+  readonly count: number;
+  readonly paging: Paging | undefined;
+  readonly turn: (page: number) => void;
+}
+
+/** Pages through the loaded rows, then asks the server for the adjacent batch. */
+function Pager({ page, count, paging, turn }: PagerProps) {
+  const offset = paging?.offset ?? 0;
+  const end = Math.min(count, (page + 1) * pageSize);
+  const range = `${integer(offset + Math.min(end, page * pageSize + 1))}–${integer(offset + end)}`;
+  const previous = () => {
+    if (paging?.isLoading) return;
+    if (page === 0) paging?.previous?.();
+    turn(page === 0 ? Number.POSITIVE_INFINITY : page - 1);
+  };
+  const next = () => {
+    if (paging?.isLoading) return;
+    if (end === count) paging?.next?.();
+    turn(end === count ? 0 : page + 1);
+  };
+  return (
+    <div class="pager">
+      <small role="status">
+        {paging?.next ? range : w.home.of(range, integer(offset + count))}
+      </small>
+      <Button
+        kind="quiet"
+        icon="previous"
+        label={w.previousPage}
+        disabled={page === 0 && !paging?.previous}
+        do={previous}
+      />
+      <Button
+        kind="quiet"
+        icon="next"
+        label={w.nextPage}
+        disabled={end === count && !paging?.next}
+        do={next}
+      />
+    </div>
+  );
+}

@@ -1,7 +1,9 @@
 /** Short notes at the lower edge: what failed, and what can still be undone. */
+
 import { signal } from '@preact/signals';
 import { Problem } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
+import { Icon } from './icon.tsx';
 
 interface Note {
   readonly id: number;
@@ -13,6 +15,7 @@ interface Note {
 
 const notes = signal<readonly Note[]>([]);
 const failureMs = 15_000;
+const successMs = 4_000;
 const undoMs = 9_000;
 let lastId = 0;
 
@@ -26,11 +29,19 @@ function remove(id: number): void {
   notes.value = notes.value.filter((note) => note.id !== id);
 }
 
+/** Some OpenStack messages begin with one, such as `VolumeSizeExceedsAvailableQuota: `. */
+const exceptionName = /^(?:[A-Z][a-z]+){3,}: /;
+
+export function notify(text: string): void {
+  const note = add({ text, isFailure: false });
+  setTimeout(() => remove(note), successMs);
+}
+
 export const textOf = (error: unknown): string =>
   error instanceof Problem && error.code === 'unreachable'
     ? w.noConnection
     : error instanceof Error
-      ? error.message
+      ? error.message.replace(exceptionName, '')
       : String(error);
 
 /** Says what went wrong with an action, with the id that finds it in the cloud's log. */
@@ -97,15 +108,18 @@ interface NotesProps {
 export function Toasts({ within }: NotesProps) {
   if (dialogs.value.at(-1) !== within) return null;
   return (
-    <div class="notes" role="status">
+    <div class="toasts" role="status">
       {notes.value.map(({ id, text, detail, undo, isFailure }) => (
-        <div key={id} class={isFailure ? 'note failure' : 'note'}>
-          <span>
+        <div key={id} class="toast">
+          <Icon name={isFailure ? 'bad' : undo ? 'history' : 'good'} />
+          <p>
             {text} {detail !== undefined && <small>{detail}</small>}
-          </span>
-          <button type="button" class="plain" onClick={undo ?? (() => remove(id))}>
-            {undo === undefined ? w.close : w.undo}
-          </button>
+          </p>
+          {(isFailure || undo) && (
+            <button type="button" onClick={undo ?? (() => remove(id))}>
+              {undo === undefined ? w.close : w.undo}
+            </button>
+          )}
         </div>
       ))}
     </div>

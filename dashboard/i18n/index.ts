@@ -24,6 +24,7 @@ export const gib = (mib: number): string => tenths.format(mib / bytesPerGib);
 const together = (text: string): string => `\u2066${text}\u2069`;
 
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+
 export function size(bytes: number): string {
   const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log2(bytes) / 10), units.length - 1);
   const text = `${tenths.format(bytes / 1024 ** power)} ${units[power]}`;
@@ -31,23 +32,28 @@ export function size(bytes: number): string {
 }
 
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
-export const when = (time: string): string => dates.format(new Date(time));
+/** Several OpenStack APIs give UTC times without a zone. */
+const dateOf = (time: string): Date => new Date(/T[\d:.]+$/.test(time) ? `${time}Z` : time);
+export const when = (time: string): string => dates.format(dateOf(time));
 
 /** Where several things happen in a minute. */
 const moments = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'medium' });
-export const moment = (time: string): string => moments.format(new Date(time));
+export const moment = (time: string): string => moments.format(dateOf(time));
 
 const months = new Intl.DateTimeFormat(language, {
   year: 'numeric',
   month: 'long',
   timeZone: 'UTC',
 });
+
 export const month = (time: Date): string => months.format(time);
 
 const [ofLittle, ofMuch] = [1, 4].map(
   (maximumSignificantDigits) => new Intl.NumberFormat(language, { maximumSignificantDigits }),
 );
+
 const least = 0.001;
+
 /** To be compared with others of its kind: a little of something is not nothing. */
 export const amount = (value: number): string =>
   value > 0 && value < least
@@ -74,7 +80,7 @@ export function duration(seconds: number): string {
   let value = seconds;
   for (const [unit, count] of steps) {
     if (value < count)
-      return Math.ceil(value).toLocaleString(language, {
+      return Math.max(1, Math.round(value)).toLocaleString(language, {
         style: 'unit',
         unit,
         unitDisplay: 'long',
@@ -83,3 +89,5 @@ export function duration(seconds: number): string {
   }
   return '';
 }
+
+export const integer = (value: number): string => tenths.format(value);

@@ -17,13 +17,15 @@ export class Collection<T extends { readonly id: string }> {
   readonly items: Signal<readonly T[] | undefined> = signal(undefined);
   readonly problem: Signal<Problem | undefined> = signal(undefined);
   private readonly load: () => Promise<readonly T[]>;
+  private readonly delayMs: number;
   private watchers = 0;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private loading: Promise<void> | undefined;
   private isStale = true;
   private tookMs = 0;
 
-  constructor(load: () => Promise<readonly T[]>) {
+  constructor(load: () => Promise<readonly T[]>, delayMs = gatherMs) {
+    this.delayMs = delayMs;
     this.load = load;
     collections.add(this);
   }
@@ -38,7 +40,7 @@ export class Collection<T extends { readonly id: string }> {
         // Who was looking may have gone, and whoever is logged in with them.
         if (this.watchers > 0) void this.refresh();
       },
-      Math.max(gatherMs, this.tookMs * restRatio),
+      Math.max(this.delayMs, this.tookMs * restRatio),
     );
   }
 
@@ -58,6 +60,10 @@ export class Collection<T extends { readonly id: string }> {
     if (this.isStale || this.items.value === undefined) await this.refresh();
     if (this.items.value === undefined) throw this.problem.value;
     return this.items.value;
+  }
+
+  get isWatched(): boolean {
+    return this.watchers > 0;
   }
 
   watch(): () => void {
@@ -92,7 +98,13 @@ export interface Loading extends Pick<Collection<Named>, 'problem' | 'refresh'> 
   readonly items: { readonly value: unknown };
 }
 
-const collections = new Set<{ touch(): void }>();
+const collections = new Set<Pick<Collection<Named>, 'touch' | 'refresh' | 'isWatched'>>();
+
+/** Resolves when everything on the screen has been loaded again. */
+export async function refreshWatched(): Promise<void> {
+  touchAll();
+  await Promise.all([...collections].filter((one) => one.isWatched).map((one) => one.refresh()));
+}
 
 /** After a break nobody knows what was missed. */
 export function touchAll(): void {

@@ -4,7 +4,8 @@ import { isLocked } from '../api/http.ts';
 import { who } from '../api/session.ts';
 import { touchAll } from './collection.ts';
 
-export const isLive = signal(false);
+/** False from a lost connection until the next one is open. */
+export const isLive = signal(true);
 
 const againMs = 1_000;
 const againMsMax = 15_000;

@@ -1,20 +1,28 @@
-/** The frame around every page: where one can go, who is logged in, and whether what is shown is up to date. */
-import { type ComponentChildren, Fragment } from 'preact';
-import { useEffect } from 'preact/hooks';
+/** The frame around every page: the sidebar, the top bar, and what floats above the page. */
+
+import { useSignal } from '@preact/signals';
+import { Fragment } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { health } from '../api/cloud.ts';
 import { isLocked } from '../api/http.ts';
-import { changeProject, isOperator, isStorageOnly, logOut, who } from '../api/session.ts';
-import { Button } from '../components/button.tsx';
-import { Dialog } from '../components/dialog.tsx';
-import { Languages } from '../components/languages.tsx';
-import { lazy } from '../components/lazy.tsx';
+import { changeProject, isOperator, logOut, who } from '../api/session.ts';
+import { ActionButtons, Menu } from '../components/actions.tsx';
+import { Dialog, OpenDialogs } from '../components/dialog.tsx';
+import { LanguageSelect } from '../components/fields.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Empty } from '../components/layout.tsx';
+import { Name } from '../components/name.tsx';
+import { State } from '../components/state.tsx';
 import { finishAll, report, Toasts } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { isLive } from '../live/socket.ts';
-import { place } from '../routes.ts';
-import { Home } from './home/home.tsx';
+import { usePolled } from '../live/use-polled.ts';
+import { go, place } from '../routes.ts';
+import { TransferPanel } from '../transfers/panel.tsx';
 import { LogIn } from './log-in.tsx';
+import { currentRoute, navigation } from './navigation.tsx';
 import { Search } from './search.tsx';
-import { Shortcuts } from './shortcuts.tsx';
+import { showShortcuts, useShortcuts } from './shortcuts.tsx';
 
 export function App() {
   if (who.value === undefined) return <Toasts />;
@@ -22,9 +30,11 @@ export function App() {
     return (
       <>
         <main class="entrance">
-          <h1>{w.product}</h1>
-          <LogIn />
-          <Languages />
+          <h1 class="brand">{w.product}</h1>
+          <div class="card">
+            <LogIn />
+          </div>
+          <LanguageSelect />
         </main>
         <Toasts />
       </>
@@ -32,6 +42,8 @@ export function App() {
   return (
     <>
       <Frame />
+      <OpenDialogs />
+      <TransferPanel />
       {isLocked.value && (
         <Dialog title={w.log.title} kind="middle">
           <p>{w.log.again}</p>
@@ -44,171 +56,137 @@ export function App() {
 }
 
 function Frame() {
-  const { project = null } = who.value ?? {};
-  const { name } = shown();
-  useEffect(() => {
-    // On a narrow screen the navigation is longer than the page is wide.
-    const here = document.querySelector('nav [aria-current]');
-    here?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
-  }, [name]);
+  const { name, show } = currentRoute();
+  const { path } = place.value;
+  const main = useRef<HTMLElement>(null);
+  const isNavOpen = useSignal(false);
+  const isFirstPage = useRef(true);
+  useShortcuts();
+  useLayoutEffect(() => {
+    if (!isFirstPage.current) main.current?.focus({ preventScroll: true });
+    isFirstPage.current = false;
+    isNavOpen.value = false;
+    scrollTo(0, 0);
+  }, [path.join('/')]);
   return (
     <div class="frame">
-      <header class="bar">
-        <a href="/" class="brand">
-          {w.product}
-        </a>
-        <Search
-          pages={allPages().map(({ name, label }) => ({
-            id: name,
-            name: label,
-            kind: w.palette.kinds.page,
-            href: `/${name}`,
-          }))}
-        />
-        <span
-          class={isLive.value ? 'live on' : 'live'}
-          role="img"
-          aria-label={isLive.value ? w.live.on : w.live.off}
-          title={isLive.value ? w.live.on : w.live.off}
-        >
-          {isLive.value ? '●' : '○'}
-        </span>
-        <Projects />
-        <Button do={() => finishAll().then(logOut)}>{w.log.out}</Button>
-      </header>
-      <nav aria-label={w.nav.main}>
-        {present(pages).map(link)}
-        {isOperator() && <p>{w.nav.operators}</p>}
-        {isOperator() && present(operatorPages).map(link)}
-        <Languages />
-        <Shortcuts />
+      <nav class={isNavOpen.value ? 'sidebar open' : 'sidebar'} aria-label={w.nav.main}>
+        <button type="button" class="skip" onClick={() => main.current?.focus()}>
+          {w.nav.skip}
+        </button>
+        <div>
+          <a href="/" class="brand">
+            {w.product}
+          </a>
+          {navigation().map(([title, routes]) => (
+            <Fragment key={title}>
+              {title && <p>{title}</p>}
+              {routes.map((route) => (
+                <a
+                  key={route.name}
+                  class="nav-link"
+                  href={`/${route.name}`}
+                  aria-current={route.name === name ? 'page' : undefined}
+                >
+                  <Icon name={route.icon} />
+                  {route.label}
+                </a>
+              ))}
+            </Fragment>
+          ))}
+        </div>
       </nav>
-      <main>{project === null ? <p class="empty">{w.log.noProject}</p> : <Page />}</main>
+      <header class="bar">
+        <button
+          type="button"
+          class="quiet nav-toggle"
+          aria-label={w.nav.main}
+          aria-expanded={isNavOpen.value}
+          onClick={() => (isNavOpen.value = !isNavOpen.value)}
+        >
+          <Icon name="menu" />
+        </button>
+        <Search />
+        {isLive.value ? isOperator() && <HealthBadge /> : <State word={w.live.off} kind="off" />}
+        <ProjectSelect />
+        <UserMenu />
+      </header>
+      <main ref={main} tabIndex={-1}>
+        {who.value?.project === null && name !== 'account' ? (
+          <Empty icon="project" text={w.log.noProject} />
+        ) : (
+          <Fragment key={name}>{show(path.slice(1))}</Fragment>
+        )}
+      </main>
     </div>
   );
 }
 
-const link = ({ name, label }: PageKind) => (
-  <a key={name} href={`/${name}`} aria-current={name === shown().name ? 'page' : undefined}>
-    {label}
-  </a>
-);
-
-const ServerList = lazy(async () => (await import('./servers/servers.tsx')).ServerList);
-const ServerPage = lazy(async () => (await import('./servers/server.tsx')).ServerPage);
-const Volumes = lazy(async () => (await import('./volumes/volumes.tsx')).Volumes);
-const Networks = lazy(async () => (await import('./networks/networks.tsx')).Networks);
-const Containers = lazy(async () => (await import('./buckets/buckets.tsx')).Containers);
-const Files = lazy(async () => (await import('./buckets/objects.tsx')).Files);
-const Images = lazy(async () => (await import('./images/images.tsx')).Images);
-const Access = lazy(async () => (await import('./access/access.tsx')).Access);
-const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
-const Stacks = lazy(async () => (await import('./stacks/pages.ts')).Stacks);
-const StackPage = lazy(async () => (await import('./stacks/pages.ts')).StackPage);
-const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
-const Usage = lazy(async () => (await import('./usage/usage.tsx')).Usage);
-const Costs = lazy(async () => (await import('./costs/costs.tsx')).Costs);
-const Activity = lazy(async () => (await import('./activity/activity.tsx')).Activity);
-
-const forOperators = () => import('./admin/pages.ts');
-const Health = lazy(async () => (await forOperators()).HealthPage);
-const Hosts = lazy(async () => (await forOperators()).Hosts);
-const People = lazy(async () => (await forOperators()).People);
-const Flavors = lazy(async () => (await forOperators()).Flavors);
-const Audit = lazy(async () => (await forOperators()).Audit);
-
-interface PageKind {
-  readonly name: string;
-  readonly label: string;
-  readonly show: (rest: readonly string[]) => ComponentChildren;
+function HealthBadge() {
+  const cloud = usePolled(health)?.[0];
+  if (health.problem.value !== undefined)
+    return (
+      <a href="/health">
+        <State word={w.unknown} kind="off" icon="health" />
+      </a>
+    );
+  if (cloud === undefined) return null;
+  return (
+    <a href="/health">
+      <State
+        word={cloud.healthy ? w.health.healthy : w.health.unhealthy}
+        kind={cloud.healthy ? 'good' : 'bad'}
+      />
+    </a>
+  );
 }
 
-/** In the order of the navigation; the first is where one begins. */
-const pages: readonly [PageKind, ...PageKind[]] = [
-  { name: '', label: w.nav.home, show: () => <Home /> },
-  {
-    name: 'servers',
-    label: w.nav.servers,
-    show: ([id]) => (id === undefined ? <ServerList /> : <ServerPage key={id} id={id} />),
-  },
-  { name: 'volumes', label: w.nav.volumes, show: () => <Volumes /> },
-  { name: 'networks', label: w.nav.networks, show: () => <Networks /> },
-  {
-    name: 'buckets',
-    label: w.nav.buckets,
-    show: ([container, ...folders]) =>
-      container === undefined ? <Containers /> : <Files container={container} folders={folders} />,
-  },
-  { name: 'images', label: w.nav.images, show: () => <Images /> },
-  {
-    name: 'stacks',
-    label: w.nav.stacks,
-    show: ([name, id]) =>
-      name === undefined || id === undefined ? (
-        <Stacks />
-      ) : (
-        <StackPage key={id} {...{ name, id }} />
-      ),
-  },
-  { name: 'access', label: w.nav.access, show: () => <Access /> },
-  { name: 'secrets', label: w.nav.secrets, show: ([id]) => <Secrets id={id} /> },
-  { name: 'activity', label: w.nav.activity, show: () => <Activity /> },
-  { name: 'alarms', label: w.nav.alarms, show: () => <Alarms /> },
-  { name: 'usage', label: w.nav.usage, show: () => <Usage /> },
-  { name: 'costs', label: w.nav.costs, show: () => <Costs /> },
-];
-
-const operatorPages: readonly PageKind[] = [
-  { name: 'health', label: w.nav.health, show: () => <Health /> },
-  { name: 'hosts', label: w.nav.hosts, show: () => <Hosts /> },
-  { name: 'projects', label: w.nav.projects, show: () => <People /> },
-  { name: 'flavors', label: w.nav.flavors, show: () => <Flavors /> },
-  { name: 'audit', label: w.nav.audit, show: () => <Audit /> },
-];
-
-const ofStorage = [
-  '',
-  'volumes',
-  'buckets',
-  'access',
-  'secrets',
-  'activity',
-  'health',
-  'projects',
-  'audit',
-];
-
-const present = (all: readonly PageKind[]): readonly PageKind[] =>
-  isStorageOnly() ? all.filter(({ name }) => ofStorage.includes(name)) : all;
-
-const allPages = () => present(isOperator() ? [...pages, ...operatorPages] : pages);
-
-const shown = (): PageKind =>
-  allPages().find(({ name }) => name === place.value.path[0]) ?? pages[0];
-
-function Page() {
-  const { name, show } = shown();
-  return <Fragment key={name}>{show(place.value.path.slice(1))}</Fragment>;
-}
-
-function Projects() {
+function ProjectSelect() {
   const { project, projects = [] } = who.value ?? {};
   return (
-    <select
-      aria-label={w.project}
-      value={project?.id}
-      onChange={(event) => {
-        const { value } = event.currentTarget;
-        finishAll()
-          .then(() => changeProject(value))
-          .catch(report);
-      }}
+    <div class="project">
+      <small aria-hidden="true">{w.project}</small>
+      <select
+        aria-label={w.project}
+        title={w.project}
+        value={project?.id}
+        onChange={({ currentTarget: { value } }) =>
+          finishAll()
+            .then(() => changeProject(value))
+            .catch(report)
+        }
+      >
+        {projects.map(({ id, name }) => (
+          <option key={id} value={id}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+function UserMenu() {
+  const name = who.value?.user.name ?? '';
+  return (
+    <Menu
+      label={w.nav.userMenu(name)}
+      trigger={
+        <>
+          <Icon name="user" />
+          <Name of={name} />
+          <Icon name="expand" />
+        </>
+      }
     >
-      {projects.map(({ id, name }) => (
-        <option key={id} value={id}>
-          {name}
-        </option>
-      ))}
-    </select>
+      <LanguageSelect />
+      <ActionButtons
+        of={[
+          { label: w.nav.account, icon: 'user', run: () => go('/account') },
+          { label: w.keys.title, icon: 'keyboard', run: showShortcuts },
+          { label: w.log.out, icon: 'log-out', run: () => finishAll().then(logOut) },
+        ]}
+      />
+    </Menu>
   );
 }

@@ -1,5 +1,9 @@
 /** What the palette finds: pages and forms at once, and things as soon as the cloud has answered. */
+
 import { useEffect } from 'preact/hooks';
+import { listObjects } from '../api/buckets/listing.ts';
+import { baseName } from '../api/buckets/requests.ts';
+import { unless } from '../api/http.ts';
 import { type Found, type Kind, type Results, search } from '../api/search.ts';
 import { who } from '../api/session.ts';
 import { pathOf } from '../api/stacks.ts';
@@ -8,6 +12,8 @@ import { report } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { plain } from '../i18n/plain.ts';
 import { useAnswer } from '../live/use-answer.ts';
+import { bucketHref, place } from '../routes.ts';
+import { allRoutes, quickForms } from './navigation.tsx';
 
 /** As the cloud names requests in answers and in its log. */
 const requestId = /^(req-|tx)[\w-]{8,}$/i;
@@ -18,14 +24,14 @@ const named = ({ id, name }: Found) => new URLSearchParams({ name: name || id })
 /** Where each kind of thing is shown. */
 const places: Readonly<Record<Kind, (thing: Found) => string>> = {
   servers: ({ id }) => `/servers/${id}`,
-  volumes: (thing) => `/volumes?${named(thing)}`,
-  networks: (thing) => `/networks?${named(thing)}`,
+  volumes: ({ id }) => `/volumes/${id}`,
+  networks: ({ id }) => `/networks/${id}`,
   containers: ({ name }) => `/buckets/${encodeURIComponent(name)}`,
   stacks: pathOf,
   secrets: ({ id }) => `/secrets/${id}`,
   images: (thing) => `/images?${named(thing)}`,
   projects: (thing) => `/projects?${named(thing)}`,
-  users: () => '/projects',
+  users: (user) => `/users?${named(user)}`,
 };
 
 /** Their pages show those of one's own project only, though operators find all. */
@@ -43,20 +49,37 @@ const entriesOf = (results: Results): readonly Entry[] =>
       })),
   );
 
-const forms: readonly Entry[] = [
-  ['/servers?new', w.forms.server],
-  ['/volumes?new', w.forms.volume],
-  ['/networks?new', w.forms.network],
-  ['/buckets?new', w.forms.bucket],
-  ['/stacks?new', w.forms.stack],
-  ['/secrets?new', w.forms.secret],
-].map(([href = '', name = '']) => ({ id: href, name, href, kind: w.palette.kinds.action }));
+const objectsMax = 8;
 
-export function useFind(typed: string, pages: readonly Entry[]): readonly Entry[] {
+/** Objects by `BUCKET/PREFIX`, by an S3 URI, or by a prefix in the bucket that is open. */
+async function objectsFor(text: string): Promise<readonly Entry[]> {
+  const [page, open] = place.value.path;
+  const [, named, rest = ''] = /^(?:s3:\/\/)?([^/.][^/]*)\/(.*)$/s.exec(text) ?? [];
+  const list = async (bucket: string | undefined, prefix: string) => {
+    if (bucket === undefined) return [];
+    const found = await unless(
+      404,
+      listObjects(bucket, { prefix, delimiter: '/', limit: String(objectsMax) }),
+    );
+    return (found ?? []).map(({ id, key, isFolder }) => ({
+      id,
+      name: id,
+      kind: isFolder ? w.folder : w.object,
+      href: isFolder
+        ? bucketHref(bucket, key)
+        : bucketHref(bucket, key.slice(0, key.lastIndexOf('/') + 1), baseName(key)),
+    }));
+  };
+  return (
+    await Promise.all([list(named, rest), list(page === 'buckets' ? open : undefined, text)])
+  ).flat();
+}
+
+export function useFind(typed: string): readonly Entry[] {
   const text = typed.trim().slice(0, textMax);
   const isRequest = requestId.test(text);
   const { found, refusal } = useAnswer(text === '' || isRequest ? undefined : text, async () =>
-    entriesOf(await search(text)),
+    (await Promise.all([search(text).then(entriesOf), objectsFor(text)])).flat(),
   );
   useEffect(() => {
     if (refusal !== undefined) report(refusal);
@@ -65,7 +88,18 @@ export function useFind(typed: string, pages: readonly Entry[]): readonly Entry[
     const href = `/activity?${new URLSearchParams({ request: text })}`;
     return [{ id: text, name: text, kind: w.palette.kinds.request, href }];
   }
-  const possible = forms.filter(({ href }) => pages.some((page) => href === `${page.href}?new`));
-  const here = [...possible, ...pages].filter(({ name }) => plain(name).includes(plain(text)));
+  const forms = quickForms().map(({ label, href }) => ({
+    id: href,
+    name: label,
+    href,
+    kind: w.palette.kinds.action,
+  }));
+  const pages = allRoutes().map(({ name, label }) => ({
+    id: name,
+    name: label,
+    href: `/${name}`,
+    kind: w.palette.kinds.page,
+  }));
+  const here = [...pages, ...forms].filter(({ name }) => plain(name).includes(plain(text)));
   return [...here, ...(found ?? [])];
 }

@@ -1,77 +1,63 @@
 /** Name, password and, where the user has a second factor, a one-time password. */
+
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { isLocked, Problem } from '../api/http.ts';
 import { logIn, type SignOn, signOns, who } from '../api/session.ts';
-import { Field } from '../components/form.tsx';
-import { report, textOf } from '../components/toasts.tsx';
+import { Field, FieldError, useFields } from '../components/fields.tsx';
+import { Form } from '../components/form.tsx';
+import { report } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { place } from '../routes.ts';
 
 export function LogIn() {
-  const username = useSignal(who.value?.user.name ?? '');
-  const password = useSignal('');
-  const passcode = useSignal<string | undefined>(undefined);
-  const failure = useSignal('');
-  const isBusy = useSignal(false);
-  const enter = async (event: Event) => {
-    event.preventDefault();
-    isBusy.value = true;
-    failure.value = '';
+  const known = who.value?.user.name ?? '';
+  const [{ passcode, ...credentials }, bind] = useFields({
+    username: known,
+    password: '',
+    passcode: '',
+  });
+  const needsPasscode = useSignal(false);
+  const submit = async () => {
     try {
-      await logIn({
-        username: username.value,
-        password: password.value,
-        ...(passcode.value === undefined ? {} : { passcode: passcode.value }),
-      });
+      await logIn(needsPasscode.value ? { ...credentials, passcode } : credentials);
     } catch (error) {
       const code = error instanceof Problem ? error.code : '';
-      if (code === 'passcode-wanted') passcode.value = '';
-      else failure.value = code === 'log-in-refused' ? w.log.wrong : textOf(error);
-    } finally {
-      isBusy.value = false;
+      if (code === 'passcode-wanted') needsPasscode.value = true;
+      else throw code === 'log-in-refused' ? new FieldError('password', w.log.wrong) : error;
     }
   };
   return (
-    <form class="log-in" onSubmit={enter}>
-      <Field
-        label={w.log.user}
-        value={username.value}
-        set={(value) => (username.value = value)}
-        autocomplete="username"
-        focus={username.value === ''}
-        required
-      />
-      <Field
-        label={w.log.password}
-        value={password.value}
-        set={(value) => (password.value = value)}
-        type="password"
-        autocomplete="current-password"
-        focus={username.value !== ''}
-        required
-      />
-      {passcode.value !== undefined && (
+    <div class="stack">
+      <Form button={w.log.in} submit={submit}>
         <Field
-          label={w.log.passcode}
-          value={passcode.value}
-          set={(value) => (passcode.value = value)}
-          autocomplete="one-time-code"
-          focus
+          label={w.log.user}
+          {...bind('username')}
+          autocomplete="username"
+          focus={known === ''}
           required
         />
-      )}
-      {failure.value !== '' && (
-        <p class="problem" role="alert">
-          {failure.value}
-        </p>
-      )}
-      <button type="submit" class="main" disabled={isBusy.value}>
-        {w.log.in}
-      </button>
+        <Field
+          label={w.log.password}
+          {...bind('password')}
+          type="password"
+          autocomplete="current-password"
+          focus={known !== ''}
+          required
+        />
+        {needsPasscode.value && (
+          <Field
+            label={w.log.passcode}
+            {...bind('passcode')}
+            autocomplete="one-time-code"
+            focus
+            required
+          />
+        )}
+      </Form>
       <SignOns />
       <small>{w.log.hint}</small>
-    </form>
+    </div>
   );
 }
 
@@ -97,7 +83,7 @@ function SignOns() {
         // What is under way on a page that was locked goes on there.
         <a
           key={name}
-          class="button wide"
+          class="button"
           href={`/sign-on/${name}`}
           target={isLocked.value ? '_blank' : '_self'}
         >

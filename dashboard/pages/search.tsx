@@ -1,7 +1,9 @@
 /** The field in the bar, and the palette that it opens. */
+
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { type Entry, Palette } from '../components/palette.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Palette } from '../components/palette.tsx';
 import { w } from '../i18n/index.ts';
 import { useFind } from './find.ts';
 
@@ -18,21 +20,18 @@ function onKey(event: KeyboardEvent): void {
   openPalette();
 }
 
-export function Search({ pages }: { readonly pages: readonly Entry[] }) {
+export function Search() {
   useEffect(() => {
     addEventListener('keydown', onKey);
     return () => removeEventListener('keydown', onKey);
   }, []);
   return (
     <>
-      <button type="button" class="search" onClick={openPalette}>
-        {w.palette.title} <kbd>Ctrl K</kbd>
+      <button type="button" class="search" title={w.palette.title} onClick={openPalette}>
+        <Icon name="search" />
+        <span class="search-label">{w.palette.title}</span> <kbd>Ctrl K</kbd>
       </button>
-      {isOpen.value && <Open pages={pages} />}
+      {isOpen.value && <Palette useFind={useFind} close={() => (isOpen.value = false)} />}
     </>
   );
 }
-
-const Open = ({ pages }: { readonly pages: readonly Entry[] }) => (
-  <Palette useFind={(text) => useFind(text, pages)} close={() => (isOpen.value = false)} />
-);

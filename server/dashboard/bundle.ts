@@ -3,7 +3,8 @@
  * of a cloud waits for nothing, and what runs is what stands in `dashboard/`. The bundler is a process of its own, which ends afterwards.
  */
 import * as fs from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, extname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Plugin } from 'esbuild';
@@ -70,11 +71,46 @@ const together: Plugin = {
   },
 };
 
+const fontPath = (): string =>
+  fileURLToPath(import.meta.resolve('@fontsource-variable/inter/wght.css'));
+
+/** Turns `styles/icons.json` (our name → Lucide's) into one CSS class per icon, and resolves the font. */
+const styleAssets: Plugin = {
+  name: 'style-assets',
+  setup: (build) => {
+    build.onResolve({ filter: /^text-font$/ }, () => ({ path: fontPath() }));
+    build.onLoad({ filter: /styles\/icons\.json$/ }, ({ path }) => {
+      const lucide = new URL(import.meta.resolve('@iconify-json/lucide/icons.json'));
+      const { icons, aliases } = JSON.parse(fs.readFileSync(lucide, 'utf8'));
+      const names: Record<string, string> = JSON.parse(fs.readFileSync(path, 'utf8'));
+      const rules = Object.entries(names).map(([name, source]) => {
+        const icon = icons[aliases[source]?.parent ?? source];
+        if (icon === undefined) throw new Error(`Lucide has no icon ${source}; correct ${path}`);
+        const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24">${icon.body}</svg>`;
+        return `.i-${name} { mask-image: url('data:image/svg+xml,${svg}') }`;
+      });
+      return { contents: rules.join('\n'), loader: 'css' };
+    });
+  },
+};
+
+const contentTypes: Readonly<Record<string, string>> = {
+  '.css': 'text/css; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.svg': 'image/svg+xml',
+  '.woff2': 'font/woff2',
+};
+
 async function make(): Promise<Bundle> {
   const esbuild = await import('esbuild').catch((error: unknown) => {
-    throw new Failure('busy', 'no-bundler', 'The dashboard cannot be made on this system', {
-      cause: error,
-    });
+    throw new Failure(
+      'busy',
+      'no-bundler',
+      'The dashboard cannot be built because esbuild does not load. Reinstall the dependencies, or use the command-line clients',
+      {
+        cause: error,
+      },
+    );
   });
   const built = await esbuild.build({
     entryPoints: { app: join(folder, 'main.tsx'), look: join(folder, 'styles/index.css') },
@@ -85,7 +121,8 @@ async function make(): Promise<Bundle> {
     outdir: join(folder, assetsPath),
     // What a page may do without is fetched when it is wanted. Names change with the content.
     splitting: true,
-    plugins: [together],
+    plugins: [together, styleAssets],
+    loader: { '.svg': 'file', '.woff2': 'file' },
     entryNames: '[name]-[hash]',
     chunkNames: '[name]-[hash]',
     format: 'esm',
@@ -100,9 +137,9 @@ async function make(): Promise<Bundle> {
   const assets = new Map<string, Asset>();
   for (const { path, contents } of built.outputFiles) {
     const body = Buffer.from(contents);
-    const type = path.endsWith('.css') ? 'css' : 'javascript';
+
     assets.set(`/${assetsPath}/${basename(path)}`, {
-      type: `text/${type}; charset=utf-8`,
+      type: contentTypes[extname(path)] ?? 'application/octet-stream',
       body,
       gzipped: await compress(body),
     });
@@ -112,6 +149,7 @@ async function make(): Promise<Bundle> {
   const page = fs
     .readFileSync(join(folder, 'index.html'), 'utf8')
     .replace('/main.tsx', entry('app'))
+    .replace('/styles/logo.svg', entry('logo'))
     .replace('/styles/index.css', entry('look'))
     .replace(
       '</head>',

@@ -23,7 +23,10 @@ test('sends again what a broken connection took along, and nothing that would be
   // By a name that is made up here: its types are those of browsers.
   const source = new URL('../../dashboard/api/http.ts', import.meta.url).pathname;
   const { call } = (await import(source)) as {
-    call(path: string, options: { method: string; body?: object }): Promise<unknown>;
+    call(
+      path: string,
+      options: { readonly method: string; readonly body?: object },
+    ): Promise<unknown>;
   };
   for (const method of ['GET', 'PUT', 'DELETE']) await call('/api/compute/x', { method });
   expect(sent.splice(0).map(({ method }) => method)).toEqual([
@@ -118,7 +121,7 @@ test('adds up what was used within a month, and no moment more', () => {
     { ...span, facts, from: '2026-01-01T01:00:00Z', to: null },
   ];
   const used = sumOf(spans, period, Date.parse('2026-01-01T03:00:00Z'));
-  expect(used).toEqual({ things: 1, hours: 3, cpus: 6, memoryGib: 6, gib: 30 });
+  expect(used).toEqual({ count: 1, hours: 3, cpus: 6, memoryGib: 6, gib: 30 });
   expect(sumOf(spans, period, Date.parse('2026-03-01T00:00:00Z')).hours).toBe(31 * 24);
 });
 

@@ -1,49 +1,435 @@
-/** The dashboard of a cloud that was started with `--only storage`. */
-import { expect, onTestFinished, test } from 'vitest';
-import { TestCloud } from '../support/cloud.ts';
+/** The storage console of `--only storage`, on buckets that other clients filled. */
+
+import { once } from 'node:events';
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { runOk, TestCloud } from '../support/cloud.ts';
+import { S3Client } from '../support/s3-client.ts';
+import { shareLinkOf } from './dashboard/buckets.ts';
 import { Person } from './dashboard/person.ts';
+import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
 
-test('it has the pages of storage alone, and none of them asks another service', async () => {
-  const cloud = await TestCloud.start('dashboard-storage', '{}', ['--only', 'storage']);
-  onTestFinished(() => cloud.remove());
-  const person = await Person.before(cloud);
-  onTestFinished(() => person.close());
-  const { page } = person;
-  const asked = new Set<string | undefined>();
-  page.on('request', (request) => asked.add(/\/api\/([a-z-]+)/.exec(request.url())?.[1]));
+const webhook = createServer((_, response) => response.end()).unref();
+let cloud: TestCloud;
+let person: Person;
+let s3: S3Client;
+
+beforeAll(async () => {
+  await once(webhook.listen(0, '127.0.0.1'), 'listening');
+  const settings = `s3: { notificationTargets: "hook=http://127.0.0.1:${(webhook.address() as AddressInfo).port}/" }`;
+  cloud = await TestCloud.start('dashboard-storage', settings, ['--only', 'storage']);
+  s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  person = await Person.before(cloud);
   await person.logIn();
-  await person.link('Create a bucket').waitFor();
+});
 
-  const links = await page.locator('nav a').all();
-  const paths = await Promise.all(links.map((link) => link.getAttribute('href')));
-  expect(paths.join(' ')).toBe(
-    '/ /volumes /buckets /access /secrets /activity /health /projects /audit',
+afterAll(async () => {
+  s3?.close();
+  await person?.close();
+  await cloud?.remove();
+});
+afterEach(async () => {
+  await person.show('');
+  expect(person.faults.splice(0)).toEqual([]);
+});
+
+const get = async (path: string): Promise<string> =>
+  String((await s3.send({ method: 'GET', path })).body);
+
+const keysIn = async (bucket: string): Promise<string[]> =>
+  [...(await get(`/${bucket}?encoding-type=url`)).matchAll(/<Key>(.*?)</g)].map(([, key = '']) =>
+    decodeURIComponent(key.replaceAll('+', ' ')),
   );
 
-  await person.show('volumes?new');
-  await page.locator('main form input').first().fill('first');
-  await page.keyboard.press('Enter');
-  await page.getByRole('article', { name: 'first' }).waitFor();
-  await person.show('people');
-  await page
-    .getByRole('button', { name: /quotas/i })
-    .first()
-    .click();
-  expect(await page.getByRole('dialog').getByRole('spinbutton').first().inputValue()).not.toBe('');
-  expect(await page.getByRole('dialog').getByRole('spinbutton').count()).toBe(2);
-  await page.getByRole('dialog').locator('button.main').click();
-  await page.getByRole('dialog').waitFor({ state: 'detached' });
+const anonymous = async (path: string): Promise<number> =>
+  (await fetch(cloud.info.endpoints.s3 + path, { method: 'HEAD' })).status;
 
-  // A bookmark of a page that is not there leads home.
-  for (const path of [...paths, '/servers']) {
-    await person.show(path?.slice(1) ?? '');
-    expect(await page.locator('main .problem').allTextContents(), `${path}`).toEqual([]);
+const sees = (text: string | RegExp) => person.page.getByText(text).first().waitFor();
+
+const section = (name: string) =>
+  person.page
+    .locator('section')
+    .filter({ has: person.page.getByRole('heading', { name, exact: true }) });
+
+async function bucketWith(bucket: string, keys: readonly string[]): Promise<void> {
+  await put(s3, `/${bucket}`);
+  for (const key of keys)
+    await put(s3, `/${bucket}/${encodeURIComponent(key)}`, `content of ${key}`);
+  await person.show(`buckets/${bucket}`);
+}
+
+test('has only the storage pages, which are accessible and call no other service', async () => {
+  const { page } = person;
+  const called = new Set<string | undefined>();
+  page.on('request', (request) => called.add(/\/api\/([a-z0-9-]+)/.exec(request.url())?.[1]));
+  const paths = await Promise.all(
+    (await page.locator('.nav-link').all()).map(async (link) =>
+      String(await link.getAttribute('href')).slice(1),
+    ),
+  );
+  expect(paths.join(' ')).toBe(
+    ' buckets volumes access secrets projects users activity health audit',
+  );
+  for (const path of [...paths, 'servers', 'volumes?new', ...(await fillBuckets(cloud))]) {
+    await person.show(path);
+    expect([
+      path,
+      ...(await page.locator('main .problem').allTextContents()),
+      ...(await person.broken()),
+    ]).toEqual([path]);
   }
   await page.keyboard.press('Control+k');
   await page.keyboard.type('server');
-  await person.settled();
-  expect(await page.getByRole('dialog').getByRole('option').count()).toBe(0);
-  expect(person.faults).toEqual([]);
-  const services = ['control', 'identity', 'key-manager', 'object-store', 'volume'];
-  expect([...asked].filter(Boolean).toSorted()).toEqual(services);
+  await sees('No results');
+  await page.keyboard.press('Escape');
+  expect([...called].filter(Boolean).toSorted().join(' ')).toBe(
+    'control identity key-manager object-store s3 volume',
+  );
+});
+
+test('the addresses of earlier releases open their pages', async () => {
+  await person.show('people');
+  await expect.poll(() => person.page.title()).toBe('Projects · Pileus');
+  await person.show('files/media/launch?file=signups.csv');
+  for (const text of [
+    'day,region,signups',
+    'x-amz-meta-source',
+    'team = growth',
+    's3://media/launch/signups.csv',
+  ])
+    await sees(text);
+});
+
+test('a bucket that its policy makes public is shown so, and Private closes it', async () => {
+  await put(s3, '/website/a.txt', 'a');
+  await person.show('buckets');
+  await person.row('website').getByText('Public').waitFor();
+  await person.row('media').getByText('Private').waitFor();
+  await person.rowAction('website', 'Access and lifecycle');
+  await person.page.getByRole('radio', { name: 'Private' }).check();
+  await person.button('Save').click();
+  await expect.poll(() => anonymous('/website/a.txt')).toBe(403);
+  expect(await get('/website?policy')).toBe(publicPolicy('website'));
+});
+
+test('Public read gives a public URL, and the policy editor refuses bad documents', async () => {
+  await bucketWith('open', ['a b.txt']);
+  await person.link('Access').click();
+  const editor = person.field('Policy document (JSON)');
+  await editor.fill('{"Statement": [');
+  await sees('not valid JSON');
+  await editor.fill(publicPolicy('open').replace('GetObject', 'GetObjekt'));
+  await person.button('Save policy').click();
+  await person.page.locator('textarea[aria-invalid=true]').waitFor();
+  await person.page.getByRole('radio', { name: 'Public read Anyone' }).check();
+  await person.button('Save').first().click();
+  await expect.poll(() => anonymous('/open/a%20b.txt')).toBe(200);
+  await person.show('buckets/open?file=a+b.txt');
+  const url = await person.page
+    .locator('dt:text("Public URL") + dd bdi')
+    .textContent()
+    .then(String);
+  expect(await (await fetch(url)).text()).toBe('content of a b.txt');
+});
+
+test('lifecycle rules show every filter and action, and edits leave the others unchanged', async () => {
+  const rules = [
+    [
+      '<And><Prefix>a/</Prefix><Tag><Key>scratch</Key><Value>yes</Value></Tag><ObjectSizeGreaterThan>1024</ObjectSizeGreaterThan></And>',
+      '<Expiration><Days>1</Days></Expiration>',
+      /a\/.*scratch=yes.*> 1 KiB.*after 1 day/,
+    ],
+    [
+      '',
+      '<Expiration><Date>2099-01-01T00:00:00Z</Date></Expiration>',
+      /All objects.*from 2099-01-01/,
+    ],
+    [
+      '',
+      '<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>',
+      /delete markers: Yes/,
+    ],
+    [
+      '',
+      '<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>',
+      /after 30 days → STANDARD_IA/,
+    ],
+    [
+      '',
+      '<AbortIncompleteMultipartUpload><DaysAfterInitiation>2</DaysAfterInitiation></AbortIncompleteMultipartUpload>',
+      /Disabled.*uploads after 2 days/,
+    ],
+  ] as const;
+  await put(
+    s3,
+    '/backups?lifecycle',
+    `<LifecycleConfiguration>${rules.map(([filter, action], at) => `<Rule><ID>r${at}</ID><Filter>${filter}</Filter><Status>Disabled</Status>${action}</Rule>`).join('')}</LifecycleConfiguration>`,
+  );
+  const before = await get('/backups?lifecycle');
+  await person.show('buckets/backups?tab=lifecycle');
+  for (const [at, [, , text]] of rules.entries())
+    expect(await person.row(`r${at}`).textContent()).toMatch(text);
+  await person.button('Edit as XML').click();
+  await person.submit();
+  await person.button('Add rule').click();
+  await person.submit({ Name: 'logs', Prefix: 'logs & <more>/', 'Tag key': 'k' });
+  await sees('Prefix: logs & <more>/');
+  await person.button('Delete logs').click();
+  await person.submit();
+  expect(await get('/backups?lifecycle')).toBe(before);
+});
+
+test('objects with awkward keys are opened, shared and deleted, and no other with them', async () => {
+  const keys = ['x//a.txt', 'x/../b.txt', '/c.txt', 'x/+ %2F?#&.txt', 'x/line\rbreak'];
+  await bucketWith('awkward', [...keys, 'b.txt']);
+  for (const key of keys.slice(0, 4)) {
+    await person.show('buckets/awkward');
+    const segments = key.split(/(?<=\/)/);
+    for (const folder of segments.slice(0, -1)) await person.link(folder).click();
+    const link = await shareLinkOf(person, String(segments.at(-1)));
+    await sees(`content of ${key}`);
+    expect(await (await fetch(link)).text()).toBe(`content of ${key}`);
+  }
+  await person.show('buckets/awkward');
+  await person.button('Delete x/').click();
+  await person.submit();
+  expect(await keysIn('awkward')).toEqual(['/c.txt', 'b.txt']);
+});
+
+test('objects are renamed, copied, moved, zipped and deleted with their bucket', async () => {
+  await bucketWith('work', ['a', 'b', 'old/c', 'old/deep/d']);
+  await person.rowAction('a', 'Rename');
+  await person.submit({ Name: 'b' }, 'b already exists');
+  await person.submit({ Name: 'e' });
+  await person.rowAction('old/', 'Rename');
+  await person.submit({ Name: 'old/deep' }, 'inside it');
+  await person.submit({ Name: 'new' });
+  await person.button('Create folder').click();
+  await person.submit({ Name: 'empty' });
+  for (const name of ['b', 'e']) await person.field(`Select ${name}`).check();
+  await person.button('Move').click();
+  await person.submit({ 'Destination folder': 'new' });
+  expect(await keysIn('work')).toEqual(['empty/', 'new/b', 'new/c', 'new/deep/d', 'new/e']);
+  await person.rowAction('new/', 'Copy');
+  await person.field('Destination bucket').selectOption('backups');
+  await person.submit();
+  expect(await get('/backups/new/e')).toBe('content of a');
+  const zip = await person.download(person.button('Download new/'));
+  expect(
+    await runOk('python3', [
+      '-c',
+      'import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(len(z.namelist()), z.read("new/deep/d"))',
+      zip,
+    ]),
+  ).toBe("4 b'content of old/deep/d'\n");
+
+  await person.link('Versions').click();
+  await person.button('Enable').click();
+  await person.button('Suspend').waitFor();
+  await put(s3, '/work/new/e', 'second');
+  await person.button('Restore new/e').waitFor();
+  expect(readFileSync(await person.download(person.button('Download new/e').last()), 'utf8')).toBe(
+    'content of a',
+  );
+  await person.button('Restore new/e').click();
+  await expect.poll(() => get('/work/new/e')).toBe('content of a');
+  await s3.send({ method: 'POST', path: '/work/unfinished?uploads' });
+  await person.show('buckets');
+  await person.button('Delete work').click();
+  await person.submit({ Name: 'other' }, 'Type work');
+  await person.submit({ Name: 'work' });
+  expect(await get('/work')).toContain('NoSuchBucket');
+});
+
+test('a Swift large object is deleted with its segments', async () => {
+  const { url, token } = await cloud.session();
+  const manifest = JSON.stringify([{ path: '/segments/1' }]);
+  for (const [path, body] of Object.entries({
+    'My Films': '',
+    segments: '',
+    'segments/1': 'data',
+    'My Films/old/film?multipart-manifest=put': manifest,
+  }))
+    expect(
+      (await fetch(`${url}/${path}`, { method: 'PUT', headers: { 'X-Auth-Token': token }, body }))
+        .status,
+    ).toBe(201);
+  await person.show('buckets/My%20Films');
+  await person.button('Delete old/').click();
+  await person.submit();
+  expect(await keysIn('segments')).toEqual([]);
+});
+
+test('quota, CORS, Object Lock, tags and notifications reach S3', async () => {
+  await bucketWith('ledger', ['a']);
+  await person.link('Settings').click();
+  await person.field('Objects').fill('1');
+  await section('Quota').getByRole('button').click();
+  await sees('Changes saved');
+  await expect(put(s3, '/ledger/b')).rejects.toThrow('QuotaExceeded');
+  await section('CORS').getByText('Add rule', { exact: true }).click();
+  await person.submit({ 'Allowed origins': 'https://app.example' });
+  expect(await get('/ledger?cors')).toContain('https://app.example');
+  await person.button('Enable Object Lock').click();
+  await person.submit();
+  await person.field('Default retention').selectOption('GOVERNANCE');
+  await person.field('Days').fill('3');
+  await section('Object Lock').getByRole('button').click();
+  await expect.poll(() => get('/ledger?object-lock')).toContain('<Days>3</Days>');
+  await person.show('buckets/ledger?file=a');
+  await person.field('Tag key').fill('year');
+  await person.button('Add tag').click();
+  await expect.poll(() => get('/ledger/a?tagging')).toContain('year');
+  await person.button('Set legal hold').click();
+  await person.button('Remove legal hold').waitFor();
+  await person.button('Set retention').click();
+  await person.submit({ 'Retain until (00:00 UTC)': '2099-01-01' });
+  expect(await get('/ledger/a?retention')).toContain('2099-01-01');
+  await person.show('buckets/ledger?tab=settings');
+  await section('Event notifications').getByText('Add rule', { exact: true }).click();
+  await person.submit({ 'Destination ARN': 'arn:aws:sqs:::other' }, 'destination');
+  await person.submit({ 'Destination ARN': 'arn:aws:sqs:::hook' });
+  expect(await get('/ledger?notification')).toContain('hook');
+});
+
+test('the key of an IAM user opens one bucket, and the client configurations work as shown', async () => {
+  await bucketWith('app', ['mine.txt']);
+  await person.show('access/iam?new');
+  await person.field('Scope').selectOption('app');
+  await person.submit({ Name: 'app', 'Expiration date (optional)': '2099-01-01' });
+  const snippet = async (client: string) => {
+    await person.button(client).click();
+    return person.page.locator('dialog code').textContent().then(String);
+  };
+  const options = { env: { ...cloud.s3Env(), RESTIC_PASSWORD: 'secret' } };
+  const config = join(cloud.data, '..', 'rclone.conf');
+  expect(await runOk('sh', ['-c', await snippet('aws')], options)).toContain('mine.txt');
+  expect(await runOk('/usr/bin/python3', ['-c', await snippet('boto3')], options)).toContain(
+    'mine.txt',
+  );
+  expect(await runOk('sh', ['-c', await snippet('restic')], options)).toContain(
+    'created restic repository',
+  );
+  writeFileSync(config, await snippet('rclone'));
+  const list = (bucket: string) => runOk('rclone', ['--config', config, 'ls', `pileus:${bucket}`]);
+  expect(await list('app')).toContain('mine.txt');
+  await expect(list('media')).rejects.toThrow('AccessDenied');
+  await person.button('Close').click();
+  await person.button('Edit app').click();
+  expect(await person.field('Policy document (JSON)').inputValue()).toContain('2099-01-01');
+  await person.button('Close').click();
+  await person.button('Delete app').click();
+  await person.submit();
+  await expect(list('app')).rejects.toThrow('InvalidAccessKeyId');
+});
+
+function sparseFile(name: string, bytes: number): string {
+  const path = join(cloud.data, '..', name);
+  writeFileSync(path, name);
+  truncateSync(path, bytes);
+  return path;
+}
+
+test('a cancelled upload leaves no parts, and an interrupted one resumes after a reload', async () => {
+  const { page } = person;
+  const file = sparseFile('paused.bin', 20 * 1024 ** 2);
+  const second = /partNumber=2$/;
+  await bucketWith('uploads', []);
+  // The second part gets no answer.
+  await page.route(second, () => undefined);
+  await Promise.all([page.waitForRequest(second), person.upload(file)]);
+  await person.button('Cancel paused.bin').click();
+  await expect.poll(() => get('/uploads?uploads')).not.toContain('paused.bin');
+  await Promise.all([page.waitForRequest(second), person.upload(file)]);
+  page.once('dialog', (dialog) => dialog.accept());
+  await page.reload();
+  await page.unrouteAll();
+  const [first] = await Promise.all([page.waitForRequest(/partNumber/), person.upload(file)]);
+  expect(first.url()).not.toMatch(/partNumber=1$/);
+  await person.row('paused.bin').getByText('20 MiB').waitFor();
+});
+
+test('large: any of 100,000 objects in one folder is reached', async () => {
+  const nameOf = (at: number) => `log-${String(at).padStart(6, '0')}.txt`;
+  let next = 0;
+  await put(s3, '/logs');
+  await Promise.all(
+    Array.from({ length: 32 }, async () => {
+      while (next < 100_000) await put(s3, `/logs/${nameOf(next++)}`, 'line');
+    }),
+  );
+  await person.show('buckets');
+  const link = person.link('logs');
+  await link.waitFor();
+  const startMs = performance.now();
+  await link.click();
+  await sees(nameOf(0));
+  console.log(`first page after ${Math.round(performance.now() - startMs)} ms`);
+  for (let page = 1; page <= 10; page++) {
+    await person.button('Next page').click();
+    await sees(nameOf(page * 100));
+  }
+  await person.button('Previous page').click();
+  await sees(nameOf(999));
+  await person.button('Name').click();
+  await person.button('Name').click();
+  await sees(nameOf(99_999));
+  await person.field('Find objects by prefix').fill('log-07654');
+  await person.link(nameOf(76_543)).click();
+  await sees(`s3://logs/${nameOf(76_543)}`);
+  await person.button('Close').click();
+  await person.page.keyboard.press('Control+k');
+  await person.page.getByRole('combobox', { name: 'Search' }).fill('s3://logs/log-054321');
+  await person.page.getByRole('option', { name: nameOf(54_321) }).click();
+  await sees(`s3://logs/${nameOf(54_321)}`);
+});
+
+test('large: a 2 GiB upload survives a cut connection, and is read by its link and by aws', async () => {
+  const { page } = person;
+  const bytes = 2 * 1024 ** 3;
+  await bucketWith('films', []);
+  const before = await person.memoryBytes();
+  await Promise.all([
+    page.waitForRequest(/partNumber=5$/),
+    person.upload(sparseFile('film.bin', bytes)),
+  ]);
+  await sees(/iB\/s · .* left/);
+  await Promise.all([
+    page.waitForEvent('requestfailed', (request) => request.method() === 'PUT'),
+    page.context().setOffline(true),
+  ]);
+  await page.context().setOffline(false);
+  let growth = 0;
+  await expect
+    .poll(
+      async () => {
+        growth = Math.max(growth, (await person.memoryBytes()) - before);
+        return keysIn('films');
+      },
+      { interval: 1_000, timeout: 800_000 },
+    )
+    .toEqual(['film.bin']);
+  console.log(`the browser grew by ${Math.round(growth / 1e6)} MB`);
+  expect(growth).toBeLessThan(300e6);
+  const answer = await fetch(await shareLinkOf(person, 'film.bin'), {
+    headers: { Range: 'bytes=0-7' },
+  });
+  expect([await answer.text(), answer.headers.get('Content-Range')]).toEqual([
+    'film.bin',
+    `bytes 0-7/${bytes}`,
+  ]);
+  await runOk(
+    'sh',
+    [
+      '-c',
+      `aws --endpoint-url ${cloud.info.endpoints.s3} s3 cp s3://films/film.bin - | cmp - ${cloud.data}/../film.bin`,
+    ],
+    { env: cloud.s3Env() },
+  );
+  expect(
+    person.faults.splice(0).filter((fault) => !fault.includes('ERR_INTERNET_DISCONNECTED')),
+  ).toEqual([]);
 });

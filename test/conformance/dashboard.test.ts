@@ -16,7 +16,7 @@ import {
 } from 'vitest';
 import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { dropFolder, keepFiles, sendLarge } from './dashboard/files.ts';
+import { dropFolder, uploadMultipart, useVersions } from './dashboard/buckets.ts';
 import { lookAround } from './dashboard/looks.ts';
 import { Person } from './dashboard/person.ts';
 import { signOn } from './dashboard/provider.ts';
@@ -48,6 +48,7 @@ beforeAll(async () => {
   expect(await person.broken()).toEqual([]);
   await person.logIn();
 });
+
 afterAll(async () => {
   await person?.close();
   await cloud?.remove();
@@ -83,17 +84,16 @@ function allOf(tasks: readonly Task[], way: 'mouse' | 'keys'): void {
 }
 
 describe('an empty cloud', () => {
-  test('says what to begin with, and where files can lie', async () => {
+  test('leads to the first bucket and the first user', async () => {
     onTestFailed(keepPicture);
     await person.link('Create a bucket').waitFor();
     await person.page.getByText('0 of 10').first().waitFor();
-    await person.link('Buckets').click();
-    await person.page.getByLabel('Create bucket').fill('box');
-    await person.page.keyboard.press('Enter');
+    await person.link('Create a bucket').click();
+    await person.submit({ Name: 'box' });
     await person.link('box').waitFor();
-    await person.link('Projects').click();
-    await person.page.getByLabel('New user').fill('ada');
-    await person.page.keyboard.press('Enter');
+    await person.link('Users').click();
+    await person.link('Create user').click();
+    await person.submit({ Name: 'ada' });
     await person.page.getByRole('dialog').locator('code').waitFor();
     await person.button('Close').click();
   });
@@ -120,36 +120,33 @@ describe('by keys alone', () => {
 });
 
 describe('beside that', () => {
-  test('files have versions, links, rules and a way back', async () => {
+  test('objects are uploaded, shared, replaced on request and restored', async () => {
     onTestFailed(keepPicture);
-    await keepFiles(person);
-    await sendLarge(person, cloud);
+    await useVersions(person);
+    await uploadMultipart(person, join(cloud.data, '..', 'large.iso'));
     await dropFolder(person, join(cloud.data, '..', 'holiday'));
   });
 
-  test('disks have snapshots, copies and backups', async () => {
+  test('volumes have snapshots, clones and backups', async () => {
     onTestFailed(keepPicture);
-    const { page } = person;
-    const thing = (name: string | RegExp) => page.getByRole('article', { name, exact: true });
-    await person.link('Volumes').click();
-    await page.getByLabel('Name').fill('ledger');
-    await page.getByLabel('Size in GiB').fill('1');
-    await page.keyboard.press('Enter');
-    const disk = thing('ledger');
-    await disk.getByText('Available').waitFor();
-    await disk.getByRole('button', { name: 'Snapshot' }).click();
-    const made = thing(/^ledger \d/);
-    await made.getByRole('button', { name: 'Clone' }).click();
-    await thing('ledger copy').getByText('Available').waitFor();
-    await disk.getByRole('button', { name: 'Back up' }).click();
-    await made.getByRole('button', { name: 'Restore' }).click();
-    // The snapshot, the backup, and what was restored.
-    await expect.poll(() => made.count()).toBe(3);
+    const available = (name: string) => person.row(name).getByText('Available').waitFor();
+    await person.show('volumes?new');
+    await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
+    await available('ledger');
+    await person.button('Create snapshot ledger').click();
+    await person.submit({ Name: 'monday' });
+    await person.button('Clone monday').click();
+    await person.submit();
+    await available('ledger copy');
+    await person.rowAction('ledger', 'Back up');
+    await person.submit({ Name: 'weekly' });
+    await person.button('Restore weekly').click();
+    await person.submit({ Name: 'restored' });
+    await available('restored');
     await person.button('Delete ledger').click();
-    await page.evaluate("dispatchEvent(new Event('pagehide'))");
-    await page.getByText(/^Recently deleted/).click();
+    await person.skipUndo();
     await person.button('Restore ledger').click();
-    await disk.getByText('Available').waitFor();
+    await available('ledger');
   });
 
   test('networks are a drawing whose changes are planned first', async () => {
@@ -184,13 +181,13 @@ describe('beside that', () => {
   test('screens hear what is typed, and let go', async () => {
     onTestFailed(keepPicture);
     const { page } = person;
-    await person.link('Home').click();
+    await person.nav('Servers').click();
     await person.link('mouse').first().click();
-    await person.link('Console').click();
+    await person.button('Console').click();
     await page.getByRole('status').getByText('connected', { exact: true }).waitFor();
     const colour = () =>
       page.evaluate(
-        "[...(document.querySelector('canvas')?.getContext('2d')?.getImageData(9, 9, 1, 1).data ?? [])].join()",
+        "[...(document.querySelector('.screen canvas')?.getContext('2d')?.getImageData(9, 9, 1, 1).data ?? [])].join()",
       );
     const before = await colour();
     await page.keyboard.type('k');
@@ -209,9 +206,8 @@ describe('beside that', () => {
 
   test('what is shown for programs works as it is pasted', async () => {
     onTestFailed(keepPicture);
-    await person.link('Credentials').click();
-    await person.page.getByLabel('Name').fill('pasted');
-    await person.page.keyboard.press('Enter');
+    await person.show('access/applications?new');
+    await person.submit({ Name: 'pasted' });
     const shown = person.page.getByRole('dialog').getByText('export OS_AUTH_TYPE');
     const path = join(cloud.data, '..', 'program-openrc');
     writeFileSync(path, String(await shown.textContent()));
@@ -233,8 +229,7 @@ describe('beside that', () => {
       await sleep(1_000);
       await route.continue();
     });
-    await person.button('Log out').click();
-    await page.getByLabel('User name').waitFor();
+    await person.logOut();
     await page.unrouteAll({ behavior: 'wait' });
     await signOn({ person, cloud, client });
     const { users } = await client.call<{ users: { id: string; name: string }[] }>(
@@ -253,10 +248,12 @@ describe('beside that', () => {
     await expect.poll(() => projectIn(page)).not.toBe(before);
     await other.close();
     expect(await person.link('Health').count()).toBe(0);
+    await person.button('Logged in as ada').click();
     await page.getByLabel('Language').selectOption('العربية');
     await person.link('الخوادم').waitFor();
     expect(await page.evaluate('document.documentElement.dir')).toBe('rtl');
     expect(await person.broken()).toEqual([]);
+    await person.button(/ada$/).click();
     await page.getByLabel('اللغة').selectOption('Deutsch');
     await person.link('Datenträger').waitFor();
     expect(await page.evaluate('document.documentElement.lang')).toBe('de');

@@ -1,36 +1,31 @@
-/** Links to single files that end by themselves, as Swift's temporary URLs. */
+/** Share links are Swift temporary URLs, which need no S3 access key. */
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { addressOf } from '../access.ts';
 import { call, headersAt } from '../http.ts';
-import { pathOf, root } from './object-paths.ts';
+import type { ObjectRef } from './objects.ts';
+import { baseName, objectPath, swiftPath } from './requests.ts';
 
-const header = 'X-Container-Meta-Temp-URL-Key';
+const keyHeader = 'X-Container-Meta-Temp-URL-Key';
 
-/** The container's key, which signs its links; whoever changes it ends them all. */
-async function keyOf(container: string): Promise<string> {
-  const path = `${root()}/${pathOf(container)}`;
-  const known = (await headersAt(path)).get(header);
-  if (known !== null && known !== '') return known;
-  const key = bytesToHex(randomBytes(24));
-  await call(path, { method: 'POST', headers: { [header]: key } });
+/** The bucket's signing key. Changing it revokes all links. */
+async function signingKeyOf(bucket: string): Promise<string> {
+  const known = (await headersAt(swiftPath(bucket))).get(keyHeader);
+  if (known) return known;
+  const key = bytesToHex(crypto.getRandomValues(new Uint8Array(24)));
+  await call(swiftPath(bucket), { method: 'POST', headers: { [keyHeader]: key } });
   return key;
 }
 
-/** An address at which everybody can read the file for so many seconds. */
-export async function linkTo(container: string, name: string, seconds: number): Promise<string> {
-  const [key, store] = await Promise.all([keyOf(container), addressOf('object-store')]);
-  const ends = Math.floor(Date.now() / 1000) + seconds;
-  const account = store.slice(store.lastIndexOf('/') + 1);
-  const signature = bytesToHex(
-    hmac(
-      sha256,
-      utf8ToBytes(key),
-      utf8ToBytes(`GET\n${ends}\n/v1/${account}/${container}/${name}`),
-    ),
+export async function shareLink({ bucket, key }: ObjectRef, until: Date): Promise<string> {
+  const [secret, endpoint] = await Promise.all([signingKeyOf(bucket), addressOf('object-store')]);
+  const expires = Math.floor(until.getTime() / 1_000);
+  const signature = hmac(
+    sha256,
+    utf8ToBytes(secret),
+    utf8ToBytes(`GET\n${expires}\n/v1/${baseName(endpoint)}/${bucket}/${key}`),
   );
-  const query = new URLSearchParams({ temp_url_sig: signature, temp_url_expires: String(ends) });
-  return `${store}/${pathOf(container, name)}?${query}`;
+  return `${endpoint}/${objectPath(bucket, key)}?temp_url_sig=${bytesToHex(signature)}&temp_url_expires=${expires}`;
 }

@@ -1,173 +1,180 @@
-/** Containers and objects, by the Swift API. */
-import { Collection } from '../../live/collection.ts';
-import { call, Problem } from '../http.ts';
-import { upload } from '../upload.ts';
-import { pathOf, root } from './object-paths.ts';
-import { sendSliced, slicedFrom, slicesOf } from './segments.ts';
+/** Reads, copies, tags and deletes objects. */
 
-export interface Container {
-  readonly id: string;
-  readonly count: number;
-  readonly bytes: number;
+import { p } from '../../i18n/pages.ts';
+import { saveUrl } from '../../transfers/save.ts';
+import { call, Problem, reach, unless } from '../http.ts';
+import { listObjects, type ObjectEntry } from './listing.ts';
+import {
+  baseName,
+  fetchXml,
+  objectPath,
+  putXml,
+  s3Path,
+  swiftPath,
+  xml,
+  xmlAll,
+  xmlString,
+  xmlText,
+} from './requests.ts';
+
+export const headObject = async (bucket: string, key: string): Promise<Headers> =>
+  (await reach(s3Path(bucket, key), { method: 'HEAD', mayBeRefused: true })).headers;
+
+/** By a listing, which also finds objects that cannot be read without a customer key. */
+export const findObject = async (bucket: string, key: string): Promise<ObjectEntry | undefined> =>
+  (await listObjects(bucket, { prefix: key, limit: '1' })).find((entry) => entry.key === key);
+
+export const ifAbsent = { 'If-None-Match': '*' };
+
+export async function createFolder(bucket: string, prefix: string): Promise<void> {
+  if ((await listObjects(bucket, { prefix, limit: '1' })).length > 0)
+    throw new Problem(p.buckets.keyExists(prefix), { status: 409 });
+  await call(s3Path(bucket, prefix), {
+    method: 'PUT',
+    headers: { ...ifAbsent, 'Content-Type': 'application/x-directory' },
+  });
 }
 
-/** A file, or a folder that names begin with. */
-export interface Entry {
-  /** The whole name. */
-  readonly id: string;
-  readonly isFolder: boolean;
-  readonly bytes: number;
-  readonly changed: string;
-  readonly type: string;
-  /** Its bytes lie in slices of their own. */
-  readonly isSliced: boolean;
+interface KeyVersion {
+  readonly key: string;
+  readonly versionId?: string;
 }
 
-/** Of a folder, which may have millions. */
-export const shownMax = 200;
+/** XML cannot carry these, or would normalize them into another key. */
+const unsafeInXml = /[\p{C}\u2028]/u;
 
-type Listed = readonly {
-  readonly name?: string;
-  readonly subdir?: string;
-  readonly count?: number;
-  readonly bytes?: number;
-  readonly last_modified?: string;
-  readonly content_type?: string;
-  readonly slo_etag?: string;
-}[];
-
-export const containers = new Collection<Container>(async () =>
-  (await call<Listed>(`${root()}?format=json`)).map(({ name = '', count = 0, bytes = 0 }) => ({
-    id: name,
-    count,
-    bytes,
-  })),
-);
-
-/** What lies directly in a folder; `begins` is how the names begin that are looked for. */
-export async function entriesIn(
-  container: string,
-  folder: string,
-  begins = '',
-): Promise<readonly Entry[]> {
-  const query = new URLSearchParams({ format: 'json', delimiter: '/', limit: String(shownMax) });
-  if (folder + begins !== '') query.set('prefix', folder + begins);
-  const listed = await call<Listed>(`${root()}/${pathOf(container)}?${query}`);
-  return listed
-    .map(({ name, subdir, bytes = 0, last_modified: changed = '', ...more }) => ({
-      id: subdir ?? name ?? '',
-      isFolder: subdir !== undefined,
-      bytes,
-      changed,
-      type: more.content_type ?? '',
-      isSliced: more.slo_etag !== undefined,
-    }))
-    .filter(({ id }) => id !== folder);
-}
-
-/** Where files can lie, by the names that operators gave. */
-export interface StoragePolicy {
-  readonly id: string;
-  readonly isDefault: boolean;
-}
-
-export const storagePolicies = new Collection<StoragePolicy>(async () => {
-  const { swift } = await call<{
-    swift: { policies: readonly { name: string; default?: boolean }[] };
-  }>('/api/object-store/info');
-  return swift.policies.map((one) => ({ id: one.name, isDefault: one.default === true }));
-});
-
-/** A policy is for good; without one the container gets the default. */
-export async function createContainer(name: string, policy?: string): Promise<void> {
-  const headers = policy === undefined ? {} : { 'X-Storage-Policy': policy };
-  await call(`${root()}/${pathOf(name)}`, { method: 'PUT', headers });
-  containers.touch();
-}
-
-/** What large files leave there goes with it. */
-export async function deleteContainer(name: string): Promise<void> {
-  const slices = containers.items.value?.find(({ id }) => id === slicesOf(name));
-  await call(`${root()}/${pathOf(name)}`, { method: 'DELETE' });
-  if (slices?.count === 0) await call(`${root()}/${pathOf(slices.id)}`, { method: 'DELETE' });
-  containers.touch();
-}
-
-interface BulkAnswer {
-  readonly Errors: readonly (readonly [name: string, why: string])[];
-}
-
-const atOnceMax = 1_000;
-
-/** Any number of objects, by their whole names. */
-export async function deleteAll(container: string, names: readonly string[]): Promise<void> {
-  for (let at = 0; at < names.length; at += atOnceMax) {
-    const lines = names.slice(at, at + atOnceMax).map((name) => pathOf(container, name));
-    const headers = { 'Content-Type': 'text/plain', Accept: 'application/json' };
-    const { Errors: errors } = await call<BulkAnswer>(`${root()}?bulk-delete`, {
-      method: 'POST',
-      headers,
-      body: lines.join('\n'),
+/** At most 1,000 keys. */
+export async function deleteKeys(
+  bucket: string,
+  keys: readonly KeyVersion[],
+  keepalive = false,
+): Promise<void> {
+  for (const { key, versionId } of keys.filter(({ key }) => unsafeInXml.test(key)))
+    await call(s3Path(bucket, key) + (versionId ? `?versionId=${versionId}` : ''), {
+      method: 'DELETE',
+      keepalive,
     });
-    const [first] = errors;
-    if (first !== undefined) throw new Error(first.join(': '));
+  const objects = keys
+    .filter(({ key }) => !unsafeInXml.test(key))
+    .map(({ key, versionId }) =>
+      xml('Object', xml('Key', key), versionId !== undefined && xml('VersionId', versionId)),
+    );
+  if (objects.length === 0) return;
+  const result = await fetchXml(`${s3Path(bucket)}?delete`, {
+    method: 'POST',
+    body: xmlString(xml('Delete', xml('Quiet', 'true'), ...objects)),
+    keepalive,
+  });
+  const [failure] = xmlAll(result, 'Error');
+  if (failure) throw new Error(`${xmlText(failure, 'Key')}: ${xmlText(failure, 'Message')}`);
+}
+
+/** A Swift large object is deleted with its segments, unless a noncurrent version may need them. */
+export async function deleteObjects(
+  bucket: string,
+  entries: readonly ObjectEntry[],
+  {
+    isVersioned,
+    keepalive = false,
+  }: { readonly isVersioned: boolean; readonly keepalive?: boolean },
+): Promise<void> {
+  const segmented = isVersioned ? [] : entries.filter(({ isSegmented }) => isSegmented);
+  for (const { key } of segmented) {
+    const {
+      Errors: [failure],
+    } = await call<{ Errors: readonly string[][] }>(
+      `${swiftPath(bucket, key)}?multipart-manifest=delete`,
+      { method: 'DELETE', headers: { Accept: 'application/json' }, keepalive },
+    );
+    if (failure) throw new Error(failure.join(': '));
   }
-  containers.touch();
+  await deleteKeys(
+    bucket,
+    entries.filter((entry) => !segmented.includes(entry)),
+    keepalive,
+  );
 }
 
-const listingMax = 10_000;
-
-/** All objects whose names begin so; none where there is no such container. */
-export async function namesIn(container: string, prefix: string): Promise<readonly string[]> {
-  const names: string[] = [];
-  try {
-    for (;;) {
-      const marker = names.at(-1) ?? '';
-      const query = new URLSearchParams({ format: 'json', prefix, marker });
-      const path = `${root()}/${pathOf(container)}?${query}`;
-      const page = await call<Listed>(path, { mayBeRefused: true });
-      names.push(...page.map(({ name = '' }) => name));
-      if (page.length < listingMax) return names;
-    }
-  } catch (error) {
-    if (error instanceof Problem && error.status === 404) return names;
-    throw error;
-  }
+export interface ObjectRef {
+  readonly bucket: string;
+  readonly key: string;
 }
 
-export async function deleteFolder(container: string, folder: string): Promise<void> {
-  await deleteAll(container, await namesIn(container, folder));
+/** The headers of a source that CopyObject resets unless the request repeats them. */
+export const repeatedHeaders = (source: Headers): Record<string, string> =>
+  Object.fromEntries(
+    [...source].filter(([name]) =>
+      /^x-amz-(storage-class|website-redirect-location|server-side-encryption(-aws-kms-key-id)?)$/.test(
+        name,
+      ),
+    ),
+  );
+
+/** Never replaces an object. A move deletes the source only if it is still what was copied. */
+export async function copyObject(from: ObjectRef, to: ObjectRef, isMove: boolean): Promise<void> {
+  const source = await headObject(from.bucket, from.key);
+  const etag = source.get('ETag') ?? '';
+  const headers = {
+    ...repeatedHeaders(source),
+    ...ifAbsent,
+    'x-amz-copy-source': objectPath(from.bucket, from.key),
+  };
+  const copied = await unless(412, fetchXml(s3Path(to.bucket, to.key), { method: 'PUT', headers }));
+  if (copied === undefined) throw new Problem(p.buckets.keyExists(to.key), { status: 409 });
+  // S3 may report a failed copy in the body of a 200 response.
+  if (copied.localName !== 'CopyObjectResult')
+    throw new Error(`${from.key}: ${xmlText(copied, 'Message')}`);
+  if (isMove)
+    await call(s3Path(from.bucket, from.key), { method: 'DELETE', headers: { 'If-Match': etag } });
 }
 
-/** With its slices, unless a former version still needs them. */
-export const deleteObject = (
-  container: string,
-  { id, isSliced }: Pick<Entry, 'id' | 'isSliced'>,
-  { keepalive, keepsVersions }: { readonly keepalive: boolean; readonly keepsVersions: boolean },
-): Promise<void> => {
-  const query = isSliced && !keepsVersions ? '?multipart-manifest=delete' : '';
-  return call(`${root()}/${pathOf(container, id)}${query}`, { method: 'DELETE', keepalive });
-};
-
-/** Sends a file; `progress` is told how many bytes have gone. */
-export const sendObject = (
-  container: string,
-  name: string,
-  file: File,
-  progress: (bytes: number) => void,
-): Promise<void> => {
-  if (file.size > slicedFrom) return sendSliced(container, name, file, progress);
-  const type = file.type || 'application/octet-stream';
-  return upload(`${root()}/${pathOf(container, name)}`, file, type, progress);
-};
-
-/** The address of a download, good once; of a former version where one is named. */
-export async function downloadOf(
-  container: string,
-  name: string,
-  version?: string,
-): Promise<string> {
-  const query = version === undefined ? '' : `?version-id=${version}`;
-  const path = `${root()}/${pathOf(container, name)}`.slice('/api'.length) + query;
-  return (await call<{ url: string }>('/downloads', { method: 'POST', body: { path } })).url;
+/** Downloads by a single-use address, so that the browser streams the object to disk. */
+export async function downloadObject(
+  bucket: string,
+  key: string,
+  versionId?: string,
+): Promise<void> {
+  const path =
+    swiftPath(bucket, key).slice('/api'.length) + (versionId ? `?version-id=${versionId}` : '');
+  saveUrl(
+    (await call<{ url: string }>('/downloads', { method: 'POST', body: { path } })).url,
+    baseName(key),
+  );
 }
+
+export const tagsOf = async ({ bucket, key }: ObjectRef): Promise<Map<string, string>> =>
+  new Map(
+    xmlAll(await fetchXml(`${s3Path(bucket, key)}?tagging`), 'Tag').map((tag) => [
+      xmlText(tag, 'Key'),
+      xmlText(tag, 'Value'),
+    ]),
+  );
+
+/** Without a value, removes the tag. */
+export async function setTag(object: ObjectRef, name: string, value?: string): Promise<void> {
+  const tags = await tagsOf(object);
+  if (value === undefined) tags.delete(name);
+  else tags.set(name, value);
+  await putXml(
+    `${s3Path(object.bucket, object.key)}?tagging`,
+    xml(
+      'Tagging',
+      xml(
+        'TagSet',
+        ...[...tags].map(([key, text]) => xml('Tag', xml('Key', key), xml('Value', text))),
+      ),
+    ),
+  );
+}
+
+export const setLegalHold = ({ bucket, key }: ObjectRef, isOn: boolean): Promise<void> =>
+  putXml(`${s3Path(bucket, key)}?legal-hold`, xml('LegalHold', xml('Status', isOn ? 'ON' : 'OFF')));
+
+export const setRetention = (
+  { bucket, key }: ObjectRef,
+  { mode, until }: { readonly mode: string; readonly until: string },
+): Promise<void> =>
+  putXml(
+    `${s3Path(bucket, key)}?retention`,
+    xml('Retention', xml('Mode', mode), xml('RetainUntilDate', `${until}T00:00:00Z`)),
+  );

@@ -1,43 +1,32 @@
-/** The beginning of a file, or a picture: what can be shown of it without trusting it. */
+/** Previews. An object is untrusted, so it becomes text, or a blob of a type that cannot run scripts. */
+
 import { reach } from '../http.ts';
-import { pathOf, root } from './object-paths.ts';
+import type { ObjectEntry } from './listing.ts';
+import { s3Path } from './requests.ts';
 
-export type Preview =
-  | { readonly kind: 'text'; readonly text: string; readonly isWhole: boolean }
-  /** An address within this page; whoever shows it gives it back. */
-  | { readonly kind: 'picture'; readonly url: string }
-  | { readonly kind: 'none' };
+export type Preview = { readonly text: string; readonly isWhole: boolean } | Blob | null;
 
-const pictures = /^image\/(png|jpeg|gif|webp|avif|bmp)$/;
-const pictureBytesMax = 20 * 1024 ** 2;
+const mediaTypes =
+  /^(image\/(png|jpeg|gif|webp|avif|bmp)|video\/(mp4|webm|ogg)|audio\/(mpeg|ogg|wav|flac|mp4)|application\/pdf)$/;
+
+const mediaBytesMax = 64 * 1024 ** 2;
 const textBytesMax = 32 * 1024;
 
-interface Shown {
-  readonly container: string;
-  readonly name: string;
-  readonly type: string;
-  readonly bytes: number;
-}
-
-export async function previewOf({ container, name, type, bytes }: Shown): Promise<Preview> {
-  const path = `${root()}/${pathOf(container, name)}`;
-  const kind = type.split(';')[0] ?? '';
-  if (pictures.test(kind)) {
-    if (bytes > pictureBytesMax) return { kind: 'none' };
-    const body = await (await reach(path)).arrayBuffer();
-    return { kind: 'picture', url: URL.createObjectURL(new Blob([body], { type: kind })) };
-  }
-  if (bytes === 0) return { kind: 'text', text: '', isWhole: true };
-  const headers = { Range: `bytes=0-${textBytesMax - 1}` };
-  const body = await (await reach(path, { headers })).arrayBuffer();
-  try {
-    // The last letter may be cut in two.
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(body, { stream: true });
-    if (text.includes('\0')) return { kind: 'none' };
-    return { kind: 'text', text, isWhole: bytes <= textBytesMax };
-  } catch (error) {
-    // Not text in UTF-8.
-    if (error instanceof TypeError) return { kind: 'none' };
-    throw error;
-  }
+export async function previewOf(
+  bucket: string,
+  { key, type: contentType, bytes }: ObjectEntry,
+): Promise<Preview> {
+  const path = s3Path(bucket, key);
+  const type = contentType.split(';')[0] ?? '';
+  if (mediaTypes.test(type))
+    return bytes > mediaBytesMax
+      ? null
+      : new Blob([await (await reach(path, { mayBeRefused: true })).blob()], { type });
+  if (bytes === 0) return null;
+  const body = await (
+    await reach(path, { headers: { Range: `bytes=0-${textBytesMax - 1}` }, mayBeRefused: true })
+  ).arrayBuffer();
+  // Streaming tolerates a last character that the range cut in two.
+  const text = new TextDecoder().decode(body, { stream: true });
+  return /[\0\ufffd]/.test(text) ? null : { text, isWhole: bytes <= textBytesMax };
 }

@@ -1,85 +1,69 @@
-/** Former versions of files, in containers that keep them. */
+/** Object versions and delete markers. */
+
+import { p } from '../../i18n/pages.ts';
+import type { Named } from '../../live/collection.ts';
+import type { PageRequest } from '../../live/use-loaded.ts';
 import { call, headersAt } from '../http.ts';
-import { pathOf, root } from './object-paths.ts';
+import { deleteKeys, repeatedHeaders } from './objects.ts';
+import { fetchXml, listedKey, objectPath, s3Path, swiftPath, xmlAll, xmlText } from './requests.ts';
 
-export interface Version {
-  readonly id: string;
+export interface Version extends Named {
+  readonly key: string;
+  readonly versionId: string;
   readonly bytes: number;
-  readonly changed: string;
+  readonly modified: string;
   readonly isLatest: boolean;
+  readonly isDeleteMarker: boolean;
 }
 
-interface Listed {
-  readonly name: string;
-  readonly version_id: string;
-  readonly bytes: number;
-  readonly last_modified: string;
-  readonly is_latest: boolean;
-  readonly content_type: string;
+/** By key, and the newest version of each key first. */
+export async function listVersions(
+  bucket: string,
+  prefix: string,
+  { after, limit }: PageRequest<Version>,
+): Promise<readonly Version[]> {
+  const query = new URLSearchParams({
+    prefix,
+    'encoding-type': 'url',
+    'max-keys': String(limit),
+    ...(after && { 'key-marker': after.key, 'version-id-marker': after.versionId }),
+  });
+  return xmlAll(await fetchXml(`${s3Path(bucket)}?versions&${query}`), 'Version, DeleteMarker').map(
+    (entry) => {
+      const key = listedKey(entry);
+      const versionId = xmlText(entry, 'VersionId');
+      return {
+        id: `${versionId} ${key}`,
+        name: key,
+        key,
+        versionId,
+        bytes: Number(xmlText(entry, 'Size')),
+        modified: xmlText(entry, 'LastModified'),
+        isLatest: xmlText(entry, 'IsLatest') === 'true',
+        isDeleteMarker: entry.localName === 'DeleteMarker',
+      };
+    },
+  );
 }
 
-const header = 'X-Versions-Enabled';
+const copyBytesMax = 5 * 1024 ** 3;
 
-export const keepsVersions = async (container: string): Promise<boolean> =>
-  (await headersAt(`${root()}/${pathOf(container)}`)).get(header)?.toLowerCase() === 'true';
-
-export async function keepVersions(container: string, isWanted: boolean): Promise<void> {
-  const headers = { [header]: String(isWanted) };
-  await call(`${root()}/${pathOf(container)}`, { method: 'POST', headers });
-}
-
-/** The newest first. */
-export async function versionsOf(container: string, name: string): Promise<readonly Version[]> {
-  const query = new URLSearchParams({ versions: '', format: 'json', prefix: name });
-  const listed = await call<readonly Listed[]>(`${root()}/${pathOf(container)}?${query}`);
-  return listed
-    .filter((one) => one.name === name && !one.content_type.startsWith('application/x-deleted'))
-    .map(({ version_id: id, bytes, last_modified: changed, is_latest: isLatest }) => ({
-      id,
-      bytes,
-      changed,
-      isLatest,
-    }));
-}
-
-interface Gone {
-  /** The whole name. */
-  readonly id: string;
-  readonly name: string;
-  /** What it was when it was deleted. */
-  readonly last: string;
-}
-
-const goneMax = 10_000;
-
-/** Files that were deleted from a folder, or below it, and of which there is still a version. */
-export async function deletedIn(container: string, folder: string): Promise<readonly Gone[]> {
-  const query = new URLSearchParams({ versions: '', format: 'json', limit: String(goneMax) });
-  if (folder !== '') query.set('prefix', folder);
-  const listed = await call<readonly Listed[]>(`${root()}/${pathOf(container)}?${query}`);
-  const gone = new Map<string, Gone | undefined>();
-  // The newest of each name comes first.
-  for (const { name: id, version_id: last, is_latest, content_type } of listed) {
-    const isMark = content_type.startsWith('application/x-deleted');
-    if (isMark && is_latest) gone.set(id, undefined);
-    else if (!isMark && gone.has(id) && gone.get(id) === undefined)
-      gone.set(id, { id, name: id.slice(folder.length), last });
-  }
-  return [...gone.values()].filter((one) => one !== undefined);
-}
-
-export async function deleteVersions(container: string, name: string): Promise<void> {
-  const query = new URLSearchParams({ versions: '', format: 'json', prefix: name });
-  const listed = await call<readonly Listed[]>(`${root()}/${pathOf(container)}?${query}`);
-  for (const { name: of, version_id: version } of listed)
-    if (of === name)
-      await call(`${root()}/${pathOf(container, name)}?version-id=${version}`, {
-        method: 'DELETE',
-      });
-}
-
-/** Makes a former version the present one; what was there stays as a version. */
-export async function bringBack(container: string, name: string, version: string): Promise<void> {
-  const path = `${root()}/${pathOf(container, name)}?version-id=${version}`;
-  await call(path, { method: 'PUT' });
+/** Copies a noncurrent version to a new current one, or removes the delete marker that hides an object. */
+export async function restoreVersion(bucket: string, version: Version): Promise<void> {
+  const { key, versionId, bytes } = version;
+  if (version.isDeleteMarker) return deleteKeys(bucket, [version]);
+  // While versioning is suspended, the copy would overwrite the null version.
+  if (xmlText(await fetchXml(`${s3Path(bucket)}?versioning`), 'Status') !== 'Enabled')
+    throw new Error(p.buckets.restoreSuspended);
+  // Swift makes a version of any size current, but adds no entry to the history.
+  if (bytes > copyBytesMax)
+    return call(`${swiftPath(bucket, key)}?version-id=${versionId}`, { method: 'PUT' });
+  const source = await headersAt(`${s3Path(bucket, key)}?versionId=${versionId}`);
+  await call(s3Path(bucket, key), {
+    method: 'PUT',
+    headers: {
+      ...repeatedHeaders(source),
+      'x-amz-copy-source': `${objectPath(bucket, key)}?versionId=${versionId}`,
+    },
+  });
 }

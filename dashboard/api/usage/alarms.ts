@@ -1,6 +1,8 @@
 /** Alarms: what they watch, and how it is. */
+
 import { Collection } from '../../live/collection.ts';
 import { call, Problem } from '../http.ts';
+import { isStorageOnly } from '../session.ts';
 
 const path = '/api/alarming/v2/alarms';
 
@@ -31,6 +33,7 @@ export interface Alarm extends Omit<Told, 'alarm_id'> {
 }
 
 export const alarms = new Collection<Alarm>(async () => {
+  if (isStorageOnly()) return [];
   try {
     const told = await call<readonly Told[]>(path, { mayBeRefused: true });
     return told.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
@@ -41,6 +44,7 @@ export const alarms = new Collection<Alarm>(async () => {
   }
 });
 
+export const isFiring = ({ enabled, state }: Alarm): boolean => enabled && state === 'alarm';
 export const ruleOf = (alarm: Alarm): Threshold => alarm[`${alarm.type}_rule`] ?? {};
 
 export interface BusyAlarm {

@@ -1,5 +1,7 @@
 /** What the cloud has measured of a server: how busy it was, and what it sent and got. */
+
 import { call, Problem } from '../http.ts';
+import { own } from '../session.ts';
 
 /** A moment in ms since 1970, and what there was. */
 export type Point = readonly [atMs: number, value: number];
@@ -22,6 +24,7 @@ export const spans = {
   day: [86_400, 300],
   week: [604_800, 3_600],
 } as const;
+
 export type SpanName = keyof typeof spans;
 
 type Rows = readonly (readonly [time: string, seconds: number, value: number])[];
@@ -33,7 +36,7 @@ interface StackInput {
   /** Which attribute names the server. */
   readonly by: string;
   readonly metrics: readonly string[];
-  readonly method: 'mean' | 'rate:mean';
+  readonly method: 'mean' | 'rate:mean' | 'sum';
 }
 
 /** How measures are refused when none of the resources has such ones. */
@@ -104,5 +107,46 @@ export async function loadOf(id: string, span: SpanName): Promise<Load> {
     leaving: sumOf(ports, 'network.outgoing.bytes', perSecond),
     read: sumOf(disks, 'disk.device.read.bytes', perSecond),
     written: sumOf(disks, 'disk.device.write.bytes', perSecond),
+  };
+}
+
+type BucketMetric = 'bytes' | 'objects' | 'requests' | 'incoming' | 'outgoing';
+
+/** Requests and traffic are totals per sample. */
+export async function bucketMetricsOf(
+  bucket: string,
+  span: SpanName,
+): Promise<Record<BucketMetric, readonly Point[]>> {
+  const series = async (name: string, method: 'mean' | 'sum') => {
+    const metric = `storage.containers.${name}`;
+    return sumOf(
+      await measured(`${own('project')}_${bucket}`, span, {
+        type: 'swift_account',
+        by: 'original_resource_id',
+        method,
+        metrics: [metric],
+      }),
+      metric,
+      () => 1,
+    );
+  };
+  const [bytes, objects, requests, incoming, outgoing] = await Promise.all([
+    series('objects.size', 'mean'),
+    series('objects', 'mean'),
+    series('api.request', 'sum'),
+    series('objects.incoming.bytes', 'sum'),
+    series('objects.outgoing.bytes', 'sum'),
+  ]);
+  // A sample without traffic records only the size.
+  const withZeros = (points: readonly Point[]): readonly Point[] => {
+    const values = new Map(points);
+    return bytes.map(([atMs]) => [atMs, values.get(atMs) ?? 0]);
+  };
+  return {
+    bytes,
+    objects,
+    requests: withZeros(requests),
+    incoming: withZeros(incoming),
+    outgoing: withZeros(outgoing),
   };
 }

@@ -2,18 +2,10 @@
 import type { PageWords } from '../en/pages.ts';
 
 export const alarms: PageWords['alarms'] = {
-  title: 'التنبيهات',
   empty: 'لا توجد تنبيهات بعد. أنشئ تنبيهًا لإشعارك بارتفاع استخدام المعالج.',
-  columns: { name: 'الاسم', watches: 'الشرط', state: 'الحالة' },
+  columns: { watches: 'الشرط' },
   states: { ok: 'سليم', alarm: 'تنبيه', 'insufficient data': 'بيانات غير كافية' },
-  off: 'معطّل',
   metrics: (count) => `عدد المقاييس: ${count}`,
-  turnOff: 'تعطيل',
-  turnOn: 'تفعيل',
-  switchOff: (name) => `إيقاف التنبيه ${name}`,
-  switchOn: (name) => `تشغيل التنبيه ${name}`,
-  delete: (name) => `حذف التنبيه ${name}`,
-  'new': 'إنشاء تنبيه',
   server: 'الخادم',
   above: 'حد المعالج (%)',
   minutes: 'المدة بالدقائق',
@@ -21,4 +13,5 @@ export const alarms: PageWords['alarms'] = {
   create: 'إنشاء تنبيه',
   busy: (server) => `ارتفاع استخدام المعالج في ${server}`,
   hint: 'اختياري. من دون Webhook يظهر التنبيه في لوحة التحكم فقط.',
+  since: 'منذ',
 };

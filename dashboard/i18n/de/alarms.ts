@@ -2,18 +2,10 @@
 import type { PageWords } from '../en/pages.ts';
 
 export const alarms: PageWords['alarms'] = {
-  title: 'Alarme',
   empty: 'Noch keine Alarme. Erstellen Sie einen, um von hoher CPU-Last eines Servers zu erfahren.',
-  columns: { name: 'Name', watches: 'Bedingung', state: 'Status' },
+  columns: { watches: 'Bedingung' },
   states: { ok: 'OK', alarm: 'Alarm', 'insufficient data': 'Unzureichende Daten' },
-  off: 'Deaktiviert',
   metrics: (count) => `${count} Metriken`,
-  turnOff: 'Deaktivieren',
-  turnOn: 'Aktivieren',
-  switchOff: (name) => `Alarm ${name} ausschalten`,
-  switchOn: (name) => `Alarm ${name} einschalten`,
-  delete: (name) => `Alarm ${name} löschen`,
-  'new': 'Alarm erstellen',
   server: 'Server',
   above: 'CPU-Schwellenwert in %',
   minutes: 'Dauer in Minuten',
@@ -21,4 +13,5 @@ export const alarms: PageWords['alarms'] = {
   create: 'Alarm erstellen',
   busy: (server) => `Hohe CPU-Last auf ${server}`,
   hint: 'Optional. Ohne Webhook erscheint der Alarm nur im Dashboard.',
+  since: 'Seit',
 };

@@ -2,30 +2,22 @@
 import type { PageWords } from '../en/pages.ts';
 
 export const costs: PageWords['costs'] = {
-  title: 'Kosten',
-  prices: 'Preise',
   empty:
     'Es sind keine Preise festgelegt. Kosten erscheinen, sobald ein Administrator sie festlegt.',
   setFirst:
     'Es sind keine Preise festgelegt. Legen Sie Preise fest, um die Kosten je Projekt zu sehen.',
   sum: 'Summe',
-  save: (month) => `${month} als CSV herunterladen`,
   book: 'Preisliste (YAML)',
   bookHint: 'Sie gelten ab valid_from. Preise von Tagen, die begonnen haben, ändern sich nicht.',
   set: 'Preise setzen',
   budgets: 'Budgets',
   budgetHint:
     'Ereignisse melden, wenn 50, 80 und 100 Prozent ausgegeben sind, und sobald ein Budget nicht reichen wird.',
-  name: 'Name',
   most: 'Monatsbetrag',
   spent: 'Ausgegeben',
   foreseen: 'Prognose zum Monatsende',
-  of: (spent, amount) => `${spent} von ${amount}`,
   setBudget: 'Budget erstellen',
-  deleteBudget: (name) => `Das Budget ${name} löschen`,
   invoices: 'Rechnungen',
   invoice: 'Nummer',
-  month: 'Monat',
   note: (number, of) => `${number} (Gutschrift zu ${of})`,
-  savePdf: (number) => `Rechnung ${number} als PDF herunterladen`,
 };

@@ -2,11 +2,8 @@
 import type { PageWords } from '../en/pages.ts';
 
 export const networks: PageWords['networks'] = {
-  title: 'Netzwerke',
-  name: 'Name',
   addresses: 'Subnetze',
   out: 'Externes Gateway',
-  'new': 'Neues Netzwerk',
   leadsOut: 'Router zum externen Netzwerk hinzufügen',
   delete: (name) => `${name} löschen`,
   deleteWhy:
@@ -24,4 +21,33 @@ export const networks: PageWords['networks'] = {
   plan: 'Geplante Änderungen',
   apply: 'Anwenden',
   forget: 'Verwerfen',
+  directions: { ingress: 'Eingehend', egress: 'Ausgehend' },
+  shared: 'Geteilt',
+  inUse: (name) =>
+    `Das Netzwerk ${name} hat noch verwendete Ports. Trennen Sie zuerst die Server und löschen Sie die Ports.`,
+  allocate: 'Floating IP belegen',
+  noFloatingIps:
+    'Noch keine Floating IPs. Belegen Sie eine, um einen Server von außen zu erreichen.',
+  associated: 'Zugewiesen',
+  unassociated: 'Nicht zugewiesen',
+  associate: 'Zuweisen',
+  disassociate: 'Trennen',
+  release: 'Freigeben',
+  releaseWhy:
+    'Die Adresse geht an den Pool zurück und kann an ein anderes Projekt vergeben werden.',
+  fixedIp: 'Feste IP',
+  securityGroup: 'Sicherheitsgruppe',
+  createGroup: 'Sicherheitsgruppe erstellen',
+  rules: 'Regeln',
+  noRules: 'Diese Gruppe erlaubt keinen Verkehr. Fügen Sie eine Regel hinzu.',
+  direction: 'Richtung',
+  protocol: 'Protokoll',
+  portRange: 'Portbereich',
+  portsHint: 'Geben Sie einen Port wie 22 oder einen Bereich wie 8000-8080 ein.',
+  remote: 'Gegenstelle',
+  cidrHint: 'Geben Sie einen Bereich wie 203.0.113.0/24 ein, oder 0.0.0.0/0 für jede IPv4-Adresse.',
+  gateway: 'Gateway',
+  dns: 'DNS-Server',
+  dnsHint: 'Durch Kommas getrennt. Leer lassen für die Vorgabe der Cloud.',
+  ports: 'Ports',
 };

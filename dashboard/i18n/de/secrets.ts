@@ -2,16 +2,10 @@
 import type { PageWords } from '../en/pages.ts';
 
 export const secrets: PageWords['secrets'] = {
-  title: 'Geheimnisse',
   empty:
     'Noch keine Geheimnisse. Speichern Sie hier Passwörter, Schlüssel und Zertifikate verschlüsselt.',
-  name: 'Name',
-  kind: 'Typ',
-  stored: 'Erstellt',
   ends: 'Läuft ab',
-  inUse: 'in Verwendung',
   neededBy: 'Verwendet von',
-  delete: (name) => `${name} löschen`,
   notThere:
     'In diesem Projekt gibt es kein solches Geheimnis. Vielleicht ist es abgelaufen oder wurde gelöscht.',
   show: 'Inhalt zeigen',
@@ -19,7 +13,6 @@ export const secrets: PageWords['secrets'] = {
   text: 'Inhalt',
   textHint: 'Es lässt sich später nicht ändern, nur durch ein neues ersetzen.',
   endsOn: 'Ablaufdatum (optional)',
-  store: 'Geheimnis erstellen',
   kinds: {
     passphrase: 'Passphrase',
     private: 'privater Schlüssel',

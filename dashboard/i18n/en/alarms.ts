@@ -1,17 +1,9 @@
 /** English texts about alarms. */
 export const alarms = {
-  title: 'Alarms',
   empty: 'No alarms yet. Create an alarm to be notified of high CPU usage on a server.',
-  columns: { name: 'Name', watches: 'Condition', state: 'Status' },
+  columns: { watches: 'Condition' },
   states: { ok: 'OK', alarm: 'In alarm', 'insufficient data': 'Insufficient data' },
-  off: 'Disabled',
   metrics: (count: number) => `${count} metrics`,
-  turnOff: 'Disable',
-  turnOn: 'Enable',
-  switchOff: (name: string) => `Disable alarm ${name}`,
-  switchOn: (name: string) => `Enable alarm ${name}`,
-  delete: (name: string) => `Delete the alarm ${name}`,
-  'new': 'Create alarm',
   server: 'Server',
   above: 'CPU threshold in %',
   minutes: 'Duration in minutes',
@@ -19,4 +11,5 @@ export const alarms = {
   create: 'Create alarm',
   busy: (server: string) => `High CPU on ${server}`,
   hint: 'Optional. Without a webhook, the alarm only appears in the dashboard.',
+  since: 'Since',
 };

@@ -1,21 +1,14 @@
 /** English texts about secrets. */
 export const secrets = {
-  title: 'Secrets',
   empty: 'No secrets yet. Create a secret to store a password, key or certificate encrypted.',
-  name: 'Name',
-  kind: 'Type',
-  stored: 'Created',
   ends: 'Expires',
-  inUse: 'in use',
   neededBy: 'Consumers',
-  delete: (name: string) => `Delete ${name}`,
   notThere: 'This secret does not exist in the project. It may have expired or been deleted.',
   show: 'Show payload',
   inBase64: 'The payload is binary and is shown in base64.',
   text: 'Payload',
   textHint: 'The payload cannot be changed later.',
   endsOn: 'Expiration date (optional)',
-  store: 'Create secret',
   kinds: {
     passphrase: 'passphrase',
     private: 'private key',

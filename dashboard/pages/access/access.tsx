@@ -1,5 +1,5 @@
-/** What people and programs log in with, and configuration files with it. */
-import { useSignal } from '@preact/signals';
+/** Credentials: S3 access keys, IAM users, application credentials and key pairs. */
+
 import {
   type ApplicationCredential,
   addressOf,
@@ -11,164 +11,199 @@ import {
   type S3Key,
   s3Keys,
 } from '../../api/access.ts';
-import { deleteKeyPair, keyPairs } from '../../api/compute.ts';
-import { isStorageOnly } from '../../api/session.ts';
-import { operands } from '../../command-words.ts';
-import { Button } from '../../components/button.tsx';
+import {
+  createKeyPair,
+  deleteKeyPair,
+  generateKeyPair,
+  type KeyPair,
+  keyPairs,
+} from '../../api/compute.ts';
+import { isStorageOnly, who } from '../../api/session.ts';
+import { operands, optional } from '../../command-words.ts';
+import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
-import { Copied } from '../../components/copied.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
+import { Dialog, showDialog } from '../../components/dialog.tsx';
+import { Field, tomorrow, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
+import { Page, Tabs } from '../../components/layout.tsx';
+import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
-import { awsOf, cloudsYamlOf, openrcOf, rcloneOf } from './configurations.ts';
+import { cloudsYamlOf, openrcOf } from './configurations.ts';
+import { Connect, Snippets } from './connect.tsx';
+import { IamUsers, NewIamUser } from './iam-users.tsx';
 
-/** Named files, each with its text. */
-type Texts = Readonly<Record<string, string>>;
-
-export function Access() {
-  const shown = useSignal<Texts | undefined>(undefined);
+export function Access({ tab }: { readonly tab: string }) {
+  const first = {
+    id: '',
+    title: p.access.s3,
+    list: <S3Keys />,
+    label: w.forms.accessKey,
+    form: <NewS3Key />,
+  };
+  const tabs = [
+    first,
+    {
+      id: 'iam',
+      title: p.access.iamUsers,
+      list: <IamUsers />,
+      label: p.access.createIamUser,
+      form: <NewIamUser />,
+    },
+    {
+      id: 'applications',
+      title: p.access.programs,
+      list: <Credentials />,
+      label: w.forms.credential,
+      form: <NewCredential />,
+    },
+    ...(isStorageOnly()
+      ? []
+      : [
+          {
+            id: 'key-pairs',
+            title: p.access.ssh,
+            list: <KeyPairs />,
+            label: p.access.createKeyPair,
+            form: <NewKeyPair />,
+          },
+        ]),
+  ];
+  const current = tabs.find(({ id }) => id === tab) ?? first;
   return (
-    <>
-      <div class="title">
-        <h1>{p.access.title}</h1>
-      </div>
-      <div class="sections">
-        <Programs show={(texts) => (shown.value = texts)} />
-        <S3Keys show={(texts) => (shown.value = texts)} />
-        {!isStorageOnly() && <SshKeys />}
-      </div>
-      {shown.value !== undefined && (
-        <Dialog title={p.access.configuration} close={() => (shown.value = undefined)}>
-          {Object.entries(shown.value).map(([name, text]) => (
-            <div key={name} class="field">
-              <h3>{name}</h3>
-              <Copied text={text} />
-            </div>
-          ))}
-        </Dialog>
-      )}
-    </>
+    <Page title={w.nav.access} create={current}>
+      <Tabs
+        labels={Object.fromEntries(tabs.map(({ id, title }) => [id, title]))}
+        current={current.id}
+        hrefOf={(id) => `/access/${id}`}
+      />
+      {current.list}
+    </Page>
   );
 }
 
-/** Nobody has so many of these, but programs that never take theirs away. */
-const Rest = ({ of = [] }: { readonly of: readonly unknown[] | undefined }) =>
-  of.length > shownMax ? <p>{p.buckets.first(shownMax)}</p> : null;
+const S3Keys = () => (
+  <Table<S3Key>
+    rows={useCollection(s3Keys)}
+    source={s3Keys}
+    empty={['key', p.access.noKeys]}
+    columns={[{ ...nameColumn('key'), title: p.access.keyId }]}
+    actions={(key) => [
+      {
+        label: p.buckets.connect,
+        icon: 'connect',
+        inline: 'text',
+        run: () => showDialog(<Connect accessKey={key} />),
+      },
+      deleteAction({ id: key.id, name: key.access }, deleteS3Key),
+    ]}
+  />
+);
 
-interface ShowProps {
-  readonly show: (texts: Texts) => void;
-}
+const NewS3Key = () => (
+  <FormDialog
+    title={w.forms.accessKey}
+    submit={async () => showDialog(<Connect accessKey={await createS3Key()} />)}
+  >
+    <p>
+      {p.access.keyWhy} <a href="/access/iam?new">{p.access.createIamUser}</a>
+    </p>
+    <Commands lines={[['openstack', 'ec2', 'credentials', 'create']]} send={createS3Key} />
+  </FormDialog>
+);
 
-function Programs({ show }: ShowProps) {
-  const all = useCollection(applicationCredentials)?.filter(({ id }) => !isDeleting(id));
-  const name = useSignal('');
-  const create = async () => {
-    const made: ApplicationCredential = await createCredential(name.value);
+const Credentials = () => (
+  <Table<ApplicationCredential>
+    rows={useCollection(applicationCredentials)}
+    source={applicationCredentials}
+    hasFilter
+    empty={['key', p.access.programsWhy]}
+    columns={[
+      nameColumn('key'),
+      textColumn(
+        w.project,
+        (row) =>
+          who.value?.projects.find(({ id }) => id === row.project_id)?.name ?? row.project_id,
+      ),
+      textColumn('ID', (row) => row.id),
+      timeColumn(p.secrets.ends, (row) => row.expires_at),
+    ]}
+    actions={(row) => [deleteAction(row, deleteCredential)]}
+  />
+);
+
+function NewCredential() {
+  const [{ name, expires }, bind] = useFields({ name: '', expires: '' });
+  const expiry = expires && `${expires}T00:00:00`;
+  const submit = async () => {
     const identity = await addressOf('identity');
-    name.value = '';
-    show({ openrc: openrcOf(made, identity), 'clouds.yaml': cloudsYamlOf(made, identity) });
+    const credential = await createCredential(name, expiry);
+    showDialog(
+      <Dialog title={p.access.configuration} kind="side broad">
+        <p class="notice">{p.access.shownOnce}</p>
+        <Snippets
+          of={{
+            openrc: openrcOf(credential, identity),
+            'clouds.yaml': cloudsYamlOf(credential, identity),
+          }}
+        />
+      </Dialog>,
+    );
   };
   return (
-    <section>
-      <h2>{p.access.programs}</h2>
-      <p class="empty">{p.access.programsWhy}</p>
-      <LoadProblem of={applicationCredentials} />
-      <ul class="rows">
-        {all?.slice(0, shownMax).map((one) => (
-          <li key={one.id}>
-            <Name of={one.name} />
-            <Button
-              label={p.access.delete(one.name)}
-              do={() => deleteLater(one, (isClosing) => deleteCredential(one.id, isClosing))}
-            >
-              ✕
-            </Button>
-          </li>
-        ))}
-      </ul>
-      <Rest of={all} />
-      <InlineForm button={p.access.create} do={create} disabled={name.value === ''}>
-        <Field label={p.access.name} value={name.value} set={(value) => (name.value = value)} />
-      </InlineForm>
+    <FormDialog
+      title={w.forms.credential}
+      submit={submit}
+      errors={{ name: /name|duplicate/i, expires: /expir/i }}
+    >
+      <Field label={w.name} hint={p.access.programsWhy} {...bind('name')} focus required />
+      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('expires')} />
       <Commands
         lines={[
-          ['openstack', 'application', 'credential', 'create', ...operands(name.value || 'NAME')],
+          [
+            'openstack',
+            'application',
+            'credential',
+            'create',
+            ...optional('--expiration', expiry),
+            ...operands(name || 'NAME'),
+          ],
         ]}
-        send={() => createCredential(name.value)}
+        send={() => createCredential(name, expiry)}
       />
-    </section>
+    </FormDialog>
   );
 }
 
-function S3Keys({ show }: ShowProps) {
-  const all = useCollection(s3Keys)?.filter(({ id }) => !isDeleting(id));
-  const configure = async (key: S3Key) => {
-    const address = await addressOf('s3');
-    show({ [p.access.shell]: awsOf(key, address), 'rclone.conf': rcloneOf(key, address) });
-  };
-  return (
-    <section>
-      <h2>{p.access.s3}</h2>
-      <LoadProblem of={s3Keys} />
-      <ul class="rows">
-        {all?.slice(0, shownMax).map((key) => (
-          <li key={key.id}>
-            <Button kind="link" label={p.access.show(key.access)} do={() => configure(key)}>
-              <span class="number">{key.access}</span>
-            </Button>
-            <Button
-              label={p.access.delete(key.access)}
-              do={() =>
-                deleteLater({ id: key.id, name: key.access }, (isClosing) =>
-                  deleteS3Key(key.id, isClosing),
-                )
-              }
-            >
-              ✕
-            </Button>
-          </li>
-        ))}
-      </ul>
-      <Rest of={all} />
-      <Button do={async () => configure(await createS3Key())}>{p.access.newS3}</Button>
-      <Commands lines={[['openstack', 'ec2', 'credentials', 'create']]} send={createS3Key} />
-    </section>
-  );
-}
+const KeyPairs = () => (
+  <Table<KeyPair>
+    rows={useCollection(keyPairs)}
+    source={keyPairs}
+    hasFilter
+    empty={['key', p.access.noKeyPairs]}
+    columns={[nameColumn('key'), textColumn(p.access.fingerprint, (row) => row.fingerprint)]}
+    actions={(row) => [deleteAction(row, deleteKeyPair, true)]}
+  />
+);
 
-function SshKeys() {
-  const all = useCollection(keyPairs)?.filter(({ id }) => !isDeleting(id));
+function NewKeyPair() {
+  const [{ name, publicKey }, bind] = useFields({ name: '', publicKey: '' });
   return (
-    <section>
-      <h2>{p.access.ssh}</h2>
-      <LoadProblem of={keyPairs} />
-      <ul class="rows">
-        {all?.slice(0, shownMax).map((key) => (
-          <li key={key.id}>
-            <span>
-              <Name of={key.name} /> <small class="number">{key.fingerprint}</small>
-            </span>
-            <Button
-              label={p.access.delete(key.name)}
-              do={() =>
-                deleteLater({ id: key.id, name: key.name, isReused: true }, (isClosing) =>
-                  deleteKeyPair(key.name, isClosing),
-                )
-              }
-            >
-              ✕
-            </Button>
-          </li>
-        ))}
-      </ul>
-      <Rest of={all} />
-      <small>{p.access.sshWhy}</small>
-    </section>
+    <FormDialog
+      title={p.access.createKeyPair}
+      errors={{ name: /name|exists/i, publicKey: /key/i }}
+      submit={() =>
+        publicKey.trim() ? createKeyPair(name, publicKey.trim()) : generateKeyPair(name)
+      }
+    >
+      <Field label={w.name} {...bind('name')} focus required />
+      <Field
+        label={p.servers.publicKey}
+        hint={p.access.generateHint}
+        {...bind('publicKey')}
+        rows={4}
+      />
+    </FormDialog>
   );
 }

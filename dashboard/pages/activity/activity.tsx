@@ -1,70 +1,58 @@
-/** What goes on in the project, and what became of it. */
-import { useEffect } from 'preact/hooks';
+/** The project's long-running operations. */
+
 import {
   cancelOperation,
   isUnderWay,
-  narrowOperations,
+  listOperations,
   type Operation,
-  operations,
-  shownMax,
 } from '../../api/operations.ts';
-import { Button } from '../../components/button.tsx';
-import { Field } from '../../components/form.tsx';
+import { Filter } from '../../components/fields.tsx';
+import { Page } from '../../components/layout.tsx';
 import { OperationName, OperationState } from '../../components/operation.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { w, when } from '../../i18n/index.ts';
-import { useCollection } from '../../live/collection.ts';
-import { place, replace } from '../../routes.ts';
+import { Table, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { usePaged } from '../../live/use-loaded.ts';
+import { queryParam } from '../../routes.ts';
 
 export function Activity() {
-  const all = useCollection(operations);
-  const request = place.value.query.get('request') ?? '';
-  useEffect(() => narrowOperations(request), [request]);
-  const narrow = (value: string) =>
-    replace(value === '' ? '/activity' : `/activity?${new URLSearchParams({ request: value })}`);
+  const request = queryParam('request').trim();
+  const paged = usePaged<Operation>(request, (page) => listOperations(request, page));
   return (
-    <>
-      <div class="title">
-        <h1>{w.activity.title}</h1>
-      </div>
-      <LoadProblem of={operations} />
-      <Field label={w.activity.find} type="search" value={request} set={narrow} />
-      {all?.length === 0 && <p class="empty">{w.activity.empty}</p>}
-      {all !== undefined && all.length > 0 && (
-        <table class="things">
-          <thead>
-            <tr>
-              <th scope="col">{w.activity.what}</th>
-              <th scope="col">{w.activity.state}</th>
-              <th scope="col">{w.activity.begun}</th>
-              <td />
-            </tr>
-          </thead>
-          <tbody>
-            {all.map((operation) => (
-              <Row key={operation.id} operation={operation} />
-            ))}
-          </tbody>
-        </table>
-      )}
-      {all !== undefined && all.length >= shownMax && <p>{w.activity.last(shownMax)}</p>}
-    </>
-  );
-}
-
-function Row({ operation }: { readonly operation: Operation }) {
-  const { id, error, created_at, request_id } = operation;
-  return (
-    <tr>
-      <th scope="row">
-        <OperationName of={operation} /> <small>{request_id}</small>
-      </th>
-      <td>
-        <OperationState of={operation} />
-        {error !== null && <p class="problem">{error.message}</p>}
-      </td>
-      <td class="time">{when(created_at)}</td>
-      <td>{isUnderWay(operation) && <Button do={() => cancelOperation(id)}>{w.cancel}</Button>}</td>
-    </tr>
+    <Page title={w.nav.activity}>
+      <Table<Operation>
+        {...paged}
+        toolbar={<Filter label={w.activity.find} param="request" />}
+        isFiltered={request !== ''}
+        empty={['activity', w.activity.empty]}
+        columns={[
+          { title: w.activity.what, cell: (row) => <OperationName of={row} /> },
+          {
+            title: w.status,
+            kind: 'long',
+            sort: (row) => row.state,
+            cell: (row) => (
+              <>
+                <OperationState of={row} />
+                {row.error && <p class="field-error">{row.error.message}</p>}
+              </>
+            ),
+          },
+          timeColumn(w.activity.begun, (row) => row.created_at),
+          {
+            title: p.cloud.requestId,
+            kind: 'long',
+            cell: (row) => row.request_id && <small class="mono">{row.request_id}</small>,
+          },
+        ]}
+        actions={(row) => [
+          isUnderWay(row) && {
+            label: w.cancel,
+            inline: 'text',
+            run: () => cancelOperation(row.id),
+          },
+        ]}
+      />
+    </Page>
   );
 }

@@ -1,90 +1,110 @@
-/** Who has changed what, the latest first. */
-import { type AuditRecord, auditRecords, shownMax } from '../../api/audit.ts';
-import { people } from '../../api/identity.ts';
+/** The audit log, newest first. */
+
+import { type AuditRecord, listAudit } from '../../api/audit.ts';
+import { servers } from '../../api/compute.ts';
+import { projects, roles, users } from '../../api/identity.ts';
+import { images } from '../../api/images.ts';
+import { volumes } from '../../api/volumes.ts';
+import { Checkbox, Select } from '../../components/fields.tsx';
+import { Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';
-import { Table } from '../../components/table.tsx';
-import { w, when } from '../../i18n/index.ts';
+import { Table, timeColumn } from '../../components/table.tsx';
+import { moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { place, replace } from '../../routes.ts';
+import { type Named, useCollection } from '../../live/collection.ts';
+import { usePaged } from '../../live/use-loaded.ts';
+import { place, queryParam, replace, withQuery } from '../../routes.ts';
+
+const batchSize = 500;
+
+const isLogIn = ({ path, status }: AuditRecord): boolean =>
+  path.endsWith('/auth/tokens') && status < 400;
 
 export function Audit() {
-  const users = useCollection(people) ?? [];
-  const { query } = place.value;
-  const user = query.get('user') ?? '';
-  const onlyFailed = query.has('failed');
-  const own = useOwn(() => auditRecords({ user, onlyFailed }), `${user} ${onlyFailed}`);
-  const all = useCollection(own);
-  const narrow = (wanted: { readonly user: string; readonly failed: boolean }) => {
-    const next = new URLSearchParams(wanted.user === '' ? {} : { user: wanted.user });
-    if (wanted.failed) next.set('failed', '');
-    replace(`/audit?${next}`);
-  };
-  return (
-    <>
-      <div class="title">
-        <h1>{p.cloud.audit}</h1>
-      </div>
-      <LoadProblem of={own} />
-      <form class="inline above" onSubmit={(event) => event.preventDefault()}>
-        <select
-          aria-label={p.cloud.who}
-          value={user}
-          onChange={(event) => narrow({ user: event.currentTarget.value, failed: onlyFailed })}
-        >
-          <option value="">{p.cloud.everybody}</option>
-          {users.map(({ id, name }) => (
-            <option key={id} value={id}>
-              {name}
-            </option>
-          ))}
-        </select>
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={onlyFailed}
-            onChange={(event) => narrow({ user, failed: event.currentTarget.checked })}
-          />
-          {p.cloud.onlyRefused}
-        </label>
-      </form>
-      {all !== undefined && (
-        <Table columns={[w.activity.begun, p.cloud.who, w.activity.what, w.activity.state]}>
-          {all.map((deed) => (
-            <Row
-              key={deed.id}
-              deed={deed}
-              who={users.find(({ id }) => id === deed.user_id)?.name}
-            />
-          ))}
-        </Table>
-      )}
-      {all !== undefined && all.length >= shownMax && <p>{w.activity.last(shownMax)}</p>}
-    </>
+  const allUsers = useCollection(users) ?? [];
+  const known = [
+    allUsers,
+    useCollection(projects),
+    useCollection(roles),
+    useCollection(servers),
+    useCollection(volumes),
+    useCollection(images),
+  ];
+  const names = new Map(
+    known.flatMap((list): readonly Named[] => list ?? []).map(({ id, name }) => [id, name]),
   );
-}
-
-const firstRefusal = 400;
-
-function Row({ deed, who }: { readonly deed: AuditRecord; readonly who: string | undefined }) {
-  const { at, action, service, path, status, address, request_id: request } = deed;
-  const isRefused = status >= firstRefusal;
-  const word = isRefused ? p.cloud.refused(status) : p.cloud.granted;
+  const flag = (name: string) => ({
+    value: place.value.query.has(name),
+    set: (isOn: boolean) => replace(withQuery({ [name]: isOn ? '' : undefined })),
+  });
+  const query = { user: queryParam('user'), onlyFailed: flag('failed').value };
+  const paged = usePaged<AuditRecord>(
+    JSON.stringify(query),
+    (page) => listAudit(query, page),
+    batchSize,
+  );
   return (
-    <tr>
-      <td class="time">{when(at)}</td>
-      <td>
-        <Name of={who ?? deed.user_id ?? p.cloud.nobody} /> <small class="number">{address}</small>
-      </td>
-      <td title={path}>
-        {service}: {action} <small class="number">{request}</small>
-      </td>
-      <td>
-        <State word={word} kind={isRefused ? 'bad' : 'good'} />
-      </td>
-    </tr>
+    <Page title={w.nav.audit}>
+      <Table<AuditRecord>
+        {...paged}
+        rows={paged.rows?.filter((row) => flag('tokens').value || !isLogIn(row))}
+        isFiltered
+        toolbar={
+          <>
+            <Select
+              label={p.cloud.who}
+              options={[{ id: '', name: p.cloud.everybody }, ...allUsers]}
+              value={query.user}
+              set={(user) => replace(withQuery({ user: user || undefined }))}
+            />
+            <Checkbox label={p.cloud.onlyRefused} {...flag('failed')} />
+            <Checkbox label={p.cloud.withLogIns} {...flag('tokens')} />
+          </>
+        }
+        columns={[
+          timeColumn(w.activity.begun, (row) => row.at, moment),
+          {
+            title: p.cloud.who,
+            cell: ({ user_id, address }) => (
+              <>
+                <Name of={names.get(user_id ?? '') ?? user_id ?? p.cloud.nobody} />
+                <br />
+                <small>{address}</small>
+              </>
+            ),
+          },
+          {
+            title: w.activity.what,
+            kind: 'long',
+            cell: ({ method, path, action, request_id }) => (
+              <>
+                <bdi title={path}>
+                  {method}{' '}
+                  {path
+                    .split('/')
+                    .map((segment) => names.get(segment) || segment)
+                    .join('/')}
+                </bdi>
+                <br />
+                <small>
+                  {!action.includes('/') && `${action} · `}
+                  {request_id}
+                </small>
+              </>
+            ),
+          },
+          {
+            title: w.status,
+            cell: ({ status }) =>
+              status < 400 ? (
+                <State word={p.cloud.granted} kind="good" />
+              ) : (
+                <State word={p.cloud.refused(status)} kind="bad" />
+              ),
+          },
+        ]}
+      />
+    </Page>
   );
 }

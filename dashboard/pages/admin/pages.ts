@@ -1,6 +1,7 @@
-/** The operators' pages, fetched together by the first of them that is opened. */
+/** The administration pages, which are loaded together. */
 export { Audit } from './audit.tsx';
 export { Flavors } from './flavors.tsx';
 export { HealthPage } from './health.tsx';
 export { Hosts } from './hosts.tsx';
-export { People } from './projects.tsx';
+export { Projects } from './projects.tsx';
+export { Users } from './users.tsx';

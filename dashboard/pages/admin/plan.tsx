@@ -5,22 +5,16 @@ import { PlanPreview } from '../../components/plan-preview.tsx';
 import { duration, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
-interface PlanProps {
-  readonly wish: RingRequest;
-  readonly close: () => void;
-}
-
-export const PlanDialog = ({ wish, close }: PlanProps) => (
+export const RingPlan = ({ request }: { readonly request: RingRequest }) => (
   <PlanPreview
     title={p.cloud.plan}
-    find={() => planOf(wish)}
-    show={(plan) => <Told plan={plan} />}
-    begin={() => applyRingChange(wish)}
-    close={close}
+    find={() => planOf(request)}
+    show={(plan) => <PlanFacts plan={plan} />}
+    begin={() => applyRingChange(request)}
   />
 );
 
-const Told = ({ plan }: { readonly plan: Plan }) => (
+const PlanFacts = ({ plan }: { readonly plan: Plan }) => (
   <>
     <dl class="facts">
       <dt>{p.cloud.moves}</dt>

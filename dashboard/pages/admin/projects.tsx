@@ -1,46 +1,216 @@
-/** Projects with their members and limits, and everybody who can log in. */
-import { memberships, people, projects } from '../../api/identity.ts';
-import { Filter, matches } from '../../components/filter.tsx';
-import { More } from '../../components/more.tsx';
+/** Projects, with their members and quotas. */
+
+import {
+  addMember,
+  createProject,
+  deleteProject,
+  type Membership,
+  memberships,
+  type Project,
+  projects,
+  removeMember,
+  roles,
+  users,
+} from '../../api/identity.ts';
+import { type Quotas, quotaNames, quotasOf, setQuotas } from '../../api/quotas.ts';
+import { isStorageOnly, who } from '../../api/session.ts';
+import { operands, option } from '../../command-words.ts';
+import { Commands } from '../../components/command.tsx';
+import { Copyable } from '../../components/copy.tsx';
+import { Dialog, showDialog } from '../../components/dialog.tsx';
+import {
+  Field,
+  FieldError,
+  plainOptions,
+  Select,
+  splitList,
+  useFields,
+} from '../../components/fields.tsx';
+import { confirmedDelete, Form, FormDialog } from '../../components/form.tsx';
+import { Facts, Page } from '../../components/layout.tsx';
+import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { EnabledState } from '../../components/state.tsx';
+import { nameColumn, Table, textColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { NewProject } from './new-project.tsx';
-import { everybody, ProjectCard } from './project-card.tsx';
-import { Users } from './users.tsx';
 
-const cardsMax = 40;
+/** The cloud keeps its own resources in the service project. */
+const isDeletable = ({ id, name, domain_id }: Project): boolean =>
+  id !== who.value?.project?.id && !(name === 'service' && domain_id === 'default');
 
-export function People() {
-  const all = useCollection(projects);
-  const members = useCollection(memberships) ?? [];
-  const users = useCollection(people) ?? [];
-  const shown = all?.filter((project) => matches(project.name)) ?? [];
+export function Projects() {
+  const members = Map.groupBy(useCollection(memberships) ?? [], ({ project }) => project);
   return (
-    <>
-      <div class="title">
-        <h1>{p.identity.title}</h1>
-      </div>
-      {[projects, memberships, people].map((of, at) => (
-        <LoadProblem key={at} of={of} />
-      ))}
-      <NewProject />
-      <Filter of={[...(all ?? []), ...users]} />
-      {/* One for all cards: each of its own would list everybody again. */}
-      <datalist id={everybody}>
-        {users.map(({ id, name }) => (
-          <option key={id} value={name} />
-        ))}
-      </datalist>
-      {shown.slice(0, cardsMax).map((project) => (
-        <ProjectCard
-          key={project.id}
-          project={project}
-          members={members.filter((one) => one.project === project.id)}
+    <Page title={w.nav.projects} create={{ label: w.forms.project, form: <NewProject /> }}>
+      <LoadProblem of={memberships} />
+      <Table<Project>
+        rows={useCollection(projects)}
+        source={projects}
+        hasFilter
+        columns={[
+          nameColumn('project'),
+          { title: w.status, cell: (row) => <EnabledState isEnabled={row.enabled} /> },
+          {
+            title: p.identity.members,
+            cell: ({ id }) => (
+              <Name of={[...new Set(members.get(id)?.map(({ user }) => user.name))].join(', ')} />
+            ),
+          },
+          textColumn(p.stacks.description, (row) => row.description),
+        ]}
+        actions={(project) => [
+          {
+            label: p.identity.members,
+            icon: 'users',
+            inline: 'text',
+            run: () => showDialog(<Members project={project} />),
+          },
+          {
+            label: p.identity.limits,
+            icon: 'usage',
+            inline: 'text',
+            run: async () =>
+              showDialog(<QuotaForm project={project} stored={await quotasOf(project.id)} />),
+          },
+          {
+            ...confirmedDelete(project.name, p.identity.deleteWhy, () => deleteProject(project.id)),
+            disabled: !isDeletable(project),
+          },
+        ]}
+      />
+    </Page>
+  );
+}
+
+export const RoleSelect = (bound: {
+  readonly value: string;
+  readonly set: (role: string) => void;
+}) => (
+  <Select
+    label={p.identity.role}
+    options={plainOptions(useCollection(roles)?.map(({ name }) => name) ?? [bound.value])}
+    {...bound}
+  />
+);
+
+function NewProject() {
+  const [{ name, members, role, instances }, bind] = useFields({
+    name: '',
+    members: '',
+    role: 'member',
+    instances: '',
+  });
+  const submit = async () => {
+    const all = await users.get();
+    const ids = splitList(members).map((member) => {
+      const user = all.find((one) => one.name === member);
+      if (user === undefined) throw new FieldError('members', p.identity.unknown(member));
+      return user.id;
+    });
+    const project = await createProject(name);
+    for (const id of ids) await addMember(project, id, role);
+    if (instances !== '')
+      await setQuotas(project, { ...(await quotasOf(project)), instances: Number(instances) });
+  };
+  const shown = name || 'NAME';
+  return (
+    <FormDialog title={w.forms.project} submit={submit} errors={{ name: /name|duplicate/i }}>
+      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={p.identity.with} {...bind('members')} />
+      <RoleSelect {...bind('role')} />
+      {!isStorageOnly() && (
+        <Field label={p.identity.serversMax} type="number" min={-1} {...bind('instances')} />
+      )}
+      <Commands
+        lines={[
+          ['openstack', 'project', 'create', ...operands(shown)],
+          ...splitList(members).map((member) => [
+            'openstack',
+            'role',
+            'add',
+            ...option('--project', shown),
+            ...option('--user', member),
+            ...operands(role),
+          ]),
+          ...(instances
+            ? [
+                [
+                  'openstack',
+                  'quota',
+                  'set',
+                  ...option('--instances', instances),
+                  ...operands(shown),
+                ],
+              ]
+            : []),
+        ]}
+        send={() => createProject(name)}
+      />
+    </FormDialog>
+  );
+}
+
+function Members({ project }: { readonly project: Project }) {
+  const rows = useCollection(memberships)
+    ?.filter((one) => one.project === project.id)
+    .map((one) => ({ ...one, name: one.user.name }));
+  const [{ user, role }, bind] = useFields({ user: '', role: 'member' });
+  // Administrators who removed their own role here could not give it back.
+  const isOwn = (row: Membership) =>
+    row.user.id === who.value?.user.id && project.id === who.value.project?.id;
+  return (
+    <Dialog title={project.name}>
+      <Facts of={{ ID: <Copyable text={project.id} /> }} />
+      <Table<Membership>
+        rows={rows}
+        empty={['users', p.identity.noMembers]}
+        columns={[nameColumn('user'), textColumn(p.identity.role, (row) => row.role.name)]}
+        actions={(row) => [
+          !isOwn(row) && { label: p.cloud.takeOut, inline: 'text', run: () => removeMember(row) },
+        ]}
+      />
+      <Form isInline button={p.identity.add} submit={() => addMember(project.id, user, role)}>
+        <Select
+          label={p.cloud.who}
+          options={useCollection(users) ?? []}
+          {...bind('user')}
+          required
+        />
+        <RoleSelect {...bind('role')} />
+      </Form>
+    </Dialog>
+  );
+}
+
+function QuotaForm({ project, stored }: { readonly project: Project; readonly stored: Quotas }) {
+  const names = quotaNames.filter((name) => stored[name] !== undefined);
+  const [values, bind] = useFields<Record<string, string>>(
+    Object.fromEntries(names.map((name) => [name, String(stored[name])])),
+  );
+  return (
+    <FormDialog
+      title={p.identity.limitsOf(project.name)}
+      button={w.save}
+      success={w.saved}
+      errors={Object.fromEntries(names.map((name) => [name, new RegExp(`\\b${name}\\b`)]))}
+      submit={() =>
+        setQuotas(project.id, Object.fromEntries(names.map((name) => [name, Number(values[name])])))
+      }
+    >
+      <p class="muted">{p.identity.noLimit}</p>
+      {names.map((name) => (
+        <Field
+          key={name}
+          label={p.identity.quotas[name]}
+          type="number"
+          min={-1}
+          step="any"
+          {...bind(name)}
+          required
         />
       ))}
-      <More of={shown} max={cardsMax} />
-      <Users users={users} />
-    </>
+    </FormDialog>
   );
 }

@@ -1,76 +1,121 @@
-/** Everybody who can log in. */
-import { useSignal } from '@preact/signals';
-import { createPerson, enableUser, type User } from '../../api/identity.ts';
-import { who } from '../../api/session.ts';
-import { Button } from '../../components/button.tsx';
-import { Copied } from '../../components/copied.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { matches } from '../../components/filter.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { More, shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { State } from '../../components/state.tsx';
-import { p } from '../../i18n/pages.ts';
+/** Users. Passwords are generated, and shown once. */
 
-/** Without letters that look like others. */
-const letters = 'abcdefghijkmnpqrstuvwxyz23456789';
+import {
+  addMember,
+  createUser,
+  deleteUser,
+  memberships,
+  projects,
+  type User,
+  updateUser,
+  users,
+} from '../../api/identity.ts';
+import { who } from '../../api/session.ts';
+import { CodeBlock } from '../../components/copy.tsx';
+import { Dialog, showDialog } from '../../components/dialog.tsx';
+import { Field, Select, useFields } from '../../components/fields.tsx';
+import { confirmAction, confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { Page } from '../../components/layout.tsx';
+import { EnabledState } from '../../components/state.tsx';
+import { nameColumn, Table, textColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
+import { RoleSelect } from './projects.tsx';
+
+/** 32 characters that cannot be mistaken for each other. */
+const alphabet = 'abcdefghijkmnpqrstuvwxyz23456789';
 
 const newPassword = (): string =>
-  [...crypto.getRandomValues(new Uint8Array(16))]
-    .map((byte) => letters[byte % letters.length])
-    .join('');
+  Array.from(
+    crypto.getRandomValues(new Uint8Array(16)),
+    (byte) => alphabet[byte % alphabet.length],
+  ).join('');
 
-export function Users({ users }: { readonly users: readonly User[] }) {
-  const name = useSignal('');
-  const made = useSignal<{ readonly name: string; readonly password: string } | undefined>(
-    undefined,
+const showPassword = (name: string, password: string) =>
+  showDialog(
+    <Dialog title={p.identity.passwordOf(name)} kind="middle">
+      <p>{p.identity.passwordWhy}</p>
+      <CodeBlock text={password} />
+    </Dialog>,
   );
-  const shown = users.filter((user) => matches(user.name));
-  const create = async () => {
+
+async function resetPassword({ id, name }: User): Promise<void> {
+  const password = newPassword();
+  await updateUser(id, { password });
+  showPassword(name, password);
+}
+
+export function Users() {
+  const assigned = Map.groupBy(useCollection(memberships) ?? [], ({ user }) => user.id);
+  const names = new Map(useCollection(projects)?.map(({ id, name }) => [id, name]));
+  return (
+    <Page title={w.nav.users} create={{ label: w.forms.user, form: <NewUser /> }}>
+      <Table<User>
+        rows={useCollection(users)}
+        source={users}
+        hasFilter
+        columns={[
+          nameColumn('user'),
+          {
+            title: w.status,
+            sort: (row) => Number(row.enabled),
+            cell: (row) => <EnabledState isEnabled={row.enabled} />,
+          },
+          textColumn(
+            p.identity.roles,
+            ({ id }) =>
+              assigned
+                .get(id)
+                ?.map(({ project, role }) => `${names.get(project) ?? project}: ${role.name}`)
+                .join(', ') ?? '',
+          ),
+        ]}
+        actions={(user) =>
+          user.id === who.value?.user.id
+            ? []
+            : [
+                {
+                  label: user.enabled ? w.disable : w.enable,
+                  inline: 'text',
+                  run: () => updateUser(user.id, { enabled: !user.enabled }),
+                },
+                {
+                  label: p.identity.resetPassword,
+                  icon: 'key',
+                  run: () =>
+                    confirmAction(p.identity.resetPassword, p.identity.resetWhy(user.name), () =>
+                      resetPassword(user),
+                    ),
+                },
+                confirmedDelete(user.name, p.access.deleteIamUserWhy, () => deleteUser(user.id)),
+              ]
+        }
+      />
+    </Page>
+  );
+}
+
+function NewUser() {
+  const [{ name, project, role }, bind] = useFields({ name: '', project: '', role: 'member' });
+  const submit = async () => {
     const password = newPassword();
-    await createPerson(name.value, password);
-    made.value = { name: name.value, password };
-    name.value = '';
+    const id = await createUser(name, password);
+    try {
+      if (project !== '') await addMember(project, id, role);
+    } finally {
+      showPassword(name, password);
+    }
   };
   return (
-    <section class="wide">
-      <h2>{p.identity.accounts}</h2>
-      <ul class="rows">
-        {shown.slice(0, shownMax).map(({ id, name: of, enabled }) => (
-          <li key={id}>
-            <span>
-              <Name of={of} /> {!enabled && <State word={p.identity.shutOut} kind="off" />}
-            </span>
-            {id !== who.value?.user.id && (
-              <Button
-                label={enabled ? p.identity.shutOutWho(of) : p.identity.letInWho(of)}
-                do={() => enableUser(id, !enabled)}
-              >
-                {enabled ? p.identity.shut : p.identity.letIn}
-              </Button>
-            )}
-          </li>
-        ))}
-      </ul>
-      <More of={shown} />
-      <InlineForm button={p.identity.createPerson} do={create} disabled={name.value === ''}>
-        <Field
-          label={p.identity.newPerson}
-          value={name.value}
-          set={(value) => (name.value = value)}
-        />
-      </InlineForm>
-      {made.value !== undefined && (
-        <Dialog
-          title={p.identity.passwordOf(made.value.name)}
-          kind="middle"
-          close={() => (made.value = undefined)}
-        >
-          <p>{p.identity.passwordWhy}</p>
-          <Copied text={made.value.password} />
-        </Dialog>
-      )}
-    </section>
+    <FormDialog title={w.forms.user} submit={submit} errors={{ name: /name|duplicate/i }}>
+      <Field label={w.name} {...bind('name')} focus required />
+      <Select
+        label={w.project}
+        options={[{ id: '', name: w.none }, ...(useCollection(projects) ?? [])]}
+        {...bind('project')}
+      />
+      {project && <RoleSelect {...bind('role')} />}
+    </FormDialog>
   );
 }

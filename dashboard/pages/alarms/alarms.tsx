@@ -1,45 +1,70 @@
 /** What the project watches, and how that is. */
-import { useSignal } from '@preact/signals';
+
 import { servers } from '../../api/compute.ts';
 import {
   type Alarm,
   alarms,
   createAlarm,
   deleteAlarm,
+  isFiring,
   ruleOf,
   switchAlarm,
 } from '../../api/usage/alarms.ts';
-import { Button } from '../../components/button.tsx';
-import { Field, Pick } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { Table } from '../../components/table.tsx';
+import { deleteAction } from '../../components/actions.tsx';
+import { Field, Select, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
+import { Page } from '../../components/layout.tsx';
+import { EnabledState, KnownState } from '../../components/state.tsx';
+import { bulkDelete, nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
+import { ServerLink } from '../servers/server-state.tsx';
 
-export function Alarms() {
-  const shown = useCollection(alarms)?.filter(({ id }) => !isDeleting(id));
-  const { columns } = p.alarms;
-  return (
-    <>
-      <div class="title">
-        <h1>{p.alarms.title}</h1>
-      </div>
-      <LoadProblem of={alarms} />
-      {shown?.length === 0 && <p class="empty">{p.alarms.empty}</p>}
-      {shown !== undefined && shown.length > 0 && (
-        <Table columns={[columns.name, columns.watches, columns.state, '']}>
-          {shown.map((alarm) => (
-            <Row key={alarm.id} alarm={alarm} />
-          ))}
-        </Table>
-      )}
-      <NewAlarm />
-    </>
-  );
-}
+export const Alarms = () => (
+  <Page title={w.nav.alarms} create={{ label: p.alarms.create, form: <NewAlarm /> }}>
+    <Table<Alarm>
+      rows={useCollection(alarms)}
+      source={alarms}
+      hasFilter
+      empty={['alarm', p.alarms.empty]}
+      isPinned={isFiring}
+      bulk={bulkDelete(deleteAlarm)}
+      columns={[
+        nameColumn('alarm'),
+        {
+          title: w.status,
+          kind: 'long',
+          sort: (row) => row.state,
+          cell: (row) =>
+            row.enabled ? (
+              <>
+                <KnownState of={row.state} words={p.alarms.states} />
+                {isFiring(row) && (
+                  <p>
+                    <small>{row.state_reason}</small>
+                  </p>
+                )}
+              </>
+            ) : (
+              <EnabledState isEnabled={false} />
+            ),
+        },
+        timeColumn(p.alarms.since, (row) => row.state_timestamp),
+        { title: p.usage.what, cell: (row) => <ServerLink id={ruleOf(row).resource_id} /> },
+        textColumn(p.alarms.columns.watches, watchedBy),
+      ]}
+      actions={(row) => [
+        {
+          label: row.enabled ? w.disable : w.enable,
+          inline: 'text',
+          run: () => switchAlarm(row, !row.enabled),
+        },
+        deleteAction(row, deleteAlarm),
+      ]}
+    />
+  </Page>
+);
 
 const signs: Readonly<Record<string, string>> = {
   gt: '>',
@@ -59,84 +84,34 @@ function watchedBy(alarm: Alarm): string {
   return `${what} ${signs[operator ?? 'eq'] ?? ''} ${threshold}`;
 }
 
-function Row({ alarm }: { readonly alarm: Alarm }) {
-  const { id, name, enabled, state, state_reason: reason } = alarm;
-  const { columns } = p.alarms;
-  return (
-    <tr>
-      <th scope="row">
-        <Name of={name} />
-      </th>
-      <td data-label={columns.watches}>{watchedBy(alarm)}</td>
-      <td data-label={columns.state}>
-        <span title={reason}>{enabled ? p.alarms.states[state] : p.alarms.off}</span>
-      </td>
-      <td class="does">
-        <Button
-          label={enabled ? p.alarms.switchOff(name) : p.alarms.switchOn(name)}
-          do={() => switchAlarm(alarm, !enabled)}
-        >
-          {enabled ? p.alarms.turnOff : p.alarms.turnOn}
-        </Button>
-        <Button
-          label={p.alarms.delete(name)}
-          do={() => deleteLater({ id, name }, (isClosing) => deleteAlarm(id, isClosing))}
-        >
-          ✕
-        </Button>
-      </td>
-    </tr>
-  );
-}
-
-/** The one that most people want; the command line makes all others. */
+/** A CPU alarm. Other kinds are created with `openstack alarm create`. */
 function NewAlarm() {
-  const all = useCollection(servers);
-  const chosen = useSignal<string | undefined>(undefined);
-  const above = useSignal('80');
-  const minutes = useSignal('5');
-  const url = useSignal('');
-  if (all === undefined || all.length === 0) return null;
-  const server = all.find(({ id }) => id === chosen.value) ?? all[0];
-  const isWrong = [above, minutes].some(({ value }) => !(Number(value) > 0));
-  const create = async () => {
-    if (server === undefined) return;
-    await createAlarm({
-      name: p.alarms.busy(server.name),
-      serverId: server.id,
-      url: url.value.trim(),
-      above: Number(above.value),
-      minutes: Math.ceil(Number(minutes.value)),
-    });
-  };
+  const all = useCollection(servers) ?? [];
+  const [{ serverId, above, minutes, url }, bind] = useFields({
+    serverId: all[0]?.id ?? '',
+    above: '80',
+    minutes: '5',
+    url: '',
+  });
+  const name = p.alarms.busy(all.find(({ id }) => id === serverId)?.name ?? '');
   return (
-    <>
-      <h2 class="below">{p.alarms.new}</h2>
-      <InlineForm button={p.alarms.create} do={create} disabled={isWrong}>
-        <Pick
-          label={p.alarms.server}
-          options={all.map(({ id, name }) => ({ id, name }))}
-          value={server?.id}
-          set={(id) => (chosen.value = id)}
-        />
-        <Field
-          label={p.alarms.above}
-          value={above.value}
-          set={(value) => (above.value = value)}
-          type="number"
-          min={1}
-          max={100}
-        />
-        <Field
-          label={p.alarms.minutes}
-          value={minutes.value}
-          set={(value) => (minutes.value = value)}
-          type="number"
-          min={1}
-        />
-        <Field label={p.alarms.url} value={url.value} set={(value) => (url.value = value)} />
-      </InlineForm>
-      <p>{p.alarms.hint}</p>
-    </>
+    <FormDialog
+      title={p.alarms.create}
+      errors={{ url: /url|action/i }}
+      submit={() =>
+        createAlarm({
+          name,
+          serverId,
+          url: url.trim(),
+          above: Number(above),
+          minutes: Number(minutes),
+        })
+      }
+    >
+      <Select label={p.alarms.server} options={all} {...bind('serverId')} required />
+      <Field label={p.alarms.above} type="number" min={1} max={100} {...bind('above')} required />
+      <Field label={p.alarms.minutes} type="number" min={1} {...bind('minutes')} required />
+      <Field label={p.alarms.url} hint={p.alarms.hint} {...bind('url')} />
+    </FormDialog>
   );
 }

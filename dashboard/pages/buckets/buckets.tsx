@@ -1,96 +1,131 @@
-/** All containers of the project. */
-import { useSignal } from '@preact/signals';
-import {
-  containers,
-  createContainer,
-  deleteContainer,
-  storagePolicies,
-} from '../../api/buckets/objects.ts';
-import { slicesOf } from '../../api/buckets/segments.ts';
-import { operands } from '../../command-words.ts';
-import { Button } from '../../components/button.tsx';
+/** The project's buckets. */
+
+import { createBucket, isNameTaken, storagePolicies } from '../../api/buckets/buckets.ts';
+import { type Bucket, buckets } from '../../api/buckets/listing.ts';
+import { operands, option } from '../../command-words.ts';
 import { Commands } from '../../components/command.tsx';
-import { Filter, matches } from '../../components/filter.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { More, shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
+import { showDialog } from '../../components/dialog.tsx';
+import { Checkbox, Field, FieldError, Select, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
+import { Page } from '../../components/layout.tsx';
+import { nameColumn, numberColumn, Table } from '../../components/table.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { place } from '../../routes.ts';
+import { bucketHref } from '../../routes.ts';
+import { Connect, ConnectButton } from '../access/connect.tsx';
+import { AccessBadge } from './access.tsx';
+import { DeleteBucket } from './bulk.tsx';
+import { QuickSettings } from './settings.tsx';
 
-export function Containers() {
-  const listed = useCollection(containers);
-  // Slices of large files belong to the container of the file.
-  const slices = new Set(listed?.map(({ id }) => slicesOf(id)));
-  const all = listed?.filter(({ id }) => !slices.has(id));
-  const policies = useCollection(storagePolicies) ?? [];
-  const policy = useSignal<string | undefined>(undefined);
-  const shown = all?.filter(({ id }) => matches(id)) ?? [];
-  const name = useSignal('');
-  const create = async () => {
-    await createContainer(name.value, policy.value);
-    name.value = '';
-  };
+export function Buckets() {
+  const rows = useCollection(buckets);
   return (
-    <>
-      <div class="title">
-        <h1>{p.buckets.title}</h1>
+    <Page
+      title={w.nav.buckets}
+      actions={<ConnectButton />}
+      create={{ label: w.forms.bucket, form: <NewBucket /> }}
+    >
+      <Table<Bucket>
+        rows={rows}
+        source={buckets}
+        hasFilter
+        empty={['bucket', p.buckets.empty]}
+        columns={[
+          nameColumn('bucket', ({ name }) => bucketHref(name)),
+          { title: p.buckets.tabs.access, cell: ({ name }) => <AccessBadge bucket={name} /> },
+          numberColumn(w.objects, (row) => row.count),
+          numberColumn(w.size, (row) => row.bytes, size),
+        ]}
+        actions={({ name }) => [
+          {
+            label: p.buckets.quickSettings,
+            icon: 'settings',
+            run: () => showDialog(<QuickSettings bucket={name} />),
+          },
+          {
+            label: p.buckets.connect,
+            icon: 'connect',
+            run: () => showDialog(<Connect bucket={name} />),
+          },
+          {
+            label: w.delete,
+            icon: 'delete',
+            inline: 'icon',
+            run: () => showDialog(<DeleteBucket bucket={name} />),
+          },
+        ]}
+      />
+    </Page>
+  );
+}
+
+function NewBucket() {
+  const policies = useCollection(storagePolicies) ?? [];
+  const [spec, bind] = useFields({
+    name: '',
+    policy: policies.length > 1 ? (policies.find((one) => one.default)?.id ?? '') : '',
+    versioning: false,
+    objectLock: false,
+  });
+  const submit = async () => {
+    if (
+      !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(spec.name) ||
+      /\.[.-]|-\.|^\d+(\.\d+){3}$/.test(spec.name)
+    )
+      throw new FieldError('name', `${p.buckets.invalidName} ${p.buckets.nameRules}`);
+    // S3 lets an owner create a bucket again, and resets its ACL.
+    if (await isNameTaken(spec.name)) throw new FieldError('name', p.buckets.keyExists(spec.name));
+    await createBucket(spec);
+  };
+  const name = spec.name || 'NAME';
+  const s3api = (command: string, ...rest: readonly string[]) => [
+    'aws',
+    's3api',
+    command,
+    ...option('--bucket', name),
+    ...rest,
+  ];
+  return (
+    <FormDialog title={w.forms.bucket} submit={submit} errors={{ name: /bucket/i }}>
+      <Field label={w.name} hint={p.buckets.nameRules} {...bind('name')} focus required />
+      {policies.length > 1 && (
+        <Select label={p.buckets.storagePolicy} options={policies} {...bind('policy')} />
+      )}
+      <div>
+        <Checkbox label={p.buckets.keep} {...bind('versioning')} />
+        <small>{p.buckets.versioningHint}</small>
       </div>
-      <LoadProblem of={containers} />
-      {all?.length === 0 && <p class="empty">{p.buckets.empty}</p>}
-      <Filter of={all} />
-      <ul class="rows">
-        {shown.slice(0, shownMax).map(({ id, count, bytes }) => (
-          <li key={id}>
-            <span>
-              <a href={`/buckets/${encodeURIComponent(id)}`}>
-                <Name of={id} />
-              </a>{' '}
-              <small>
-                {p.buckets.files(count)} · {size(bytes)}
-              </small>
-            </span>
-            {count === 0 && (
-              <Button label={p.buckets.remove(id)} do={() => deleteContainer(id)}>
-                ✕
-              </Button>
-            )}
-          </li>
-        ))}
-      </ul>
-      <More of={shown} />
-      <InlineForm at="below" button={p.buckets.create} do={create} disabled={name.value === ''}>
-        <Field
-          label={w.forms.bucket}
-          value={name.value}
-          set={(value) => (name.value = value)}
-          focus={place.value.query.has('new')}
-        />
-        {policies.length > 1 && (
-          <select
-            aria-label={p.buckets.storagePolicy}
-            value={policy.value ?? policies.find(({ isDefault }) => isDefault)?.id}
-            onChange={(event) => (policy.value = event.currentTarget.value)}
-          >
-            {policies.map(({ id }) => (
-              <option key={id}>{id}</option>
-            ))}
-          </select>
-        )}
-      </InlineForm>
+      <div>
+        <Checkbox label={p.buckets.objectLock} {...bind('objectLock')} />
+        <small>{p.buckets.objectLockHint}</small>
+      </div>
       <Commands
         lines={[
-          [
-            ...['openstack', 'container', 'create'],
-            ...(policy.value === undefined ? [] : ['--storage-policy', policy.value]),
-            ...operands(name.value || 'NAME'),
-          ],
+          spec.policy
+            ? [
+                'openstack',
+                'container',
+                'create',
+                ...option('--storage-policy', spec.policy),
+                ...operands(name),
+              ]
+            : s3api('create-bucket'),
+          ...(spec.versioning || spec.objectLock
+            ? [s3api('put-bucket-versioning', '--versioning-configuration', 'Status=Enabled')]
+            : []),
+          ...(spec.objectLock
+            ? [
+                s3api(
+                  'put-object-lock-configuration',
+                  '--object-lock-configuration',
+                  'ObjectLockEnabled=Enabled',
+                ),
+              ]
+            : []),
         ]}
-        send={() => createContainer(name.value || 'NAME', policy.value)}
+        send={() => createBucket({ ...spec, name })}
       />
-    </>
+    </FormDialog>
   );
 }

@@ -1,211 +1,191 @@
-/** What lies in a container, in folders as people know them. */
-import { useSignal } from '@preact/signals';
-import {
-  containers,
-  deleteFolder,
-  deleteObject,
-  type Entry,
-  entriesIn,
-  sendObject,
-  shownMax,
-} from '../../api/buckets/objects.ts';
-import { keepsVersions } from '../../api/buckets/versions.ts';
-import { Button } from '../../components/button.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { Field } from '../../components/form.tsx';
-import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { Uploads } from '../../components/uploads.tsx';
-import { size, w, when } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
-import { Collection, useCollection } from '../../live/collection.ts';
-import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { go, place, replace } from '../../routes.ts';
-import { ContainerSettings } from './container-settings.tsx';
-import { FileDetails, type FilePlace } from './object.tsx';
-import { Remains } from './remains.tsx';
-import { save } from './save.ts';
-import { KeepVersions } from './versions.tsx';
+/** The objects and folders below one prefix. */
 
-interface FilesProps {
-  readonly container: string;
-  readonly folders: readonly string[];
+import { Fragment } from 'preact';
+import { downloadArchive } from '../../api/buckets/archive.ts';
+import { listingMax, listObjects, type ObjectEntry } from '../../api/buckets/listing.ts';
+import { createFolder, deleteObjects, downloadObject } from '../../api/buckets/objects.ts';
+import { uploadObject } from '../../api/buckets/uploads.ts';
+import {
+  type Action,
+  ActionButtons,
+  type ActionList,
+  deleteAction,
+} from '../../components/actions.tsx';
+import { QueryDialog, showDialog } from '../../components/dialog.tsx';
+import type { Dropped } from '../../components/dropped.ts';
+import { Filter } from '../../components/fields.tsx';
+import { namingAction } from '../../components/form.tsx';
+import { Icon, type IconName } from '../../components/icon.tsx';
+import { Name, ResourceName } from '../../components/name.tsx';
+import { numberColumn, Table, timeColumn } from '../../components/table.tsx';
+import { finishAll } from '../../components/toasts.tsx';
+import { size, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import type { Named } from '../../live/collection.ts';
+import { usePaged } from '../../live/use-loaded.ts';
+import { bucketHref, queryParam, withQuery } from '../../routes.ts';
+import { DropOverlay, FileButton } from '../../transfers/pickers.tsx';
+import { enqueue } from '../../transfers/queue.ts';
+import { type CopyMode, CopyObjects, DeleteObjects } from './bulk.tsx';
+import { ObjectDetails } from './object.tsx';
+
+export interface FolderProps {
+  readonly bucket: string;
+  /** Empty, or ends with a slash. */
+  readonly folder: string;
+  readonly isVersioned: boolean;
 }
 
-export function Files({ container, folders }: FilesProps) {
-  const folder = folders.map((name) => `${name}/`).join('');
-  const here = `${container}/${folder}`;
-  const begins = place.value.query.get('begins') ?? '';
-  const own = useOwn(
-    () => new Collection<Entry>(() => entriesIn(container, folder, begins)),
-    `${here} ${begins}`,
+const typeIcons: readonly (readonly [RegExp, IconName])[] = [
+  [/^image\//, 'picture'],
+  [/^(video|audio)\//, 'video'],
+  [/zip|tar|compress|zstd/, 'archive'],
+  [/json|xml|script|html|css|yaml/, 'code'],
+  [/^text\/|pdf/, 'text'],
+];
+
+const iconOf = ({ isFolder, type }: ObjectEntry): IconName =>
+  isFolder ? 'folder' : (typeIcons.find(([pattern]) => pattern.test(type))?.[1] ?? 'file');
+
+export function ObjectBrowser(props: FolderProps) {
+  const { bucket, folder, isVersioned } = props;
+  const prefix = folder + queryParam('begins');
+  const { rows, source, paging } = usePaged<ObjectEntry>(
+    prefix,
+    ({ after, limit, order }) =>
+      listObjects(bucket, {
+        prefix,
+        delimiter: '/',
+        limit: String(limit),
+        marker: after?.key ?? '',
+        reverse: String(order?.isDescending === true),
+      }),
+    listingMax,
   );
-  const all = useCollection(own);
-  const isLong = (all?.length ?? 0) >= shownMax;
-  const shown = all?.filter(({ id }) => !isDeleting(`${container}/${id}`));
-  const file = place.value.query.get('file');
-  const opened = shown?.find(({ id }) => id === folder + file);
+  // An empty object named like its folder only marks that folder.
+  const named = rows
+    ?.filter(({ key, bytes }) => key !== folder || bytes > 0)
+    .map((entry) => ({ ...entry, name: entry.key.slice(folder.length) }));
+  const take = async (files: readonly Dropped[]) => {
+    // A pending deletion of the same key would otherwise remove the new object.
+    await finishAll();
+    enqueue(
+      files.map(({ file, path }) => ({
+        name: path,
+        bytes: file.size,
+        run: (control) => uploadObject({ bucket, key: folder + path }, file, control),
+      })),
+    );
+  };
+  const relocate = (mode: CopyMode, icon: IconName, entries: readonly ObjectEntry[]): Action => ({
+    label: p.buckets.modes[mode],
+    icon,
+    run: () => showDialog(<CopyObjects {...props} mode={mode} entries={entries} />),
+  });
+  const actionsFor = (entries: readonly (ObjectEntry & Named)[]): ActionList => {
+    const object = entries.length === 1 && !entries[0]?.isFolder ? entries[0] : undefined;
+    return [
+      {
+        label: p.buckets.saveIt,
+        icon: 'download',
+        inline: 'icon',
+        run: () =>
+          object ? downloadObject(bucket, object.key) : downloadArchive(bucket, folder, entries),
+      },
+      entries.length === 1 && relocate('rename', 'edit', entries),
+      relocate('copy', 'copy', entries),
+      relocate('move', 'move', entries),
+      object
+        ? deleteAction(
+            object,
+            (_, keepalive) =>
+              deleteObjects(bucket, [object], { isVersioned, keepalive }).then(() =>
+                source.refresh(),
+              ),
+            true,
+          )
+        : {
+            label: w.delete,
+            icon: 'delete',
+            inline: 'icon',
+            isDangerous: true,
+            run: () => showDialog(<DeleteObjects {...props} entries={entries} />),
+          },
+    ];
+  };
   return (
     <>
-      <p class="path">
-        <a href="/buckets">{p.buckets.title}</a>
-        {[container, ...folders].map((name, at, path) => (
-          <span key={at}>
-            {' '}
-            /{' '}
-            {at === path.length - 1 ? (
-              <Name of={name} />
-            ) : (
-              <a href={linkTo(path.slice(0, at + 1))}>
-                <Name of={name} />
-              </a>
-            )}
-          </span>
-        ))}
-      </p>
       <div class="title">
-        <h1>
-          <bdi>{folders.at(-1) ?? container}</bdi>
-        </h1>
-        <KeepVersions key={container} container={container} />
-        <a class="button" href="?settings">
-          {p.buckets.settings}
-        </a>
+        <FolderPath {...props} />
+        <div class="actions">
+          <FileButton kind="main" label={p.buckets.upload} take={take} />
+          <FileButton label={p.buckets.uploadFolder} take={take} isFolder />
+          <ActionButtons
+            of={[
+              namingAction(p.buckets.createFolder, 'new-folder', '', (name) =>
+                createFolder(bucket, `${folder}${name.replace(/\/+$/, '')}/`),
+              ),
+            ]}
+          />
+        </div>
       </div>
-      <LoadProblem of={own} />
-      <Uploads
-        label={p.buckets.drop}
-        folders={p.buckets.dropFolder}
-        send={async ({ file, path }, progress) => {
-          await sendObject(container, folder + path, file, progress);
-          own.touch();
-          containers.touch();
-        }}
+      <Table<ObjectEntry & Named>
+        rows={named}
+        source={source}
+        paging={paging}
+        toolbar={<Filter label={p.buckets.findByPrefix} param="begins" />}
+        isFiltered={prefix !== folder}
+        empty={['upload', p.buckets.nothing]}
+        isPinned={(row) => row.isFolder}
+        bulk={actionsFor}
+        actions={(row) => actionsFor([row])}
+        columns={[
+          {
+            title: w.name,
+            sortKey: 'name',
+            cell: (row) => (
+              <ResourceName
+                of={row.name || row.key}
+                icon={iconOf(row)}
+                href={row.isFolder ? bucketHref(bucket, row.key) : withQuery({ file: row.name })}
+              />
+            ),
+          },
+          {
+            title: w.type,
+            kind: 'long',
+            sort: (row) => row.type,
+            cell: (row) => <span class="muted">{row.isFolder ? w.folder : row.type}</span>,
+          },
+          numberColumn(w.size, (row) => (row.isFolder ? null : row.bytes), size),
+          timeColumn(p.buckets.changed, (row) => row.modified),
+        ]}
       />
-      {(isLong || begins !== '') && (
-        <Field
-          label={p.buckets.prefix}
-          type="search"
-          value={begins}
-          set={(text) =>
-            replace(text === '' ? location.pathname : `?${new URLSearchParams({ begins: text })}`)
-          }
+      <DropOverlay label={p.buckets.dropHere} take={take} />
+      <QueryDialog param="file">
+        <ObjectDetails
+          key={queryParam('file')}
+          object={{ bucket, key: folder + queryParam('file') }}
+          isVersioned={isVersioned}
         />
-      )}
-      {shown?.length === 0 && <p class="empty">{begins === '' ? p.buckets.nothing : w.noMatch}</p>}
-      {shown !== undefined && shown.length > 0 && (
-        <table class="things">
-          <thead>
-            <tr>
-              <th scope="col">{p.buckets.name}</th>
-              <th scope="col">{p.buckets.bytes}</th>
-              <th scope="col">{p.buckets.changed}</th>
-              <td />
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map((entry) => (
-              <Row key={entry.id} {...{ container, folder, entry, own }} />
-            ))}
-          </tbody>
-        </table>
-      )}
-      <Remains key={here} container={container} folder={folder} />
-      {place.value.query.has('settings') && (
-        <ContainerSettings
-          container={container}
-          close={() => go(linkTo([container, ...folders]))}
-        />
-      )}
-      {opened !== undefined && (
-        <FileDetails
-          {...{ container, folder, entry: opened }}
-          close={() => go(linkTo([container, ...folders]))}
-        />
-      )}
-      {isLong && <p>{p.buckets.first(shownMax)}</p>}
+      </QueryDialog>
     </>
   );
 }
 
-const linkTo = (path: readonly string[]): string =>
-  `/buckets/${path.map(encodeURIComponent).join('/')}`;
-
-interface RowProps extends FilePlace {
-  readonly own: Collection<Entry>;
-}
-
-function Row({ own, ...place }: RowProps) {
-  const { container, folder, entry } = place;
-  const { id, isFolder, bytes, changed } = entry;
-  const name = id.slice(folder.length);
-  const isAsked = useSignal(false);
-  if (isFolder)
-    return (
-      <tr>
-        <th scope="row">
-          <a href={linkTo([container, ...id.split('/').slice(0, -1)])}>
-            <Name of={name} />
-          </a>
-        </th>
-        <td />
-        <td />
-        <td class="does">
-          <Button label={p.buckets.remove(name)} do={() => (isAsked.value = true)}>
-            ✕
-          </Button>
-          {isAsked.value && (
-            <Dialog
-              title={p.buckets.remove(name)}
-              kind="middle"
-              close={() => (isAsked.value = false)}
-            >
-              <p>{p.buckets.folderWhy}</p>
-              <Button
-                kind="danger"
-                do={() => deleteFolder(container, id).then(() => own.refresh())}
-              >
-                {p.buckets.remove(name)}
-              </Button>
-            </Dialog>
-          )}
-        </td>
-      </tr>
-    );
+function FolderPath({ bucket, folder }: FolderProps) {
+  const segments = folder.split('/').slice(0, -1);
   return (
-    <tr>
-      <th scope="row">
-        <a href={`?${new URLSearchParams({ file: name })}`}>
-          <Name of={name} />
-        </a>
-      </th>
-      <td class="number">{size(bytes)}</td>
-      <td class="time">{when(`${changed}Z`)}</td>
-      <td class="does">
-        <span class="actions">
-          <Button label={p.buckets.save(name)} do={() => save(container, id)}>
-            ↓
-          </Button>
-          <Button label={p.buckets.remove(name)} do={() => remove(place, own)}>
-            ✕
-          </Button>
-        </span>
-      </td>
-    </tr>
+    <div class="breadcrumbs">
+      <ResourceName of={`s3://${bucket}`} icon="bucket" href={bucketHref(bucket)} />
+      {segments.map((name, at) => (
+        <Fragment key={at}>
+          <Icon name="next" />
+          <a href={bucketHref(bucket, `${segments.slice(0, at + 1).join('/')}/`)}>
+            <Name of={name || '""'} />
+          </a>
+        </Fragment>
+      ))}
+    </div>
   );
-}
-
-async function remove(
-  { container, folder, entry }: FilePlace,
-  own: Collection<Entry>,
-): Promise<void> {
-  // Asked before, as there is no time for it when the page is closed.
-  const isKept = await keepsVersions(container);
-  const name = entry.id.slice(folder.length);
-  deleteLater({ id: `${container}/${entry.id}`, name, isReused: true }, async (isClosing) => {
-    await deleteObject(container, entry, { keepalive: isClosing, keepsVersions: isKept });
-    await own.refresh();
-    containers.touch();
-  });
 }

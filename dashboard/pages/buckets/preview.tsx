@@ -1,40 +1,46 @@
-/** What a file looks like. Text is shown as text and pictures as pictures; nothing of a tenant's becomes a page. */
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import { type Preview, previewOf } from '../../api/buckets/preview.ts';
-import { report } from '../../components/toasts.tsx';
+/** Shows text, pictures, audio, video and PDF. */
+
+import { useEffect, useMemo } from 'preact/hooks';
+import type { ObjectEntry } from '../../api/buckets/listing.ts';
+import { previewOf } from '../../api/buckets/preview.ts';
+import { Empty } from '../../components/layout.tsx';
+import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useAnswer } from '../../live/use-answer.ts';
 
-export function PreviewOf(file: Parameters<typeof previewOf>[0]) {
-  const shown = useSignal<Preview | undefined>(undefined);
-  useEffect(() => {
-    let isGone = false;
-    const free = (preview: Preview | undefined) => {
-      if (preview?.kind === 'picture') URL.revokeObjectURL(preview.url);
-    };
-    previewOf(file)
-      .then((preview) => {
-        if (isGone) free(preview);
-        else shown.value = preview;
-      })
-      .catch(report);
-    return () => {
-      isGone = true;
-      free(shown.peek());
-    };
-  }, []);
-  const preview = shown.value;
-  if (preview === undefined) return <p class="preview empty">{w.loading}</p>;
-  if (preview.kind === 'none') return <p class="preview empty">{p.buckets.noPreview}</p>;
-  if (preview.kind === 'picture') return <img class="preview" src={preview.url} alt={file.name} />;
+export function ObjectPreview({
+  bucket,
+  entry,
+}: {
+  readonly bucket: string;
+  readonly entry: ObjectEntry;
+}) {
+  const { found, refusal } = useAnswer(entry.id, () => previewOf(bucket, entry));
+  if (refusal !== undefined) return <p class="problem">{textOf(refusal)}</p>;
+  if (!found)
+    return (
+      <div class="preview">
+        <Empty icon="file" text={found === null ? p.buckets.noPreview : w.loading} />
+      </div>
+    );
+  if (found instanceof Blob) return <Media blob={found} name={entry.key} />;
   return (
-    <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard. */}
+    <div>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard. */}
       <pre class="preview" tabIndex={0}>
-        {preview.text}
+        {found.text}
       </pre>
-      {!preview.isWhole && <small>{p.buckets.beginning}</small>}
-    </>
+      {!found.isWhole && <small>{p.buckets.beginning}</small>}
+    </div>
   );
+}
+
+function Media({ blob, name }: { readonly blob: Blob; readonly name: string }) {
+  const url = useMemo(() => URL.createObjectURL(blob), [blob]);
+  useEffect(() => () => URL.revokeObjectURL(url), [url]);
+  if (blob.type.startsWith('image/')) return <img class="preview" src={url} alt={name} />;
+  if (blob.type === 'application/pdf') return <iframe class="preview" src={url} title={name} />;
+  // biome-ignore lint/a11y/useMediaCaption: a stored object comes without captions.
+  return <video class="preview" src={url} aria-label={name} controls />;
 }

@@ -1,95 +1,96 @@
-/** After how long things go from a container by themselves. */
-import { useSignal } from '@preact/signals';
+/** A table of the rules in a bucket's configuration, with an editor for the whole document. */
+
+import type { ComponentChildren } from 'preact';
+import { indentedXml, xmlText } from '../../api/buckets/requests.ts';
 import {
-  addRule,
   deleteRule,
-  type Ending,
-  endings,
-  type Rule,
-  rulesOf,
-} from '../../api/buckets/lifecycle.ts';
-import { Button } from '../../components/button.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
+  type RuleDocument,
+  type RuleKind,
+  ruleDocumentOf,
+} from '../../api/buckets/rules.ts';
+import { ActionButtons } from '../../components/actions.tsx';
+import { showDialog } from '../../components/dialog.tsx';
+import { Field, useFields } from '../../components/fields.tsx';
+import { confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { Section } from '../../components/layout.tsx';
+import { displayName } from '../../components/name.tsx';
+import { nameColumn, Table } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { Collection, useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
+import type { BucketProps } from './access.tsx';
 
-const kinds = Object.keys(endings) as Ending[];
+interface RuleTableProps extends BucketProps {
+  readonly kind: RuleKind;
+  readonly title: string;
+  readonly empty: string;
+  /** Column title → the lines that describe a rule. */
+  readonly columns: Readonly<Record<string, (rule: Element) => readonly string[]>>;
+  readonly form: ComponentChildren;
+}
 
-export function Rules({ container }: { readonly container: string }) {
-  const own = useOwn(() => new Collection<Rule>(() => rulesOf(container)), container);
-  const all = useCollection(own) ?? [];
-  const prefix = useSignal('');
-  const days = useSignal('30');
-  const what = useSignal<Ending>('files');
-  const add = async () => {
-    await addRule(container, { prefix: prefix.value, what: what.value, days: Number(days.value) });
-    await own.refresh();
-  };
+export function RuleTable({ bucket, kind, title, empty, columns, form }: RuleTableProps) {
+  const [stored, source] = useLoaded(bucket, () => ruleDocumentOf(bucket, kind));
+  const rows =
+    stored &&
+    [...stored.root.children].map((rule, at) => ({
+      id: String(at + 1),
+      name: xmlText(rule, 'ID, Id'),
+      rule,
+    }));
   return (
-    <section class="below">
-      <h3>{p.buckets.rules}</h3>
-      <LoadProblem of={own} />
-      <ul class="rows">
-        {all.map((rule) => {
-          const words = textOf(rule);
-          return (
-            <li key={rule.id}>
-              <span>{words}</span>
-              <Button
-                label={p.access.delete(words)}
-                do={() => deleteRule(container, rule.id).then(() => own.refresh())}
-              >
-                ✕
-              </Button>
-            </li>
-          );
-        })}
-      </ul>
-      <InlineForm
-        at="above"
-        button={p.buckets.addRule}
-        do={add}
-        disabled={!(Number(days.value) >= 1)}
-      >
-        <div class="field">
-          <label for="what-ends">{p.buckets.whatEnds}</label>
-          <select
-            id="what-ends"
-            value={what.value}
-            onChange={({ currentTarget: { value } }) => {
-              what.value = kinds.find((kind) => kind === value) ?? 'files';
-            }}
-          >
-            {kinds.map((kind) => (
-              <option key={kind} value={kind}>
-                {p.buckets.endings[kind]}
-              </option>
-            ))}
-          </select>
-        </div>
-        <Field
-          label={p.buckets.days}
-          type="number"
-          min={1}
-          value={days.value}
-          set={(value) => (days.value = value)}
+    <Section
+      title={title}
+      actions={
+        <ActionButtons
+          of={[
+            stored !== undefined && {
+              label: p.buckets.editXml,
+              icon: 'code',
+              run: () => showDialog(<XmlEditor title={title} stored={stored} />),
+            },
+            { label: p.buckets.addRule, icon: 'add', run: () => showDialog(form) },
+          ]}
         />
-        <Field
-          label={p.buckets.prefix}
-          value={prefix.value}
-          set={(value) => (prefix.value = value)}
-        />
-      </InlineForm>
-    </section>
+      }
+    >
+      <Table
+        rows={rows}
+        source={source}
+        empty={['settings', empty]}
+        columns={[
+          nameColumn('settings'),
+          ...Object.entries(columns).map(([heading, lines]) => ({
+            title: heading,
+            kind: 'long' as const,
+            cell: ({ rule }: { readonly rule: Element }) =>
+              lines(rule).map((line) => <div key={line}>{line}</div>),
+          })),
+        ]}
+        actions={(row) => [
+          confirmedDelete(displayName(row), w.irreversible, () =>
+            deleteRule(bucket, kind, row.rule),
+          ),
+        ]}
+      />
+    </Section>
   );
 }
 
-const textOf = ({ id, prefix, ends }: Rule): string =>
-  ends.length === 0
-    ? p.buckets.otherRule(id)
-    : ends
-        .map(({ what, days }) => p.buckets.rule(p.buckets.endings[what], days, prefix))
-        .join(', ');
+function XmlEditor({ title, stored }: { readonly title: string; readonly stored: RuleDocument }) {
+  const [{ text }, bind] = useFields({
+    text: stored.root.children.length === 0 ? '' : indentedXml(stored.root),
+  });
+  return (
+    <FormDialog
+      title={title}
+      kind="side broad"
+      button={w.save}
+      success={w.saved}
+      errors={{ text: /./ }}
+      submit={() => stored.save(text)}
+    >
+      <Field label="XML" hint={p.buckets.emptyDeletes} {...bind('text')} rows={24} isCode focus />
+    </FormDialog>
+  );
+}

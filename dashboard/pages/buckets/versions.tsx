@@ -1,84 +1,110 @@
-/** What a file was before, and the way back to it. */
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import {
-  bringBack,
-  keepsVersions,
-  keepVersions,
-  type Version,
-  versionsOf,
-} from '../../api/buckets/versions.ts';
-import { Button } from '../../components/button.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { report } from '../../components/toasts.tsx';
-import { size, when } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
-import { Collection, touchAll, useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { save } from './save.ts';
+/** The versioning status of a bucket, and the versions of its objects. */
 
-/** Whether a container keeps them. */
-export function KeepVersions({ container }: { readonly container: string }) {
-  const isKept = useSignal<boolean | undefined>(undefined);
-  const look = async () => {
-    isKept.value = await keepsVersions(container);
-  };
-  useEffect(() => {
-    look().catch(report);
-  }, []);
-  if (isKept.value === undefined) return null;
+import { setVersioning } from '../../api/buckets/buckets.ts';
+import { deleteKeys, downloadObject } from '../../api/buckets/objects.ts';
+import { listVersions, restoreVersion, type Version } from '../../api/buckets/versions.ts';
+import { Button } from '../../components/button.tsx';
+import { Copyable } from '../../components/copy.tsx';
+import { Filter } from '../../components/fields.tsx';
+import { confirmedDelete } from '../../components/form.tsx';
+import { Card } from '../../components/layout.tsx';
+import { State } from '../../components/state.tsx';
+import { nameColumn, numberColumn, Table, timeColumn } from '../../components/table.tsx';
+import { moment, size, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { usePaged } from '../../live/use-loaded.ts';
+import { queryParam } from '../../routes.ts';
+
+export function VersionsTab({
+  bucket,
+  status,
+}: {
+  readonly bucket: string;
+  readonly status: string;
+}) {
+  const isEnabled = status === 'Enabled';
   return (
-    <label class="check">
-      <input
-        type="checkbox"
-        checked={isKept.value}
-        onChange={(event) =>
-          keepVersions(container, event.currentTarget.checked).then(look).catch(report)
+    <>
+      <Card
+        title={p.buckets.keep}
+        hint={p.buckets.versioningHint}
+        actions={
+          <>
+            <State
+              word={p.buckets.statuses[status] ?? w.unknown}
+              kind={isEnabled ? 'good' : 'off'}
+            />
+            <Button do={() => setVersioning(bucket, !isEnabled)}>
+              {isEnabled ? p.stacks.actions.suspend : w.enable}
+            </Button>
+          </>
         }
       />
-      {p.buckets.keep}
-    </label>
+      {status !== 'Disabled' && <VersionTable bucket={bucket} prefix={queryParam('begins')} />}
+    </>
   );
 }
 
-interface VersionsProps {
-  readonly container: string;
-  readonly name: string;
-}
-
-export function Versions({ container, name }: VersionsProps) {
-  const load = () => new Collection<Version>(() => versionsOf(container, name));
-  const own = useOwn(load, `${container}/${name}`);
-  const all = useCollection(own) ?? [];
-  if (all.length < 2) return <LoadProblem of={own} />;
+export function VersionTable({
+  bucket,
+  prefix,
+  isOneKey = false,
+}: {
+  readonly bucket: string;
+  readonly prefix: string;
+  readonly isOneKey?: boolean;
+}) {
+  const paged = usePaged<Version>(prefix, async (page) =>
+    (await listVersions(bucket, prefix, page)).filter(({ key }) => !isOneKey || key === prefix),
+  );
+  const remove = (name: string, versions: readonly Version[]) =>
+    confirmedDelete(name, p.buckets.deleteVersionWhy, () => deleteKeys(bucket, versions));
   return (
-    <section class="below">
-      <h3>{p.buckets.versions}</h3>
-      <ul class="rows">
-        {all.map(({ id, bytes, changed, isLatest }) => {
-          const time = when(`${changed}Z`);
-          return (
-            <li key={id}>
-              <span>
-                {time} <small>{isLatest ? p.buckets.latest : size(bytes)}</small>
-              </span>
-              {!isLatest && (
-                <span class="actions">
-                  <Button label={p.buckets.saveFrom(time)} do={() => save(container, name, id)}>
-                    ↓
-                  </Button>
-                  <Button
-                    label={p.buckets.bringBackFrom(time)}
-                    do={() => bringBack(container, name, id).then(touchAll)}
-                  >
-                    {p.buckets.bringBack}
-                  </Button>
-                </span>
-              )}
-            </li>
-          );
-        })}
-      </ul>
-    </section>
+    <Table<Version>
+      {...paged}
+      empty={['history', p.buckets.noVersions]}
+      {...(!isOneKey && {
+        toolbar: <Filter label={p.buckets.findByPrefix} param="begins" />,
+        isFiltered: prefix !== '',
+        bulk: (rows) => [remove(w.selectedCount(rows.length), rows)],
+      })}
+      columns={[
+        !isOneKey && nameColumn('file'),
+        timeColumn(p.buckets.changed, (row) => row.modified, moment),
+        !isOneKey && {
+          title: p.buckets.versionId,
+          cell: (row) => (
+            <span class="version-id">
+              <Copyable text={row.versionId} />
+            </span>
+          ),
+        },
+        {
+          title: w.status,
+          cell: ({ isDeleteMarker, isLatest }) =>
+            isDeleteMarker ? (
+              <State word={p.buckets.deleteMarker} kind="off" icon="delete" />
+            ) : (
+              isLatest && <State word={p.buckets.latest} kind="good" />
+            ),
+        },
+        numberColumn(w.size, (row) => (row.isDeleteMarker ? null : row.bytes), size),
+      ]}
+      actions={(row) => [
+        row.isDeleteMarker === row.isLatest && {
+          label: w.putBack,
+          icon: 'history',
+          inline: 'text',
+          run: () => restoreVersion(bucket, row),
+        },
+        !row.isDeleteMarker && {
+          label: p.buckets.saveIt,
+          icon: 'download',
+          inline: 'icon',
+          run: () => downloadObject(bucket, row.key, row.versionId),
+        },
+        remove(row.key, [row]),
+      ]}
+    />
   );
 }

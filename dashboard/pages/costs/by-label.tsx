@@ -1,7 +1,9 @@
 /** What each month has cost by the values of a label, which are metadata of things. */
+
 import { useState } from 'preact/hooks';
 import { costsOf, labelsOf } from '../../api/usage/costs.ts';
-import { Pick } from '../../components/form.tsx';
+import { plainOptions, Select } from '../../components/fields.tsx';
+import { Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
@@ -22,19 +24,17 @@ export function ByLabel({ months, project, text }: ByLabelProps) {
   const label = labels?.find(({ id }) => id === wanted)?.id ?? labels?.[0]?.id;
   if (labels === undefined || label === undefined) return null;
   return (
-    <>
-      <h2 class="below">{p.usage.byLabel}</h2>
-      <form class="inline" onSubmit={(event) => event.preventDefault()}>
-        <Pick
+    <Section title={p.usage.byLabel} hint={p.usage.labelHint}>
+      <div class="inline">
+        <Select
           label={p.usage.label}
-          hint={p.usage.labelHint}
-          options={labels.map(({ id }) => ({ id, name: id }))}
+          options={plainOptions(labels.map(({ id }) => id))}
           value={label}
           set={want}
         />
-      </form>
-      <Values key={label} {...{ label, months, project, text }} />
-    </>
+      </div>
+      <Values key={label} label={label} months={months} project={project} text={text} />
+    </Section>
   );
 }
 

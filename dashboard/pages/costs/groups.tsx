@@ -1,10 +1,10 @@
 /** What each month has cost by projects, or by the values of a label. */
+
 import type { MonthOfCosts } from '../../api/usage/prices.ts';
-import { shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { Table } from '../../components/table.tsx';
+import { plainOptions } from '../../components/fields.tsx';
+import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { month } from '../../i18n/index.ts';
-import { p } from '../../i18n/pages.ts';
+import type { Named } from '../../live/collection.ts';
 import { amountOf, groupsIn } from './sums.ts';
 
 export interface GroupsProps {
@@ -18,31 +18,19 @@ export interface GroupsProps {
 export function Groups({ months, text, title, nameOf }: GroupsProps) {
   const all = groupsIn(months);
   if (all.length === 0) return null;
-  const titles = months.map(({ id }) => month(new Date(`${id}-01T00:00:00Z`)));
   return (
-    <>
-      <Table columns={[title, ...titles]}>
-        {all.slice(0, shownMax).map((group) => (
-          <tr key={group}>
-            <th scope="row">
-              <Name of={nameOf(group)} />
-            </th>
-            {months.map(({ id, costs }, at) => {
-              const amount = text(amountOf(costs, { group }));
-              return (
-                <td
-                  key={id}
-                  class="number"
-                  {...(amount === '' ? {} : { 'data-label': titles[at] })}
-                >
-                  {amount}
-                </td>
-              );
-            })}
-          </tr>
-        ))}
-      </Table>
-      {all.length > shownMax && <p>{p.buckets.first(shownMax)}</p>}
-    </>
+    <Table<Named>
+      rows={plainOptions(all)}
+      columns={[
+        textColumn(title, (row) => nameOf(row.id)),
+        ...months.map(({ id, costs }) =>
+          numberColumn<Named>(
+            month(new Date(id)),
+            (row) => amountOf(costs, { group: row.id }),
+            text,
+          ),
+        ),
+      ]}
+    />
   );
 }

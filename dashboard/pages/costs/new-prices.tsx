@@ -1,10 +1,9 @@
 /** Other prices from a day on: the last ones are there to begin with. */
-import { useSignal } from '@preact/signals';
+
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';
 import type { PriceBook } from '../../api/usage/prices.ts';
-import { Dialog } from '../../components/dialog.tsx';
-import { Field } from '../../components/form.tsx';
-import { report } from '../../components/toasts.tsx';
+import { Field, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
@@ -28,39 +27,25 @@ function after({ text, valid_from }: PriceBook): string {
   return text.replace(/^valid_from:.*$/m, `valid_from: ${day}`);
 }
 
-export function NewPrices({ close }: { readonly close: () => void }) {
+export function NewPrices() {
   const last = useCollection(priceBooks)?.at(-1);
-  const typed = useSignal<string | undefined>(undefined);
-  const isBusy = useSignal(false);
-  const text = typed.value ?? (last === undefined ? firstBook : after(last));
-  const set = async (event: Event) => {
-    event.preventDefault();
-    isBusy.value = true;
-    try {
-      await setPrices(text);
-      close();
-    } catch (error) {
-      report(error);
-      isBusy.value = false;
-    }
-  };
+  const [{ text }, bind] = useFields({ text: last === undefined ? firstBook : after(last) });
   return (
-    <Dialog title={p.costs.prices} kind="side broad" close={close}>
-      <form onSubmit={set}>
-        <Field
-          label={p.costs.book}
-          hint={p.costs.bookHint}
-          value={text}
-          set={(value) => (typed.value = value)}
-          rows={20}
-          isCode
-          focus
-          required
-        />
-        <button type="submit" class="main" disabled={isBusy.value}>
-          {p.costs.set}
-        </button>
-      </form>
-    </Dialog>
+    <FormDialog
+      title={p.costs.set}
+      kind="side broad"
+      errors={{ text: /./ }}
+      submit={() => setPrices(text)}
+    >
+      <Field
+        label={p.costs.book}
+        hint={p.costs.bookHint}
+        {...bind('text')}
+        rows={20}
+        isCode
+        focus
+        required
+      />
+    </FormDialog>
   );
 }

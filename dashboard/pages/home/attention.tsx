@@ -1,13 +1,17 @@
 /** What does not go on without somebody, each with the way on. */
+
 import type { ComponentChildren } from 'preact';
+import { health } from '../../api/cloud.ts';
 import { deleteServer, type Server, servers } from '../../api/compute.ts';
 import { deleteImage, images } from '../../api/images.ts';
 import { who } from '../../api/session.ts';
+import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { budgets, shareOf } from '../../api/usage/budgets.ts';
 import { deleteVolume, volumes } from '../../api/volumes.ts';
 import { Button } from '../../components/button.tsx';
+import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
-import { money, w } from '../../i18n/index.ts';
+import { money, w, when } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
 import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { CreateAgain, whyFailed } from '../servers/failure.tsx';
@@ -28,7 +32,17 @@ export function Attention() {
     ({ status, owner }) => status === 'killed' && owner === who.value?.project?.id,
   );
   const spent = (useCollection(budgets) ?? []).filter((one) => shareOf(one) >= nearlySpent);
+  const firing = (useCollection(alarms) ?? []).filter(isFiring);
+  const problems = health.items.value?.[0]?.problems ?? [];
   const needs = [
+    ...problems
+      .slice(0, 1)
+      .map((problem) => (
+        <Need key={problem} name={w.health.unhealthy} href="/health" why={problem} />
+      )),
+    ...firing.map(({ id, name, state_timestamp }) => (
+      <Need key={id} name={name} href="/alarms" why={w.home.inAlarm(when(state_timestamp))} />
+    )),
     ...failed.map((server) => <FailedServer key={server.id} server={server} />),
     ...undecided.map(({ id, name }) => (
       <Need key={id} name={name} href={`/servers/${id}`} why={w.confirmWhy} />
@@ -52,11 +66,10 @@ export function Attention() {
   ];
   if (needs.length === 0) return null;
   return (
-    <section>
-      <h2>{w.home.needs}</h2>
+    <Card title={w.home.needs}>
       {needs.slice(0, shownMax)}
-      {needs.length > shownMax && <p class="empty">{w.home.more(needs.length - shownMax)}</p>}
-    </section>
+      {needs.length > shownMax && <p class="muted">{w.home.more(needs.length - shownMax)}</p>}
+    </Card>
   );
 }
 
@@ -68,7 +81,7 @@ interface NeedProps {
 }
 
 const Need = ({ name, href, why, children }: NeedProps) => (
-  <div class="need">
+  <div class="problem title">
     <p>
       <a href={href}>
         <Name of={name} />

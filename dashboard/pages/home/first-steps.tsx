@@ -1,12 +1,15 @@
 /** The first five minutes in an empty project: a list that ticks itself off. */
+
 import { useSignal } from '@preact/signals';
-import { applicationCredentials } from '../../api/access.ts';
-import { containers } from '../../api/buckets/objects.ts';
+import { s3Keys } from '../../api/access.ts';
+import { buckets } from '../../api/buckets/listing.ts';
 import { servers } from '../../api/compute.ts';
-import { groups } from '../../api/network.ts';
+import { securityGroups } from '../../api/network.ts';
 import { isStorageOnly, who } from '../../api/session.ts';
 import { volumes } from '../../api/volumes.ts';
 import { Button } from '../../components/button.tsx';
+import { Card } from '../../components/layout.tsx';
+import { ResourceName } from '../../components/name.tsx';
 import { w } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
 
@@ -18,10 +21,10 @@ interface Step {
 
 export function FirstSteps() {
   const machines = useCollection(servers);
-  const rules = useCollection(groups)?.flatMap((group) => group.security_group_rules);
+  const rules = useCollection(securityGroups)?.flatMap((group) => group.security_group_rules);
   const disks = useCollection(volumes);
-  const boxes = useCollection(containers);
-  const programs = useCollection(applicationCredentials);
+  const boxes = useCollection(buckets);
+  const programs = useCollection(s3Keys);
   const remembered = `first steps ${who.value?.project?.id}`;
   const isClosed = useSignal(localStorage.getItem(remembered) !== null);
   const all = [machines, rules, disks, boxes, programs];
@@ -35,16 +38,20 @@ export function FirstSteps() {
   const { steps: texts } = w.home;
   const hasDisk = (disks?.length ?? 0) > 0;
   const withDisk: readonly Step[] = isStorageOnly()
-    ? [{ text: w.forms.volume, href: '/volumes?new', isDone: hasDisk }]
+    ? [{ text: texts.volume, href: '/volumes?new', isDone: hasDisk }]
     : [
         { text: texts.server, href: '/servers?new', isDone: server !== undefined },
         { text: texts.port, href: at, isDone: isOpen === true },
-        { text: texts.disk, href: at, isDone: hasDisk },
+        {
+          text: texts.disk,
+          href: at,
+          isDone: disks?.some(({ status }) => status === 'in-use') === true,
+        },
       ];
   const steps: readonly Step[] = [
-    ...withDisk,
-    { text: texts.files, href: '/buckets', isDone: (boxes?.length ?? 0) > 0 },
+    { text: texts.files, href: '/buckets?new', isDone: (boxes?.length ?? 0) > 0 },
     { text: texts.programs, href: '/access', isDone: (programs?.length ?? 0) > 0 },
+    ...withDisk,
   ];
   if (steps.every(({ isDone }) => isDone)) return null;
   const close = () => {
@@ -52,19 +59,22 @@ export function FirstSteps() {
     isClosed.value = true;
   };
   return (
-    <section class="card first">
-      <h2>{w.home.first}</h2>
-      <ol>
-        {steps.map((step) => (
-          <li key={step.text} class={step.isDone ? 'done' : ''}>
-            <span role="img" aria-label={step.isDone ? w.home.done : w.home.open}>
-              {step.isDone ? '✓' : '○'}
-            </span>{' '}
-            <a href={step.href}>{step.text}</a>
+    <Card
+      title={w.home.first}
+      actions={
+        <Button kind="quiet" do={close}>
+          {w.home.hide}
+        </Button>
+      }
+    >
+      <ol class="steps">
+        {steps.map(({ text, href, isDone }) => (
+          <li key={text}>
+            <ResourceName of={text} href={href} icon={isDone ? 'good' : 'off'} />
+            <span class="visually-hidden">{isDone ? w.home.done : w.home.open}</span>
           </li>
         ))}
       </ol>
-      <Button do={close}>{w.home.hide}</Button>
-    </section>
+    </Card>
   );
 }

@@ -1,28 +1,105 @@
-/** Where one begins: what goes on, what needs somebody, and how much is used. */
-import { isOperator, isStorageOnly } from '../../api/session.ts';
-import { w } from '../../i18n/index.ts';
+/** The home page: totals, what needs attention, shortcuts to the forms, activity and quotas. */
+
+import { buckets } from '../../api/buckets/listing.ts';
+import { type Limited, uses } from '../../api/limits.ts';
+import { latest } from '../../api/operations.ts';
+import { isStorageOnly } from '../../api/session.ts';
+import { alarms, isFiring } from '../../api/usage/alarms.ts';
+import { Icon } from '../../components/icon.tsx';
+import { Card, Empty, Meter, Page, Tile } from '../../components/layout.tsx';
+import { OperationName, OperationState } from '../../components/operation.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { size, w, when } from '../../i18n/index.ts';
+import { useCollection } from '../../live/collection.ts';
+import type { QuickForm } from '../navigation.tsx';
 import { Attention } from './attention.tsx';
 import { FirstSteps } from './first-steps.tsx';
-import { HealthLine } from './health-line.tsx';
-import { QuotaUsage } from './quotas.tsx';
-import { RecentActivity } from './recent.tsx';
 
-export const Home = () => (
-  <>
-    <div class="title">
-      <h1>{w.home.title}</h1>
-      {isOperator() && <HealthLine />}
-      <a class="button main" href={isStorageOnly() ? '/buckets?new' : '/servers?new'}>
-        {isStorageOnly() ? w.forms.bucket : w.forms.server}
-      </a>
-    </div>
+export const Home = ({ forms }: { readonly forms: readonly QuickForm[] }) => (
+  <Page title={w.home.title}>
+    <Totals />
+    <Attention />
     <FirstSteps />
-    <div class="home">
-      <div>
-        <Attention />
-        <RecentActivity />
+    <Card title={w.home.quick}>
+      <div class="actions">
+        {forms.map(({ label, icon, href }) => (
+          <a key={href} class="button" href={href}>
+            <Icon name={icon} />
+            {label}
+          </a>
+        ))}
       </div>
+    </Card>
+    <div class="columns">
+      <RecentActivity />
       <QuotaUsage />
     </div>
-  </>
+  </Page>
+);
+
+function Totals() {
+  const all = useCollection(buckets);
+  const quotas = useCollection(uses);
+  const firing = useCollection(alarms)?.filter(isFiring);
+  const used = (resource: Limited) => quotas?.find(({ id }) => id === resource)?.used;
+  return (
+    <div class="tiles">
+      <Tile
+        label={w.home.uses.files}
+        icon="bucket"
+        href="/buckets"
+        value={all && size(all.reduce((sum, { bytes }) => sum + bytes, 0))}
+      />
+      <Tile
+        label={w.objects}
+        icon="file"
+        href="/buckets"
+        value={all?.reduce((sum, { count }) => sum + count, 0)}
+      />
+      <Tile label={w.nav.volumes} icon="volume" href="/volumes" value={used('volumes')} />
+      {!isStorageOnly() && (
+        <>
+          <Tile label={w.nav.servers} icon="server" href="/servers" value={used('servers')} />
+          <Tile label={w.home.firing} icon="alarm" href="/alarms" value={firing?.length} />
+        </>
+      )}
+    </div>
+  );
+}
+
+function RecentActivity() {
+  const all = useCollection(latest);
+  return (
+    <Card title={w.home.now}>
+      <LoadProblem of={latest} />
+      {all?.length === 0 && <Empty icon="activity" text={w.activity.empty} />}
+      <ul class="rows">
+        {all?.map((operation) => (
+          <li key={operation.id}>
+            <span>
+              <OperationName of={operation} />
+              <br />
+              <small>{when(operation.created_at)}</small>
+            </span>
+            <OperationState of={operation} />
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+const formats: Partial<Record<Limited, (value: number) => string>> = {
+  memory: (mib) => size(mib * 1024 ** 2),
+  disk: (gibs) => size(gibs * 1024 ** 3),
+  files: size,
+};
+
+const QuotaUsage = () => (
+  <Card title={w.home.use}>
+    <LoadProblem of={uses} />
+    {useCollection(uses)?.map(({ id, used, max }) => (
+      <Meter key={id} label={w.home.uses[id]} used={used} max={max} format={formats[id]} />
+    ))}
+  </Card>
 );

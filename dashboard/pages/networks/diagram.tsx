@@ -2,6 +2,7 @@
  * The networks as a drawing that can be changed. Whoever chooses two things connects them, or disconnects them when they are connected; dragging one onto the
  * other does the same. Nothing happens before the plan below is agreed to.
  */
+
 import { useSignal } from '@preact/signals';
 import { servers } from '../../api/compute.ts';
 import {
@@ -16,6 +17,8 @@ import { networks } from '../../api/network.ts';
 import { routers } from '../../api/topology.ts';
 import { Button } from '../../components/button.tsx';
 import { drawingWith, type Placed } from '../../components/drawing.ts';
+import { Icon } from '../../components/icon.tsx';
+import { Card } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
@@ -60,7 +63,7 @@ export function Diagram() {
     ...plan.value.filter(({ isWanted }) => isWanted).map(({ wire }) => wire),
   ];
   return (
-    <section class="wide" aria-label={p.networks.diagram}>
+    <Card title={p.networks.diagram}>
       <LoadProblem of={serverPorts} />
       <div class="actions">
         <span class="hint" role="status">
@@ -102,7 +105,7 @@ export function Diagram() {
       </div>
       {all.some((kind) => kind.length > drawnMax) && <small>{p.networks.drawn(drawnMax)}</small>}
       <PlanOf plan={plan} things={things} />
-    </section>
+    </Card>
   );
 }
 
@@ -128,6 +131,13 @@ function isJoined(
   const key = keyOf(wire);
   return planned.get(key) ?? drawn.some((one) => keyOf(one) === key);
 }
+
+const icons = {
+  router: 'router',
+  server: 'server',
+  network: 'network',
+  outside: 'public',
+} as const;
 
 interface NodeProps {
   readonly thing: Drawn;
@@ -167,8 +177,8 @@ function Node({ thing, place, from, isJoined: joined, turn }: NodeProps) {
         turn(from, thing);
       }}
     >
-      <small>{p.networks.kinds[kind]}</small> <bdi>{name || id}</bdi>
-      {joined !== undefined && <span aria-hidden="true">{joined ? '−' : '+'}</span>}
+      <Icon name={icons[kind]} /> <bdi>{name || id}</bdi>
+      {joined !== undefined && <Icon name={joined ? 'unlink' : 'link'} />}
     </button>
   );
 }

@@ -1,6 +1,13 @@
-/** Networks, their addresses, and how they lead outside. */
-import { useSignal } from '@preact/signals';
-import { type Network, networks } from '../../api/network.ts';
+/** The networks that the project can use, and the page of one. */
+
+import { call } from '../../api/http.ts';
+import {
+  listNetworking,
+  type Network,
+  networkApi,
+  networks,
+  type Port,
+} from '../../api/network.ts';
 import { who } from '../../api/session.ts';
 import {
   createNetwork,
@@ -8,171 +15,215 @@ import {
   freeRange,
   routerInterfaces,
   routers,
+  type Subnet,
   subnets,
 } from '../../api/topology.ts';
 import { operands, option } from '../../command-words.ts';
-import { Button } from '../../components/button.tsx';
+import { ActionButtons, type ActionList } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { Filter, matches } from '../../components/filter.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { More, shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
+import { Copyable } from '../../components/copy.tsx';
+import { Checkbox, Field, splitList, useFields } from '../../components/fields.tsx';
+import { confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import { displayName } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { EnabledState } from '../../components/state.tsx';
+import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { place } from '../../routes.ts';
+import { pageQuery, useLoaded, usePaged } from '../../live/use-loaded.ts';
+import { go } from '../../routes.ts';
+import { ServerLink } from '../servers/server-state.tsx';
 import { Diagram } from './diagram.tsx';
+
+const typeText = (network: Network): string =>
+  network['router:external']
+    ? p.servers.outer
+    : network.shared
+      ? p.networks.shared
+      : p.buckets.openness.closed;
+
+const networkActions = (network: Network): ActionList => [
+  network.project_id === who.value?.project?.id &&
+    !network['router:external'] &&
+    confirmedDelete(displayName(network), p.networks.deleteWhy, () =>
+      deleteNetwork(network).then(() => go('/networks')),
+    ),
+];
 
 export function Networks() {
   const all = useCollection(networks);
-  const ranges = useCollection(subnets) ?? [];
-  const ways = useCollection(routers) ?? [];
-  const between = useCollection(routerInterfaces) ?? [];
-  const shown = all?.filter(({ id, name }) => matches(name || id)) ?? [];
-  const asked = useSignal<Network | undefined>(undefined);
-  const waysOf = (network: Network) =>
-    between
-      .filter(({ network_id }) => network_id === network.id)
-      .flatMap(({ device_id }) => ways.filter(({ id }) => id === device_id))
-      .filter((router) => router.external_gateway_info !== null)
-      .map((router) => all?.find(({ id }) => id === router.external_gateway_info?.network_id))
-      .flatMap((outer) => (outer === undefined ? [] : [outer.name]));
+  const allSubnets = useCollection(subnets) ?? [];
+  const allRouters = useCollection(routers) ?? [];
+  const interfaces = useCollection(routerInterfaces) ?? [];
+  const gatewaysOf = (network: Network) =>
+    allRouters
+      .filter(({ id }) =>
+        interfaces.some((port) => port.device_id === id && port.network_id === network.id),
+      )
+      .flatMap(
+        (router) =>
+          all?.find(({ id }) => id === router.external_gateway_info?.network_id)?.name ?? [],
+      )
+      .join(', ');
   return (
-    <>
-      <div class="title">
-        <h1>{p.networks.title}</h1>
-      </div>
-      {[networks, subnets, routers, routerInterfaces].map((of, at) => (
+    <Page title={w.nav.networks} create={{ label: w.forms.network, form: <NewNetwork /> }}>
+      {[subnets, routers, routerInterfaces].map((of, at) => (
         <LoadProblem key={at} of={of} />
       ))}
-      <NewNetwork />
+      <Table<Network>
+        rows={all}
+        source={networks}
+        hasFilter
+        empty={['network', p.servers.noNetworks]}
+        actions={networkActions}
+        columns={[
+          nameColumn('network', ({ id }) => `/networks/${id}`),
+          textColumn(w.type, typeText),
+          textColumn(p.networks.addresses, ({ id }) =>
+            allSubnets
+              .filter(({ network_id }) => network_id === id)
+              .map(({ cidr }) => cidr)
+              .join(', '),
+          ),
+          textColumn(p.networks.out, gatewaysOf),
+        ]}
+      />
       <Diagram />
-      <Filter of={all} />
-      <table class="things">
-        <thead>
-          <tr>
-            <th scope="col">{p.networks.name}</th>
-            <th scope="col">{p.networks.addresses}</th>
-            <th scope="col">{p.networks.out}</th>
-            <td />
-          </tr>
-        </thead>
-        <tbody>
-          {shown.slice(0, shownMax).map((network) => (
-            <tr key={network.id}>
-              <th scope="row">
-                <Name of={network.name || network.id} />
-              </th>
-              <td class="number">
-                {ranges
-                  .filter(({ network_id }) => network_id === network.id)
-                  .map(({ cidr }) => cidr)
-                  .join(', ')}
-              </td>
-              <td>{network['router:external'] ? p.servers.outer : waysOf(network).join(', ')}</td>
-              <td class="does">
-                {network.project_id === who.value?.project?.id && !network['router:external'] && (
-                  <Button
-                    label={p.networks.delete(network.name)}
-                    do={() => (asked.value = network)}
-                  >
-                    ✕
-                  </Button>
-                )}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-      <More of={shown} />
-      {asked.value !== undefined && (
-        <Removal network={asked.value} close={() => (asked.value = undefined)} />
-      )}
-    </>
+    </Page>
   );
 }
 
-/** It takes several steps, so it asks instead of waiting. */
-function Removal({ network, close }: { readonly network: Network; readonly close: () => void }) {
+export function NetworkPage({ id }: { readonly id: string }) {
+  const [network, source] = useLoaded(
+    id,
+    async () =>
+      (
+        await call<{ network: Network }>(`${networkApi}/networks/${encodeURIComponent(id)}`, {
+          mayBeRefused: true,
+        })
+      ).network,
+  );
+  const ports = usePaged<Port>(id, (page) =>
+    listNetworking('ports', { ...Object.fromEntries(pageQuery(page)), network_id: id }),
+  );
+  const ownSubnets = useCollection(subnets)?.filter(({ network_id }) => network_id === id);
+  const parent = [w.nav.networks, '/networks'] as const;
+  if (network === undefined || isMissing(source))
+    return <PendingPage parent={parent} source={source} />;
   return (
-    <Dialog title={p.networks.delete(network.name)} kind="middle" close={close}>
-      <p>{p.networks.deleteWhy}</p>
-      <Button kind="danger" do={() => deleteNetwork(network).then(close)}>
-        {p.networks.delete(network.name)}
-      </Button>
-    </Dialog>
+    <Page
+      title={displayName(network)}
+      parents={[parent]}
+      actions={<ActionButtons of={networkActions(network)} />}
+    >
+      <Card title={w.details}>
+        <Facts
+          of={{
+            ID: <Copyable text={id} />,
+            [w.type]: typeText(network),
+            [w.project]:
+              who.value?.projects.find((project) => project.id === network.project_id)?.name ??
+              network.project_id,
+            MTU: network.mtu,
+          }}
+        />
+      </Card>
+      <Section title={p.networks.addresses}>
+        <Table<Subnet>
+          rows={ownSubnets}
+          source={subnets}
+          empty={['network', w.none]}
+          columns={[
+            nameColumn('network'),
+            textColumn('CIDR', (row) => row.cidr),
+            textColumn(p.networks.gateway, (row) => row.gateway_ip ?? ''),
+            textColumn(p.networks.dns, (row) => row.dns_nameservers.join(', ')),
+            { title: 'DHCP', cell: (row) => <EnabledState isEnabled={row.enable_dhcp} /> },
+          ]}
+        />
+      </Section>
+      <Section title={p.networks.ports}>
+        <Table<Port>
+          {...ports}
+          empty={['connect', w.none]}
+          columns={[
+            textColumn(
+              p.servers.address,
+              (row) =>
+                row.fixed_ips.map(({ ip_address }) => ip_address).join(', ') || displayName(row),
+            ),
+            textColumn('MAC', (row) => row.mac_address),
+            {
+              title: p.volumes.attachedTo,
+              cell: (row) =>
+                row.device_owner.startsWith('compute:') ? (
+                  <ServerLink id={row.device_id} />
+                ) : (
+                  row.device_owner
+                ),
+            },
+          ]}
+        />
+      </Section>
+    </Page>
   );
 }
-
-const outerOf = (all: readonly Network[] | undefined): Network | undefined =>
-  all?.find((one) => one['router:external']);
 
 function NewNetwork() {
-  const name = useSignal('');
-  const leadsOut = useSignal(true);
-  const outer = outerOf(useCollection(networks));
-  const range = freeRange(useCollection(subnets) ?? []);
-  const create = async () => {
-    // Whoever types fast need not wait for the lists.
-    const cidr = freeRange(await subnets.get());
-    const out = leadsOut.value ? outerOf(await networks.get()) : undefined;
-    const way = out === undefined ? {} : { outer: out.id };
-    await createNetwork({ name: name.value, cidr, ...way });
-    name.value = '';
-  };
-  const called = name.value || 'NAME';
-  const lines = [
-    ['openstack', 'network', 'create', ...operands(called)],
-    [
-      'openstack',
-      'subnet',
-      'create',
-      ...option('--network', called),
-      '--subnet-range',
-      range,
-      ...operands(called),
-    ],
-    ...(leadsOut.value && outer !== undefined
-      ? [
+  const all = useCollection(networks);
+  const used = useCollection(subnets);
+  const [{ name, cidr, dns, hasRouter }, bind] = useFields({
+    name: '',
+    cidr: freeRange(used ?? []),
+    dns: '',
+    hasRouter: true,
+  });
+  const external = all?.find((one) => one['router:external']);
+  const gateway = hasRouter ? external : undefined;
+  const shown = name || 'NAME';
+  const submit = () =>
+    createNetwork({ name, cidr: cidr.trim(), dns: splitList(dns), outer: gateway?.id });
+  return (
+    <FormDialog
+      title={w.forms.network}
+      submit={submit}
+      disabled={!all || !used}
+      errors={{ dns: /nameserver/i, cidr: /cidr|overlap|prefix/i }}
+    >
+      <Field label={w.name} {...bind('name')} focus required />
+      <Field label="CIDR" {...bind('cidr')} required />
+      <Field label={p.networks.dns} hint={p.networks.dnsHint} {...bind('dns')} />
+      {external && <Checkbox label={p.networks.leadsOut} {...bind('hasRouter')} />}
+      <Commands
+        lines={[
+          ['openstack', 'network', 'create', ...operands(shown)],
           [
             'openstack',
-            'router',
+            'subnet',
             'create',
-            ...option('--external-gateway', outer.name),
-            ...operands(`${called}-out`),
+            ...option('--network', shown),
+            ...option('--subnet-range', cidr),
+            ...(cidr.includes(':') ? ['--ip-version', '6'] : []),
+            ...splitList(dns).flatMap((server) => option('--dns-nameserver', server)),
+            ...operands(shown),
           ],
-          ['openstack', 'router', 'add', 'subnet', ...operands(`${called}-out`, called)],
-        ]
-      : []),
-  ];
-  return (
-    <>
-      <InlineForm
-        kind="main"
-        at="above"
-        button={w.forms.network}
-        do={create}
-        disabled={name.value === ''}
-      >
-        <Field
-          label={p.networks.new}
-          value={name.value}
-          set={(value) => (name.value = value)}
-          focus={place.value.query.has('new')}
-        />
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={leadsOut.value}
-            onChange={(event) => (leadsOut.value = event.currentTarget.checked)}
-          />
-          {p.networks.leadsOut}
-        </label>
-      </InlineForm>
-      <Commands lines={lines} send={() => createNetwork({ name: name.value, cidr: range })} />
-    </>
+          ...(gateway
+            ? [
+                [
+                  'openstack',
+                  'router',
+                  'create',
+                  ...option('--external-gateway', gateway.name),
+                  ...operands(`${shown}-out`),
+                ],
+                ['openstack', 'router', 'add', 'subnet', ...operands(`${shown}-out`, shown)],
+              ]
+            : []),
+        ]}
+        send={submit}
+      />
+    </FormDialog>
   );
 }

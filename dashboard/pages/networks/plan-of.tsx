@@ -26,9 +26,9 @@ export function PlanOf({ plan, things }: PlanProps) {
     }
   };
   return (
-    <div class="card plan">
+    <div class="card">
       <h3>{p.networks.plan}</h3>
-      <ul>
+      <ul class="plain">
         {changes.map(({ wire, isWanted }) => {
           const says = isWanted ? p.networks.connect : p.networks.disconnect;
           return <li key={keyOf(wire)}>{says(nameOf(wire.of), nameOf(wire.network))}</li>;

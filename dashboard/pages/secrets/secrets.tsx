@@ -1,75 +1,139 @@
-/** All secrets of the project. What they hold is shown by the page of each. */
-import { useEffect } from 'preact/hooks';
-import { deleteSecret, narrowSecrets, type Secret, secrets, shownMax } from '../../api/secrets.ts';
+/** The project's secrets. A payload is fetched only on request, and dropped with its dialog. */
+
+import { useSignal } from '@preact/signals';
+import {
+  deleteSecret,
+  findSecret,
+  type Payload,
+  payloadOf,
+  type Secret,
+  secrets,
+  storeSecret,
+  typeOf,
+} from '../../api/secrets.ts';
+import { option, optional } from '../../command-words.ts';
+import { deleteAction } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
-import { Filter } from '../../components/filter.tsx';
-import { Name } from '../../components/name.tsx';
+import { Commands } from '../../components/command.tsx';
+import { CodeBlock, Copyable } from '../../components/copy.tsx';
+import { Dialog } from '../../components/dialog.tsx';
+import { Field, tomorrow, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
+import { Empty, Facts, isMissing, Page } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { Table } from '../../components/table.tsx';
+import {
+  nameColumn,
+  numberColumn,
+  Table,
+  textColumn,
+  timeColumn,
+} from '../../components/table.tsx';
 import { w, when } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
-import { go, place } from '../../routes.ts';
-import { NewSecret } from './new-secret.tsx';
-import { OneSecret } from './one-secret.tsx';
+import { useLoaded } from '../../live/use-loaded.ts';
+import { go } from '../../routes.ts';
 
-export function Secrets({ id }: { readonly id: string | undefined }) {
-  const shown = useCollection(secrets)?.filter((secret) => !isDeleting(secret.id));
-  const name = place.value.query.get('name') ?? '';
-  useEffect(() => narrowSecrets(name), [name]);
-  useEffect(() => () => narrowSecrets(''), []);
+const typeText = ({ type }: Secret): string => p.secrets.kinds[type] ?? type;
+
+export const Secrets = ({ id }: { readonly id: string | undefined }) => (
+  <Page title={w.nav.secrets} create={{ label: w.forms.secret, form: <NewSecret /> }}>
+    <Table<Secret>
+      rows={useCollection(secrets)}
+      source={secrets}
+      hasFilter
+      empty={['lock', p.secrets.empty]}
+      columns={[
+        nameColumn('lock', (row) => `/secrets/${row.id}`),
+        textColumn(w.type, typeText),
+        numberColumn(p.secrets.neededBy, (row) => row.users.length),
+        timeColumn(w.created, (row) => row.created),
+        timeColumn(p.secrets.ends, (row) => row.ends),
+      ]}
+      actions={(row) => [{ ...deleteAction(row, deleteSecret), disabled: row.users.length > 0 }]}
+    />
+    {id !== undefined && <SecretDetails key={id} id={id} />}
+  </Page>
+);
+
+function SecretDetails({ id }: { readonly id: string }) {
+  const [secret, source] = useLoaded(id, () => findSecret(id));
+  const payload = useSignal<Payload | undefined>(undefined);
   return (
-    <>
-      <div class="title">
-        <h1>{p.secrets.title}</h1>
-        <a class="button main" href="/secrets?new">
-          {w.forms.secret}
-        </a>
-      </div>
-      <LoadProblem of={secrets} />
-      <Filter of={shown} />
-      {shown?.length === 0 && <p class="empty">{name === '' ? p.secrets.empty : w.noMatch}</p>}
-      {shown !== undefined && shown.length > 0 && (
-        <Table columns={[p.secrets.name, p.secrets.kind, p.secrets.stored, p.secrets.ends, '']}>
-          {shown.map((secret) => (
-            <Row key={secret.id} secret={secret} />
-          ))}
-        </Table>
+    <Dialog title={secret?.name || id} close={() => go('/secrets')}>
+      {isMissing(source) ? (
+        <Empty icon="search" text={p.secrets.notThere} />
+      ) : (
+        <LoadProblem of={source} />
       )}
-      {(shown?.length ?? 0) >= shownMax && <p>{p.servers.first(shownMax)}</p>}
-      {place.value.query.has('new') && <NewSecret close={() => go('/secrets')} />}
-      {id !== undefined && <OneSecret key={id} id={id} close={() => go('/secrets')} />}
-    </>
+      {secret && !isMissing(source) && (
+        <>
+          <Facts
+            of={{
+              ID: <Copyable text={id} />,
+              [w.type]: typeText(secret),
+              [w.created]: when(secret.created),
+              [p.secrets.ends]: secret.ends && when(secret.ends),
+              [p.secrets.neededBy]: secret.users
+                .map((user) => `${user.kind} ${user.id}`)
+                .join(', '),
+            }}
+          />
+          <div>
+            {payload.value ? (
+              <CodeBlock text={payload.value.text} />
+            ) : (
+              <Button kind="main" do={async () => (payload.value = await payloadOf(id))}>
+                {p.secrets.show}
+              </Button>
+            )}
+            {payload.value?.isText === false && <small>{p.secrets.inBase64}</small>}
+          </div>
+          <Commands lines={[['openstack', 'secret', 'get', '--payload', id]]} />
+        </>
+      )}
+    </Dialog>
   );
 }
 
-function Row({ secret }: { readonly secret: Secret }) {
-  const { id, name, type, created, ends, users } = secret;
+function NewSecret() {
+  const [values, bind] = useFields({ name: '', text: '', ends: '' });
+  const spec = { ...values, type: typeOf(values.text) };
   return (
-    <tr>
-      <th scope="row">
-        <a href={`/secrets/${id}`}>
-          <Name of={name || id} />
-        </a>
-      </th>
-      <td>{p.secrets.kinds[type] ?? type}</td>
-      <td class="time">{when(created)}</td>
-      <td class="time" {...(ends === null ? {} : { 'data-label': p.secrets.ends })}>
-        {ends !== null && when(ends)}
-      </td>
-      <td class="does">
-        {users.length > 0 ? (
-          <small>{p.secrets.inUse}</small>
-        ) : (
-          <Button
-            label={p.secrets.delete(name || id)}
-            do={() => deleteLater({ id, name }, (isClosing) => deleteSecret(id, isClosing))}
-          >
-            ✕
-          </Button>
-        )}
-      </td>
-    </tr>
+    <FormDialog
+      title={w.forms.secret}
+      errors={{ ends: /expir/i, text: /payload/i }}
+      submit={() => storeSecret(spec)}
+    >
+      <Field label={w.name} {...bind('name')} focus required />
+      <Field
+        label={p.secrets.text}
+        hint={p.secrets.textHint}
+        {...bind('text')}
+        rows={5}
+        isCode
+        required
+      />
+      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('ends')} />
+      {/* A file keeps the payload out of the shell's history. */}
+      <Commands
+        lines={[
+          [
+            'openstack',
+            'secret',
+            'store',
+            ...option('--name', spec.name || 'NAME'),
+            '--secret-type',
+            spec.type,
+            '--payload-content-type',
+            'text/plain',
+            ...optional('--expiration', spec.ends),
+            '--file',
+            'secret.txt',
+          ],
+        ]}
+        send={() => storeSecret({ ...spec, text: '…' })}
+      />
+    </FormDialog>
   );
 }

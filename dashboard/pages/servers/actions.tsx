@@ -1,27 +1,27 @@
 /** What can be done with a server in the state that it is in. */
-import { useSignal } from '@preact/signals';
-import { act, deleteServer, flavors, type Server } from '../../api/compute.ts';
+
+import { act, deleteServer, flavors, renameServer, type Server } from '../../api/compute.ts';
 import { operands, option } from '../../command-words.ts';
-import { Button } from '../../components/button.tsx';
+import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { Choice } from '../../components/form.tsx';
-import { gib, w } from '../../i18n/index.ts';
+import { showDialog } from '../../components/dialog.tsx';
+import { Choice, useFields } from '../../components/fields.tsx';
+import { FormDialog, namingAction } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { deleteLater } from '../../live/pending-deletes.ts';
 import { go } from '../../routes.ts';
+import { flavorText } from './server-state.tsx';
 
-interface Action {
+interface Transition {
   readonly name: string;
   readonly input?: unknown;
   readonly label: string;
 }
 
-const rescue: Action = { name: 'rescue', input: {}, label: p.server.rescue };
+const rescue: Transition = { name: 'rescue', input: {}, label: p.server.rescue };
 
 /** By the server's status; the first is the likeliest. */
-const actions: Readonly<Record<string, readonly Action[]>> = {
+const actions: Readonly<Record<string, readonly Transition[]>> = {
   ACTIVE: [
     { name: 'os-stop', label: p.server.stop },
     { name: 'reboot', input: { type: 'SOFT' }, label: p.server.restart },
@@ -38,98 +38,55 @@ const actions: Readonly<Record<string, readonly Action[]>> = {
   ],
 };
 
-export function Actions({ server }: { readonly server: Server }) {
-  const isResizing = useSignal(false);
+export function serverActions(server: Server): ActionList {
   const { id, status } = server;
-  const isBusy = server['OS-EXT-STS:task_state'] !== null;
-  const hasScreen = status === 'ACTIVE' || status === 'RESCUE';
-  return (
-    <>
-      {status === 'VERIFY_RESIZE' && <p>{w.confirmWhy}</p>}
-      <div class="actions">
-        {hasScreen && (
-          <a class="button" href="?console">
-            {p.server.console}
-          </a>
-        )}
-        {(actions[status] ?? []).map(({ name, input = null, label }) => (
-          <Button key={name} disabled={isBusy} do={() => act(id, name, input)}>
-            {label}
-          </Button>
-        ))}
-        {(status === 'ACTIVE' || status === 'SHUTOFF') && (
-          <Button
-            disabled={isBusy}
-            do={() => {
-              isResizing.value = true;
-            }}
-          >
-            {p.server.resize}
-          </Button>
-        )}
-        <Button
-          kind="danger"
-          do={() => {
-            deleteLater({ ...server, isReused: true }, (isClosing) => deleteServer(id, isClosing));
-            go('/servers');
-          }}
-        >
-          {w.delete}
-        </Button>
-      </div>
-      {isResizing.value && (
-        <Resize
-          server={server}
-          close={() => {
-            isResizing.value = false;
-          }}
-        />
-      )}
-    </>
-  );
+  const disabled = server['OS-EXT-STS:task_state'] !== null;
+  return [
+    (status === 'ACTIVE' || status === 'RESCUE') && {
+      label: p.server.console,
+      icon: 'console',
+      inline: 'icon',
+      run: () => go(`/servers/${id}?console`),
+    },
+    ...(actions[status] ?? []).map(({ name, input = null, label }) => ({
+      label,
+      disabled,
+      run: () => act(id, name, input),
+    })),
+    (status === 'ACTIVE' || status === 'SHUTOFF') && {
+      label: p.server.resize,
+      disabled,
+      run: () => showDialog(<Resize server={server} />),
+    },
+    namingAction(p.buckets.modes.rename, 'edit', server.name, (name) => renameServer(id, name)),
+    deleteAction(server, deleteServer, true),
+  ];
 }
 
-function Resize({ server, close }: { readonly server: Server; readonly close: () => void }) {
-  const others = useCollection(flavors)?.filter(({ name }) => name !== server.flavor.original_name);
-  const chosen = useSignal<string | undefined>(undefined);
-  const size = others?.find(({ id }) => id === chosen.value) ?? others?.[0];
+function Resize({ server }: { readonly server: Server }) {
+  const others =
+    useCollection(flavors)?.filter(({ name }) => name !== server.flavor.original_name) ?? [];
+  const [{ flavorRef }, bind] = useFields({ flavorRef: others[0]?.id ?? '' });
+  const submit = () => act(server.id, 'resize', { flavorRef });
   return (
-    <Dialog title={p.server.resize} close={close}>
+    <FormDialog title={p.server.resize} submit={submit} disabled={flavorRef === ''}>
       <Choice
         label={p.servers.size}
-        options={(others ?? []).map(({ id, name, vcpus, ram, disk }) => ({
-          id,
-          name,
-          detail: p.servers.sizeOf(vcpus, gib(ram), disk),
-        }))}
-        value={size?.id}
-        set={(id) => {
-          chosen.value = id;
-        }}
+        options={others.map((flavor) => ({ ...flavor, detail: flavorText(flavor) }))}
+        {...bind('flavorRef')}
       />
-      {size !== undefined && (
-        <Button
-          kind="main"
-          do={async () => {
-            await act(server.id, 'resize', { flavorRef: size.id });
-            close();
-          }}
-        >
-          {p.server.inSize(size.name)}
-        </Button>
-      )}
       <Commands
         lines={[
           [
             'openstack',
             'server',
             'resize',
-            ...option('--flavor', size?.name ?? ''),
+            ...option('--flavor', flavorRef),
             ...operands(server.name),
           ],
         ]}
-        send={() => act(server.id, 'resize', { flavorRef: size?.id ?? '' })}
+        send={submit}
       />
-    </Dialog>
+    </FormDialog>
   );
 }

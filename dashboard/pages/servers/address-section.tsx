@@ -1,137 +1,206 @@
-/** How a server is reached: its addresses, and the ports that are open to the outside. */
+/** The IP addresses and security groups of a server. */
+
 import { useSignal } from '@preact/signals';
 import type { Server } from '../../api/compute.ts';
 import {
-  addFloatingIp,
-  closePort,
+  allocateFloatingIp,
+  associateFloatingIp,
+  deleteGroupRule,
   floatingIps,
-  groups,
+  listNetworking,
   networks,
   openPort,
   type Port,
-  portsOf,
-  type Rule,
-  releaseFloatingIp,
   type SecurityGroup,
+  securityGroups,
+  setPortGroups,
 } from '../../api/network.ts';
-import { operands } from '../../command-words.ts';
+import { RowActions } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
-import { Commands } from '../../components/command.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
+import { Copyable } from '../../components/copy.tsx';
+import { showDialog } from '../../components/dialog.tsx';
+import { Checkbox, Field, useFields } from '../../components/fields.tsx';
+import { Form, FormDialog } from '../../components/form.tsx';
+import { Card } from '../../components/layout.tsx';
+import { ResourceName } from '../../components/name.tsx';
 import { Price } from '../../components/price.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { Collection, useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
+import { useCollection } from '../../live/collection.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
+import { floatingIpActions } from '../networks/floating-ips.tsx';
+import { NewGroupRule, ruleSummary } from '../networks/security-groups.tsx';
 
 export function Addresses({ server }: { readonly server: Server }) {
-  const own = useOwn(() => new Collection<Port>(() => portsOf(server.id)), server.id);
-  const ports = useCollection(own) ?? [];
-  const outer = useCollection(networks)?.filter((one) => one['router:external']) ?? [];
-  const floating = useCollection(floatingIps) ?? [];
-  const all = useCollection(groups) ?? [];
-  // A server on the outer network itself is reached there.
-  const inside = ports.find((port) => outer.every(({ id }) => id !== port.network_id));
-  const mine = floating.filter(({ port_id }) => ports.some(({ id }) => id === port_id));
-  const used = new Set(ports.flatMap((port) => port.security_groups));
-  return (
-    <section>
-      <h2>{p.server.addresses}</h2>
-      <LoadProblem of={own} />
-      <ul class="rows">
-        {mine.map(({ id, floating_ip_address: address }) => (
-          <li key={id}>
-            <span class="number">{address}</span>
-            <Button label={p.server.removeAddress(address)} do={() => releaseFloatingIp(id)}>
-              ✕
-            </Button>
-          </li>
-        ))}
-        {ports.flatMap(({ fixed_ips }) =>
-          fixed_ips.map(({ ip_address }) => (
-            <li key={ip_address}>
-              <span class="number">{ip_address}</span>
-            </li>
-          )),
-        )}
-      </ul>
-      {inside !== undefined && mine.length === 0 && outer[0] !== undefined && (
-        <>
-          <Button do={() => addFloatingIp(inside.id, outer[0]?.id ?? '')}>
-            {p.server.addAddress}
-          </Button>
-          <Price of={[{ kind: 'floating-ip', facts: { network: outer[0].id } }]} />
-        </>
-      )}
-      {used.size > 0 && <h2>{p.server.ports}</h2>}
-      {all
-        .filter(({ id }) => used.has(id))
-        .map((group) => (
-          <OpenPorts key={group.id} group={group} />
-        ))}
-    </section>
+  const [ports = [], source] = useLoaded(server.id, () =>
+    listNetworking<Port>('ports', { device_id: server.id }),
   );
-}
-
-function OpenPorts({ group }: { readonly group: SecurityGroup }) {
-  const port = useSignal('');
-  const open = opened(group.security_group_rules);
-  const add = async () => {
-    await openPort(group.id, 'tcp', Number(port.value));
-    port.value = '';
-  };
+  const all = useCollection(networks) ?? [];
+  const floating = useCollection(floatingIps);
+  const groups = useCollection(securityGroups) ?? [];
+  const external = all.filter((network) => network['router:external']);
+  const pool = external[0]?.id;
+  // A port on an external network needs no floating IP.
+  const inside = ports.find((port) => external.every(({ id }) => id !== port.network_id));
+  const associated = floating?.filter(({ port_id }) => ports.some(({ id }) => id === port_id));
+  const unused = floating?.find((ip) => ip.port_id === null && ip.floating_network_id === pool);
+  const used = [...new Set(ports.flatMap((port) => port.security_groups))];
   return (
     <>
-      {open.size === 0 && <p class="empty">{p.server.noPorts}</p>}
-      <ul class="rows">
-        {[...open].map(([text, rules]) => (
-          <li key={text}>
-            <span class="number">{text}</span>
-            <Button label={p.server.closePort(text)} do={() => closePort(rules)}>
-              ✕
+      <Card title={p.server.addresses}>
+        <LoadProblem of={source} />
+        {source.items.value !== undefined && ports.length === 0 && <p class="muted">{w.none}</p>}
+        <ul class="rows">
+          {associated?.map((ip) => (
+            <li key={ip.id}>
+              <Copyable text={ip.floating_ip_address} />
+              <RowActions name={ip.floating_ip_address} of={floatingIpActions(ip)} />
+            </li>
+          ))}
+          {ports.flatMap(({ fixed_ips, network_id }) =>
+            fixed_ips.map(({ ip_address }) => (
+              <li key={ip_address}>
+                <Copyable text={ip_address} />
+                <ResourceName
+                  of={all.find(({ id }) => id === network_id)?.name || network_id}
+                  icon="network"
+                  href={`/networks/${network_id}`}
+                />
+              </li>
+            )),
+          )}
+        </ul>
+        {inside && pool && associated?.length === 0 && (
+          <div class="actions">
+            <Button
+              icon="public"
+              do={() =>
+                unused
+                  ? associateFloatingIp(unused.id, inside.id)
+                  : allocateFloatingIp(pool, inside.id)
+              }
+            >
+              {p.server.addAddress}
             </Button>
-          </li>
-        ))}
-      </ul>
-      <InlineForm button={p.server.open} do={add} disabled={!/^\d{1,5}$/.test(port.value)}>
-        <Field
-          label={p.server.port}
-          type="number"
-          value={port.value}
-          set={(value) => (port.value = value)}
-          min={1}
-          max={65_535}
-        />
-      </InlineForm>
-      <Commands
-        lines={[
-          [
-            ...['openstack', 'security', 'group', 'rule', 'create', '--protocol', 'tcp'],
-            ...['--dst-port', port.value || '22', ...operands(group.name)],
-          ],
-        ]}
-        send={() => openPort(group.id, 'tcp', Number(port.value || '22'))}
-      />
-      <small>{p.server.portsFor(group.name)}</small>
+            {unused ? (
+              <span class="mono">{unused.floating_ip_address}</span>
+            ) : (
+              <Price of={[{ kind: 'floating-ip', facts: { network: pool } }]} />
+            )}
+          </div>
+        )}
+      </Card>
+      {ports.length > 0 && (
+        <Card
+          title={w.nav.securityGroups}
+          actions={
+            <Button
+              icon="edit"
+              do={() => showDialog(<EditGroups ports={ports} groups={groups} used={used} />)}
+            >
+              {w.edit}
+            </Button>
+          }
+        >
+          {groups
+            .filter(({ id }) => used.includes(id))
+            .map((group) => (
+              <OpenPorts key={group.id} group={group} />
+            ))}
+        </Card>
+      )}
     </>
   );
 }
 
-/** What is let in from outside the group, in words, each with the rules that say so (one for each kind of address). */
-function opened(rules: readonly Rule[]): Map<string, string[]> {
-  const found = new Map<string, string[]>();
-  for (const rule of rules) {
-    if (rule.direction !== 'ingress' || rule.remote_group_id !== null) continue;
-    const text = textOf(rule);
-    found.set(text, [...(found.get(text) ?? []), rule.id]);
-  }
-  return found;
+function EditGroups({
+  ports,
+  groups,
+  used,
+}: {
+  readonly ports: readonly Port[];
+  readonly groups: readonly SecurityGroup[];
+  readonly used: readonly string[];
+}) {
+  const chosen = useSignal(used);
+  // Ports may differ in their groups, so only the difference is applied to each.
+  const submit = async () => {
+    const added = chosen.value.filter((id) => !used.includes(id));
+    for (const port of ports)
+      await setPortGroups(port.id, [
+        ...port.security_groups.filter((id) => chosen.value.includes(id)),
+        ...added,
+      ]);
+  };
+  return (
+    <FormDialog title={w.nav.securityGroups} button={w.save} kind="middle" submit={submit}>
+      <div>
+        {groups.map(({ id, name }) => (
+          <Checkbox
+            key={id}
+            label={name}
+            value={chosen.value.includes(id)}
+            set={(isOn) =>
+              (chosen.value = isOn
+                ? [...chosen.value, id]
+                : chosen.value.filter((other) => other !== id))
+            }
+          />
+        ))}
+      </div>
+    </FormDialog>
+  );
 }
 
-function textOf({ protocol, port_range_min: min, port_range_max: max, ...rule }: Rule): string {
-  const range = min === null ? '' : min === max ? ` ${min}` : ` ${min}–${max}`;
-  const source = rule.remote_ip_prefix;
-  const isAnywhere = source === null || /\/0$/.test(source);
-  return `${protocol ?? p.server.all}${range}${isAnywhere ? '' : ` ${p.server.from(source)}`}`;
+function OpenPorts({ group }: { readonly group: SecurityGroup }) {
+  const [{ port }, bind, reset] = useFields({ port: '' });
+  // The IPv4 and IPv6 rules for one port share a row.
+  const open = Map.groupBy(
+    group.security_group_rules.filter(
+      (rule) => rule.direction === 'ingress' && rule.remote_group_id === null,
+    ),
+    ruleSummary,
+  );
+  return (
+    <>
+      <div>
+        <ResourceName of={group.name} icon="shield" href={`/security-groups/${group.id}`} />
+        {open.size === 0 && <p class="muted">{p.server.noPorts}</p>}
+        <ul class="rows">
+          {[...open].map(([text, rules]) => (
+            <li key={text}>
+              <span class="mono">{text}</span>
+              <Button
+                kind="quiet"
+                icon="delete"
+                label={p.server.closePort(text)}
+                do={() => Promise.all(rules.map(({ id }) => deleteGroupRule(id)))}
+              />
+            </li>
+          ))}
+        </ul>
+      </div>
+      <Form
+        isInline
+        button={p.server.open}
+        submit={() => openPort(group.id, Number(port)).then(reset)}
+        secondary={
+          <Button icon="add" do={() => showDialog(<NewGroupRule group={group} />)}>
+            {p.buckets.addRule}
+          </Button>
+        }
+      >
+        <Field
+          label={p.server.port}
+          type="number"
+          min={1}
+          max={65_535}
+          {...bind('port')}
+          required
+        />
+      </Form>
+      <small>{p.server.portsFor(group.name)}</small>
+    </>
+  );
 }

@@ -50,7 +50,7 @@ export function ServerConsole({ id, status, close }: ScreenProps) {
     };
   }, [id, status, turn.value]);
   return (
-    <section class="wide console" aria-label={p.server.console}>
+    <section class="card console" aria-label={p.server.console}>
       <div class="title">
         <h2>{p.server.console}</h2>
         <span role="status">{p.server.screenStates[state.value]}</span>

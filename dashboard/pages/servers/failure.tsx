@@ -18,7 +18,7 @@ export function CreateAgain({ server }: { readonly server: Server }) {
   const { name, flavor } = server;
   const size = isTooLarge(server) ? {} : { size: flavor.original_name };
   return (
-    <a class="button" href={`/servers?${new URLSearchParams({ new: '', name, ...size })}`}>
+    <a class="button" href={`/servers?${new URLSearchParams({ new: '', again: name, ...size })}`}>
       {isTooLarge(server) ? w.home.otherSize : w.home.createAgain}
     </a>
   );

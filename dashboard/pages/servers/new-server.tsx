@@ -1,152 +1,171 @@
 /** The form of a new server: a name is all that must be typed. */
-import { useSignal } from '@preact/signals';
-import { createKeyPair, createServer, type Flavor, flavors, keyPairs } from '../../api/compute.ts';
+
+import {
+  createKeyPair,
+  createServer,
+  type Flavor,
+  flavors,
+  generateKeyPair,
+  keyPairs,
+} from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
-import { networks } from '../../api/network.ts';
+import { networks, securityGroups } from '../../api/network.ts';
 import type { Priced } from '../../api/usage/costs.ts';
-import { operands, option } from '../../command-words.ts';
-import { Command } from '../../components/command.tsx';
-import { Dialog } from '../../components/dialog.tsx';
-import { Choice, Field } from '../../components/form.tsx';
+import { operands, option, optional } from '../../command-words.ts';
+import { Commands } from '../../components/command.tsx';
+import { Choice, Field, optionsOf, Select, useFields } from '../../components/fields.tsx';
+import { FormDialog } from '../../components/form.tsx';
 import { Price } from '../../components/price.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { report } from '../../components/toasts.tsx';
-import { gib, w } from '../../i18n/index.ts';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
-import { place } from '../../routes.ts';
+import { type Named, useCollection } from '../../live/collection.ts';
+import { queryParam } from '../../routes.ts';
+import { flavorText } from './server-state.tsx';
 
-/** Choices that are no key of the user's. */
-const noKey = '';
-const newKey = '+';
+/** Choices that cannot be the name of a key pair. */
+const importKey = '+';
+const generateKey = '*';
 
-export function NewServer({ close }: { readonly close: () => void }) {
+export function NewServer() {
   const ready = useCollection(images)?.filter(({ status }) => status === 'active');
-  const sizes = useCollection(flavors);
+  const sizes = useCollection(flavors) ?? [];
   const nets = useCollection(networks)?.filter(({ subnets }) => subnets.length > 0);
-  const keys = useCollection(keyPairs);
-  // A page that leads here may know some of it.
-  const { query } = place.value;
-  const name = useSignal(query.get('name') ?? '');
-  const chosen = useSignal<{ image?: string; size?: string; net?: string; key?: string }>({});
-  const publicKey = useSignal('');
-  const isBusy = useSignal(false);
-
-  const wantedImage = chosen.value.image ?? query.get('image');
-  const image = ready?.find(({ id }) => id === wantedImage) ?? ready?.[0];
-  const size =
-    sizes?.find(({ id }) => id === chosen.value.size) ??
-    sizes?.find((one) => one.name === query.get('size')) ??
-    sizes?.[0];
-  const net = nets?.find(({ id }) => id === chosen.value.net) ?? nets?.[0];
-  const key = chosen.value.key ?? keys?.[0]?.name ?? noKey;
-  const keyName = key === newKey ? keyNameIn(publicKey.value) : key;
-  const set = (change: typeof chosen.value) => {
-    chosen.value = { ...chosen.value, ...change };
+  const keys = useCollection(keyPairs) ?? [];
+  const groups = useCollection(securityGroups) ?? [];
+  const [values, bind] = useFields({
+    name: queryParam('again'),
+    image: (ready?.find(({ id }) => id === queryParam('image')) ?? ready?.[0])?.id ?? '',
+    flavor: (sizes.find(({ name }) => name === queryParam('size')) ?? sizes[0])?.id ?? '',
+    network: nets?.[0]?.id ?? '',
+    key: keys[0]?.name ?? '',
+    publicKey: '',
+    count: '1',
+    bootGib: '',
+    securityGroup: '',
+    userData: '',
+  });
+  const { key, publicKey, count } = values;
+  const spec = {
+    ...values,
+    key:
+      key === importKey
+        ? keyNameIn(publicKey)
+        : key === generateKey
+          ? `${values.name.replace(/[^\w-]/g, '-')}-key`
+          : key,
   };
-
-  const isWhole = image !== undefined && size !== undefined && net !== undefined;
-  const wanted = {
-    name: name.value,
-    imageRef: image?.id ?? '',
-    flavorRef: size?.id ?? '',
-    network: net?.id ?? '',
-    ...(keyName === noKey ? {} : { key_name: keyName }),
+  const flavor = sizes.find(({ id }) => id === spec.flavor);
+  const nameIn = (all: readonly Named[] | undefined, id: string) =>
+    all?.find((one) => one.id === id)?.name || id;
+  const submit = async () => {
+    if (key === importKey) await createKeyPair(spec.key, publicKey.trim());
+    if (key === generateKey) await generateKeyPair(spec.key);
+    // If the server is refused, the next attempt uses the key pair that exists now.
+    bind('key').set(spec.key);
+    await createServer(spec);
   };
-  const create = async (event: Event) => {
-    event.preventDefault();
-    isBusy.value = true;
-    try {
-      if (key === newKey) await createKeyPair(keyName, publicKey.value.trim());
-      await createServer(wanted);
-      close();
-    } catch (error) {
-      report(error);
-      isBusy.value = false;
-    }
-  };
-
   return (
-    <Dialog title={w.forms.server} close={close}>
-      <form onSubmit={create}>
-        {[images, flavors, networks, keyPairs].map((of, at) => (
-          <LoadProblem key={at} of={of} />
-        ))}
+    <FormDialog
+      title={w.forms.server}
+      submit={submit}
+      disabled={!(spec.image && spec.flavor && spec.network)}
+      errors={key === importKey ? { publicKey: /key ?pair|public.key/i } : {}}
+    >
+      {[images, flavors, networks, keyPairs].map((of, at) => (
+        <LoadProblem key={at} of={of} />
+      ))}
+      <Field label={w.name} {...bind('name')} focus required />
+      <Choice label={p.servers.image} options={ready ?? []} {...bind('image')} />
+      {ready?.length === 0 && (
+        <p class="notice">
+          {p.servers.noImages} <a href="/images">{w.nav.images}</a>
+        </p>
+      )}
+      <Choice
+        label={p.servers.size}
+        options={sizes.map((one) => ({ ...one, detail: flavorText(one) }))}
+        {...bind('flavor')}
+      />
+      <Choice
+        label={p.servers.network}
+        options={(nets ?? []).map((one) => ({
+          ...one,
+          detail: one['router:external'] ? p.servers.outer : undefined,
+        }))}
+        {...bind('network')}
+      />
+      {nets?.length === 0 && <p class="notice">{p.servers.noNetworks}</p>}
+      <Choice
+        label={p.servers.key}
+        options={[
+          ...keys,
+          ...optionsOf({
+            '': p.servers.noKey,
+            [importKey]: p.servers.newKey,
+            [generateKey]: p.servers.generateKey,
+          }),
+        ]}
+        {...bind('key')}
+      />
+      {key === importKey && (
         <Field
-          label={p.servers.name}
-          value={name.value}
-          set={(value) => (name.value = value)}
-          focus
+          label={p.servers.publicKey}
+          hint={p.servers.publicKeyHint}
+          {...bind('publicKey')}
+          rows={3}
           required
         />
-        {ready?.length === 0 && (
-          <p class="empty">
-            {p.servers.noImages} <a href="/images">{p.images.title}</a>
-          </p>
-        )}
-        <Choice
-          label={p.servers.image}
-          options={ready ?? []}
-          value={image?.id}
-          set={(id) => set({ image: id })}
-        />
-        <Choice
-          label={p.servers.size}
-          options={(sizes ?? []).map(({ id, name: of, vcpus, ram, disk }) => ({
-            id,
-            name: of,
-            detail: p.servers.sizeOf(vcpus, gib(ram), disk),
-          }))}
-          value={size?.id}
-          set={(id) => set({ size: id })}
-        />
-        {nets?.length === 0 && <p class="empty">{p.servers.noNetworks}</p>}
-        <Choice
-          label={p.servers.network}
-          options={(nets ?? []).map((one) => ({
-            id: one.id,
-            name: one.name,
-            ...(one['router:external'] ? { detail: p.servers.outer } : {}),
-          }))}
-          value={net?.id}
-          set={(id) => set({ net: id })}
-        />
-        <Choice
-          label={p.servers.key}
+      )}
+      <details>
+        <summary>{p.servers.advanced}</summary>
+        <Field label={p.servers.count} type="number" min={1} {...bind('count')} required />
+        <Select
+          label={p.networks.securityGroup}
           options={[
-            ...(keys ?? []).map(({ name: of }) => ({ id: of, name: of })),
-            { id: noKey, name: p.servers.noKey },
-            { id: newKey, name: p.servers.newKey },
+            { id: '', name: 'default' },
+            ...groups.filter(({ name }) => name !== 'default'),
           ]}
-          value={key}
-          set={(id) => set({ key: id })}
+          {...bind('securityGroup')}
         />
-        {key === newKey && (
-          <Field
-            label={p.servers.publicKey}
-            hint={p.servers.publicKeyHint}
-            value={publicKey.value}
-            set={(value) => (publicKey.value = value)}
-            rows={3}
-            focus
-            required
-          />
-        )}
-        <Command
-          line={[
-            ...['openstack', 'server', 'create', ...option('--image', image?.name ?? '')],
-            ...[...option('--flavor', size?.name ?? ''), ...option('--network', net?.name ?? '')],
-            ...(keyName === noKey ? [] : option('--key-name', keyName)),
-            ...['--wait', ...operands(name.value || 'NAME')],
-          ]}
-          send={() => createServer(wanted)}
+        <Field
+          label={p.servers.bootVolume}
+          hint={p.servers.bootVolumeHint}
+          type="number"
+          min={1}
+          {...bind('bootGib')}
         />
-        <Price of={size === undefined ? [] : [priced(size)]} />
-        <button type="submit" class="main" disabled={isBusy.value || !isWhole}>
-          {p.servers.create}
-        </button>
-      </form>
-    </Dialog>
+        <Field
+          label={p.servers.userData}
+          placeholder="#cloud-config"
+          {...bind('userData')}
+          rows={6}
+          isCode
+        />
+      </details>
+      <Commands
+        lines={[
+          [
+            'openstack',
+            'server',
+            'create',
+            ...option('--image', nameIn(ready, spec.image)),
+            ...option('--flavor', nameIn(sizes, spec.flavor)),
+            ...option('--network', nameIn(nets, spec.network)),
+            ...optional('--key-name', spec.key),
+            ...optional('--security-group', spec.securityGroup),
+            ...optional('--boot-from-volume', spec.bootGib),
+            ...optional('--user-data', spec.userData && 'user-data.txt'),
+            ...(count === '1' ? [] : ['--min', count, '--max', count]),
+            '--wait',
+            ...operands(spec.name || 'NAME'),
+          ],
+        ]}
+        send={() => createServer(spec)}
+      />
+      {/* The estimate is for one server with the flavor's own disk. */}
+      <Price of={flavor && count === '1' && spec.bootGib === '' ? [priced(flavor)] : []} />
+    </FormDialog>
   );
 }
 

@@ -1,28 +1,30 @@
 /** The last lines that the guest wrote to its serial line. */
+
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { logOf } from '../../api/compute.ts';
 import { Button } from '../../components/button.tsx';
-import { report } from '../../components/toasts.tsx';
+import { Card } from '../../components/layout.tsx';
+import { textOf } from '../../components/toasts.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useAnswer } from '../../live/use-answer.ts';
 
 const linesShown = 100;
 
 export function ServerLog({ id, status }: { readonly id: string; readonly status: string }) {
-  const text = useSignal('');
-  const load = async () => {
-    text.value = await logOf(id, linesShown);
-  };
-  useEffect(() => {
-    load().catch(report);
-    // What a change of state writes is the likeliest reason to look.
-  }, [id, status]);
+  const tick = useSignal(0);
+  const { found, refusal } = useAnswer(`${id} ${status} ${tick.value}`, () =>
+    logOf(id, linesShown),
+  );
   return (
-    <section class="wide">
-      <h2>{p.server.log}</h2>
+    <Card
+      title={p.server.log}
+      actions={<Button do={() => tick.value++}>{p.server.refresh}</Button>}
+    >
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard. */}
-      <pre tabIndex={0}>{text.value === '' ? p.server.noLog : text.value}</pre>
-      <Button do={load}>{p.server.refresh}</Button>
-    </section>
+      <pre tabIndex={0}>
+        {refusal === undefined ? (found ?? `${w.loading} …`) || p.server.noLog : textOf(refusal)}
+      </pre>
+    </Card>
   );
 }

@@ -1,7 +1,9 @@
-import type { Server } from '../../api/compute.ts';
+import { deletedServers, type Flavor, type Server, servers } from '../../api/compute.ts';
+import { Name } from '../../components/name.tsx';
 import { kindOf, State } from '../../components/state.tsx';
-import { w } from '../../i18n/index.ts';
+import { gib, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
 
 export function ServerState({ server }: { readonly server: Server }) {
   const { status } = server;
@@ -11,3 +13,25 @@ export function ServerState({ server }: { readonly server: Server }) {
     return <State word={word} kind={kind ?? 'working'} />;
   return <State word={kind === undefined ? word : `${word}, ${w.busy}`} />;
 }
+
+/** Names a server on the page of another resource. A deleted server keeps its volumes and addresses while it can be restored. */
+export function ServerLink({ id }: { readonly id: string | undefined }) {
+  const server = useCollection(servers)?.find((one) => one.id === id);
+  const deleted = useCollection(deletedServers)?.find((one) => one.id === id);
+  if (deleted)
+    return (
+      <a href="/servers">
+        <Name of={p.servers.deleted(deleted.name)} />
+      </a>
+    );
+  if (server)
+    return (
+      <a href={`/servers/${id}`}>
+        <Name of={server.name} />
+      </a>
+    );
+  return id ? <Name of={id} /> : null;
+}
+
+export const flavorText = ({ vcpus, ram, disk }: Omit<Flavor, 'id' | 'name'>): string =>
+  p.servers.sizeOf(vcpus, gib(ram), disk);

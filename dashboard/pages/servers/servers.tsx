@@ -1,88 +1,67 @@
-/** All servers of the project. */
-import { useSignal } from '@preact/signals';
+/** The project's servers, paged by the API. */
+
 import {
   deletedServers,
-  narrowServers,
+  deleteServer,
+  listServers,
   type Server,
-  servers,
-  settleDeleted,
-  shownMax,
+  type ServerAddress,
+  settleDeletedServer,
 } from '../../api/compute.ts';
 import { Deleted } from '../../components/deleted.tsx';
-import { Field } from '../../components/form.tsx';
+import { Filter } from '../../components/fields.tsx';
+import { Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { gib, w } from '../../i18n/index.ts';
+import { bulkDelete, nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useCollection } from '../../live/collection.ts';
-import { isDeleting } from '../../live/pending-deletes.ts';
-import { go, place } from '../../routes.ts';
-import { addressesOf } from './addresses.ts';
+import { usePaged } from '../../live/use-loaded.ts';
+import { queryParam } from '../../routes.ts';
+import { serverActions } from './actions.tsx';
 import { NewServer } from './new-server.tsx';
-import { ServerState } from './server-state.tsx';
+import { flavorText, ServerState } from './server-state.tsx';
+
+const rank = (address: ServerAddress): number =>
+  (address['OS-EXT-IPS:type'] === 'floating' ? 0 : 2) + (address.version === 4 ? 0 : 1);
+
+const bestAddress = (server: Server): string =>
+  Object.values(server.addresses)
+    .flat()
+    .toSorted((a, b) => rank(a) - rank(b))[0]?.addr ?? '';
 
 export function ServerList() {
-  const all = useCollection(servers);
-  const filter = useSignal('');
-  const shown = all?.filter(({ id }) => !isDeleting(id));
-  const narrow = (name: string) => {
-    filter.value = name;
-    narrowServers(name);
-  };
-  const isEmpty = shown?.length === 0;
+  const name = queryParam('name').trim();
+  const paged = usePaged<Server>(name, (page) => listServers(name, page));
   return (
-    <>
-      <div class="title">
-        <h1>{p.servers.title}</h1>
-        <a class="button main" href="/servers?new">
-          {w.forms.server}
-        </a>
-      </div>
-      <LoadProblem of={servers} />
-      {(!isEmpty || filter.value !== '') && shown !== undefined && (
-        <Field label={w.filter} type="search" value={filter.value} set={narrow} />
-      )}
-      {isEmpty && <p class="empty">{filter.value === '' ? p.servers.empty : p.servers.noMatch}</p>}
-      {shown !== undefined && !isEmpty && <Table shown={shown} />}
-      {all !== undefined && all.length >= shownMax && <p>{p.servers.first(shownMax)}</p>}
-      <Deleted of={deletedServers} settle={settleDeleted} />
-      {place.value.query.has('new') && <NewServer close={() => go('/servers')} />}
-    </>
-  );
-}
-
-function Table({ shown }: { readonly shown: readonly Server[] }) {
-  return (
-    <table class="things">
-      <thead>
-        <tr>
-          <th scope="col">{p.servers.name}</th>
-          <th scope="col">{p.servers.state}</th>
-          <th scope="col">{p.servers.address}</th>
-          <th scope="col">{p.servers.size}</th>
-        </tr>
-      </thead>
-      <tbody>
-        {shown.map((server) => (
-          <tr key={server.id}>
-            <th scope="row">
-              <a href={`/servers/${server.id}`}>
-                <Name of={server.name} />
-              </a>
-            </th>
-            <td>
-              <ServerState server={server} />
-            </td>
-            <td class="number">{addressesOf(server)[0]}</td>
-            <td>
-              <Name of={server.flavor.original_name} />{' '}
-              <small>
-                {p.servers.sizeOf(server.flavor.vcpus, gib(server.flavor.ram), server.flavor.disk)}
-              </small>
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
+    <Page title={w.nav.servers} create={{ label: w.forms.server, form: <NewServer /> }}>
+      <Table<Server>
+        {...paged}
+        toolbar={<Filter />}
+        isFiltered={name !== ''}
+        empty={['server', p.servers.empty]}
+        actions={serverActions}
+        bulk={bulkDelete(deleteServer)}
+        columns={[
+          { ...nameColumn('server', ({ id }) => `/servers/${id}`), sortKey: 'display_name' },
+          {
+            title: w.status,
+            sort: (row) => row.status,
+            cell: (row) => <ServerState server={row} />,
+          },
+          textColumn(p.servers.address, bestAddress),
+          {
+            title: p.servers.size,
+            sort: (row) => row.flavor.ram,
+            cell: ({ flavor }) => (
+              <>
+                <Name of={flavor.original_name} /> <small>({flavorText(flavor)})</small>
+              </>
+            ),
+          },
+          { ...timeColumn(w.created, (row: Server) => row.created), sortKey: 'created_at' },
+        ]}
+      />
+      <Deleted of={deletedServers} icon="server" settle={settleDeletedServer} />
+    </Page>
   );
 }

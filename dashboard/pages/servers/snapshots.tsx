@@ -1,7 +1,9 @@
 /** Images that were made of a server, and the way back to them. */
+
 import { act, type Server } from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';
 import { Button } from '../../components/button.tsx';
+import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { later } from '../../components/toasts.tsx';
 import { w, when } from '../../i18n/index.ts';
@@ -25,9 +27,15 @@ export function Snapshots({ server }: { readonly server: Server }) {
     images.touch();
   };
   return (
-    <section>
-      <h2>{p.server.snapshots}</h2>
-      {made.length === 0 && <p class="empty">{p.server.noSnapshots}</p>}
+    <Card
+      title={p.server.snapshots}
+      actions={
+        <Button icon="snapshot" do={make} disabled={!canMake || isBusy}>
+          {p.server.snapshot}
+        </Button>
+      }
+    >
+      {made.length === 0 && <p class="muted">{p.server.noSnapshots}</p>}
       <ul class="rows">
         {made.map((image) => (
           <li key={image.id}>
@@ -40,9 +48,6 @@ export function Snapshots({ server }: { readonly server: Server }) {
           </li>
         ))}
       </ul>
-      <Button do={make} disabled={!canMake || isBusy}>
-        {p.server.snapshot}
-      </Button>
-    </section>
+    </Card>
   );
 }

@@ -1,11 +1,12 @@
 /** Another template, or other parameters, for a stack that is there. The plan is shown while they are written, and nothing happens before it is agreed to. */
+
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { templateOf, type WholeStack } from '../../api/stacks.ts';
 import { changeStack, changesOf, parametersOf } from '../../api/templates.ts';
 import { operands, option } from '../../command-words.ts';
-import { Command } from '../../components/command.tsx';
-import { Dialog } from '../../components/dialog.tsx';
+import { Commands } from '../../components/command.tsx';
+import { FormDialog } from '../../components/form.tsx';
 import { report } from '../../components/toasts.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useAnswer } from '../../live/use-answer.ts';
@@ -14,15 +15,10 @@ import { inputOf, noDraft } from './draft.ts';
 import { TemplateFields } from './template-fields.tsx';
 import { yamlOf } from './yaml.ts';
 
-interface ChangeProps {
-  readonly stack: WholeStack;
-  readonly close: () => void;
-}
-
-export function ChangeStack({ stack, close }: ChangeProps) {
+export function ChangeStack({ stack }: { readonly stack: WholeStack }) {
   const draft = useSignal(noDraft);
   const before = useSignal('');
-  const isBusy = useSignal(false);
+
   useEffect(() => {
     templateOf(stack)
       .then((template) => {
@@ -43,45 +39,32 @@ export function ChangeStack({ stack, close }: ChangeProps) {
     isLoaded && asked.found !== undefined ? JSON.stringify(wanted) : undefined,
     () => changesOf(stack, wanted),
   );
-  const apply = async (event: Event) => {
-    event.preventDefault();
-    isBusy.value = true;
-    try {
-      await changeStack(stack, wanted);
-      close();
-    } catch (error) {
-      report(error);
-      isBusy.value = false;
-    }
-  };
   return (
-    <Dialog title={p.stacks.changeIt(stack.name)} kind="side broad" close={close}>
-      <form onSubmit={apply}>
-        <TemplateFields
-          draft={draft}
-          parameters={asked.found}
-          refusal={asked.refusal}
-          present={stack.parameters}
-        />
-        <Changes of={plan.found} refusal={plan.refusal} />
-        <Command
-          line={[
+    <FormDialog
+      title={p.stacks.changeIt(stack.name)}
+      kind="side broad"
+      disabled={plan.isAwaited || plan.found === undefined}
+      submit={() => changeStack(stack, wanted)}
+    >
+      <TemplateFields
+        draft={draft}
+        parameters={asked.found}
+        refusal={asked.refusal}
+        present={stack.parameters}
+      />
+      <Changes of={plan.found} refusal={plan.refusal} />
+      <Commands
+        lines={[
+          [
             ...['openstack', 'stack', 'update', '--existing'],
             ...(text === before.value ? [] : ['-t', 'template.yaml']),
             ...Object.entries(values).flatMap(([one, value]) =>
               option('--parameter', `${one}=${value}`),
             ),
             ...['--wait', ...operands(stack.name)],
-          ]}
-        />
-        <button
-          type="submit"
-          class="main"
-          disabled={isBusy.value || plan.isAwaited || plan.found === undefined}
-        >
-          {p.stacks.change}
-        </button>
-      </form>
-    </Dialog>
+          ],
+        ]}
+      />
+    </FormDialog>
   );
 }

@@ -1,7 +1,9 @@
 /** What a stack is made of, as a drawing: each resource to the right of what it needs. Whoever chooses one reads more of it. */
+
 import { useSignal } from '@preact/signals';
 import type { Resource } from '../../api/stacks.ts';
 import { drawingWith } from '../../components/drawing.ts';
+import { Icon } from '../../components/icon.tsx';
 import { p } from '../../i18n/pages.ts';
 import { layoutOf } from './layout.ts';
 import { ResourceCard } from './resource-card.tsx';
@@ -19,7 +21,7 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
   const one = resources.find(({ id }) => id === chosen.value);
   if (resources.length === 0) return <p class="empty">{p.stacks.nothing}</p>;
   return (
-    <section class="wide" aria-label={p.stacks.resources}>
+    <>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard. */}
       <div class="diagram" dir="ltr" tabIndex={0}>
         <div style={{ width: `${width}px`, height: `${height}px` }}>
@@ -34,7 +36,7 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
               )),
             )}
           </svg>
-          {resources.map(({ id, type, status, needs }) => (
+          {resources.map(({ id, type, status }) => (
             <button
               key={id}
               type="button"
@@ -43,7 +45,6 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
                 left: `${leftOf(places.get(id)?.column ?? 0)}px`,
                 top: `${places.get(id)?.y ?? 0}px`,
               }}
-              aria-label={p.stacks.resource({ id, type: shortOf(type), needs })}
               aria-pressed={chosen.value === id}
               title={`${type}: ${stackWordOf(status)}`}
               onClick={() => (chosen.value = chosen.value === id ? undefined : id)}
@@ -55,14 +56,12 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
         </div>
       </div>
       {one === undefined ? <small>{p.stacks.choose}</small> : <ResourceCard of={one} />}
-    </section>
+    </>
   );
 }
 
-const signs = { good: '●', working: '◐', off: '○', bad: '▲' } as const;
-
 const Sign = ({ status }: { readonly status: string }) => (
   <span class={`state ${stackKindOf(status)}`} role="img" aria-label={stackWordOf(status)}>
-    {signs[stackKindOf(status)]}
+    <Icon name={stackKindOf(status)} />
   </span>
 );

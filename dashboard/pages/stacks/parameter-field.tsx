@@ -1,11 +1,12 @@
 /** The field for one parameter of a template: a list where only some values are right, or where it names a thing of the cloud. */
+
 import { flavors, keyPairs } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
 import type { Parameter } from '../../api/stack-input.ts';
 import { subnets } from '../../api/topology.ts';
 import { volumes } from '../../api/volumes.ts';
-import { Field, Pick } from '../../components/form.tsx';
+import { Field, Select } from '../../components/fields.tsx';
 import { type Collection, type Named, useCollection } from '../../live/collection.ts';
 import { textFor } from './values.tsx';
 
@@ -56,12 +57,14 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
   if (list !== undefined) return <Listed {...props} of={list} />;
   if (Type === 'Json') return <Field {...props} rows={4} />;
   const isNumber = Type === 'Number';
-  return <Field {...props} type={isSecret ? 'password' : isNumber ? 'number' : 'text'} />;
+  return (
+    <Field {...props} step="any" type={isSecret ? 'password' : isNumber ? 'number' : 'text'} />
+  );
 }
 
 /** With what is there now, whether or not it is among them. */
 const OneOf = ({ names, ...field }: FieldProps & { readonly names: readonly string[] }) => (
-  <Pick
+  <Select
     {...field}
     options={[...new Set([field.value, ...names])].map((name) => ({ id: name, name }))}
   />

@@ -1,16 +1,24 @@
 /** One resource of a stack: how it is, why, and where it is shown by itself. */
+
 import { pathOf, type Resource } from '../../api/stacks.ts';
+import { Copyable } from '../../components/copy.tsx';
+import { Facts } from '../../components/layout.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StackState } from './stack-state.tsx';
 
 /** Pages that show a kind of thing; those of lists take what is looked for by name alone. */
 const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] = [
   [/^OS::Nova::Server$/, (id) => `/servers/${id}`],
+  [/^OS::Cinder::Volume$/, (id) => `/volumes/${id}`],
+  [/^OS::Neutron::Net$/, (id) => `/networks/${id}`],
+  [/^OS::Neutron::SecurityGroup$/, (id) => `/security-groups/${id}`],
+  [/^OS::Neutron::FloatingIP/, () => '/floating-ips'],
   [/^OS::Cinder::/, () => '/volumes'],
   [/^OS::Neutron::/, () => '/networks'],
   [/^OS::Swift::Container$/, (id) => `/buckets/${encodeURIComponent(id)}`],
   [/^OS::Glance::/, () => '/images'],
-  [/^OS::Nova::KeyPair$/, () => '/access'],
+  [/^OS::Nova::KeyPair$/, () => '/access/key-pairs'],
 ];
 
 const placeOf = ({ within, physicalId, type }: Resource): string | undefined =>
@@ -35,14 +43,13 @@ export function ResourceCard({ of }: { readonly of: Resource }) {
         )}
       </div>
       {status.endsWith('FAILED') && <p class="problem">{reason}</p>}
-      <dl class="facts">
-        <dt>{p.stacks.type}</dt>
-        <dd>{type}</dd>
-        {physicalId !== '' && <dt>{p.stacks.id}</dt>}
-        {physicalId !== '' && <dd class="number">{physicalId}</dd>}
-        {needs.length > 0 && <dt>{p.stacks.needs}</dt>}
-        {needs.length > 0 && <dd>{needs.join(', ')}</dd>}
-      </dl>
+      <Facts
+        of={{
+          [w.type]: type,
+          ID: physicalId && <Copyable text={physicalId} />,
+          [p.stacks.needs]: needs.join(', '),
+        }}
+      />
     </div>
   );
 }

@@ -1,70 +1,86 @@
 /** One stack: what it is made of, what it gives, and what has happened to it. */
+
 import {
+  eventsOf,
   findStack,
   resourcesOf,
   type Stack,
+  type StackEvent,
   type StackRef,
-  type WholeStack,
 } from '../../api/stacks.ts';
+import { ActionButtons } from '../../components/actions.tsx';
+import { Copyable } from '../../components/copy.tsx';
+import { QueryDialog } from '../../components/dialog.tsx';
+import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { when } from '../../i18n/index.ts';
+import { Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { moment, w, when } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { Collection, useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { go, place } from '../../routes.ts';
+import { useLoaded, usePaged } from '../../live/use-loaded.ts';
 import { ChangeStack } from './change-stack.tsx';
-import { Events } from './events.tsx';
 import { Graph } from './graph.tsx';
-import { StackActions } from './stack-actions.tsx';
+import { stackActions } from './stack-actions.tsx';
 import { StackState } from './stack-state.tsx';
 import { Outputs, Values } from './values.tsx';
 
-export function StackPage({ name, id }: StackRef) {
-  const found = useOwn(
-    () => new Collection<WholeStack>(async () => [await findStack({ name, id })]),
-    id,
-  );
-  const parts = useOwn(() => new Collection(() => resourcesOf({ name, id })), id);
-  const stack = useCollection(found)?.[0];
-  const resources = useCollection(parts);
-  if (found.problem.value?.status === 404)
-    return (
-      <p class="empty">
-        {p.stacks.notThere} <a href="/stacks">{p.stacks.title}</a>
-      </p>
-    );
-  if (stack === undefined) return <LoadProblem of={found} />;
+export function StackPage(ref: StackRef) {
+  const [stack, source] = useLoaded(ref.id, () => findStack(ref));
+  const [resources, resourceSource] = useLoaded(ref.id, () => resourcesOf(ref));
+  const events = usePaged<StackEvent>(ref.id, (page) => eventsOf(ref, page));
+  const parent = [w.nav.stacks, '/stacks'] as const;
+  if (stack === undefined || isMissing(source))
+    return <PendingPage parent={parent} source={source} />;
   return (
-    <>
-      <p class="path">
-        <a href="/stacks">{p.stacks.title}</a>
-      </p>
-      <div class="title">
-        <h1 title={name}>
-          <bdi>{name}</bdi>
-        </h1>
-        <StackState status={stack.status} />
-      </div>
-      <LoadProblem of={found} />
+    <Page
+      title={stack.name}
+      parents={[parent]}
+      status={<StackState status={stack.status} />}
+      actions={<ActionButtons of={stackActions(stack)} />}
+    >
+      <LoadProblem of={source} />
       <Failure stack={stack} />
-      <StackActions stack={stack} resources={resources ?? []} />
-      <dl class="facts">
-        {stack.description !== '' && <dt>{p.stacks.description}</dt>}
-        {stack.description !== '' && <dd>{stack.description}</dd>}
-        <dt>{p.server.created}</dt>
-        <dd>{when(stack.created)}</dd>
-      </dl>
-      <LoadProblem of={parts} />
-      {resources !== undefined && <Graph resources={resources} />}
-      <div class="sections below">
+      <Card title={p.stacks.resources}>
+        <LoadProblem of={resourceSource} />
+        {resources && <Graph resources={resources} />}
+      </Card>
+      <div class="columns">
+        <Card title={w.details}>
+          <Facts
+            of={{
+              ID: <Copyable text={stack.id} />,
+              [p.stacks.description]: stack.description,
+              [w.created]: when(stack.created),
+            }}
+          />
+        </Card>
         <Outputs of={stack.outputs} />
         <Values of={stack.parameters} />
-        <Events of={stack} />
       </div>
-      {place.value.query.has('change') && (
-        <ChangeStack stack={stack} close={() => go(location.pathname)} />
-      )}
-    </>
+      <Section title={p.stacks.events}>
+        <Table<StackEvent>
+          {...events}
+          columns={[
+            textColumn(p.usage.what, (row) => row.resource_name),
+            {
+              title: w.status,
+              kind: 'long',
+              cell: (row) => (
+                <>
+                  <StackState status={row.resource_status} />{' '}
+                  {row.resource_status.endsWith('FAILED') && (
+                    <small>{row.resource_status_reason}</small>
+                  )}
+                </>
+              ),
+            },
+            timeColumn(w.activity.begun, (row) => row.event_time, moment),
+          ]}
+        />
+      </Section>
+      <QueryDialog param="change">
+        <ChangeStack stack={stack} />
+      </QueryDialog>
+    </Page>
   );
 }
 

@@ -1,53 +1,32 @@
-/** All stacks of the project. */
-import { pathOf, stacks } from '../../api/stacks.ts';
-import { Filter, matches } from '../../components/filter.tsx';
-import { More, shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { LoadProblem } from '../../components/problem.tsx';
-import { Table } from '../../components/table.tsx';
-import { w, when } from '../../i18n/index.ts';
+/** The project's stacks. */
+
+import { pathOf, type Stack, stacks } from '../../api/stacks.ts';
+import { Page } from '../../components/layout.tsx';
+import { nameColumn, Table, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { go, place } from '../../routes.ts';
 import { NewStack } from './new-stack.tsx';
+import { stackActions } from './stack-actions.tsx';
 import { StackState } from './stack-state.tsx';
 
-export function Stacks() {
-  const all = useCollection(stacks);
-  const shown = all?.filter(({ name }) => matches(name)) ?? [];
-  return (
-    <>
-      <div class="title">
-        <h1>{p.stacks.title}</h1>
-        <a class="button main" href="/stacks?new">
-          {w.forms.stack}
-        </a>
-      </div>
-      <LoadProblem of={stacks} />
-      {all?.length === 0 && <p class="empty">{p.stacks.empty}</p>}
-      <Filter of={all} />
-      {all !== undefined && all.length > 0 && shown.length === 0 && (
-        <p class="empty">{w.noMatch}</p>
-      )}
-      {shown.length > 0 && (
-        <Table columns={[p.stacks.name, p.stacks.state, p.stacks.changed]}>
-          {shown.slice(0, shownMax).map((stack) => (
-            <tr key={stack.id}>
-              <th scope="row">
-                <a href={pathOf(stack)}>
-                  <Name of={stack.name} />
-                </a>
-              </th>
-              <td>
-                <StackState status={stack.status} />
-              </td>
-              <td class="time">{when(stack.updated ?? stack.created)}</td>
-            </tr>
-          ))}
-        </Table>
-      )}
-      <More of={shown} />
-      {place.value.query.has('new') && <NewStack close={() => go('/stacks')} />}
-    </>
-  );
-}
+export const Stacks = () => (
+  <Page title={w.nav.stacks} create={{ label: w.forms.stack, form: <NewStack /> }}>
+    <Table<Stack>
+      rows={useCollection(stacks)}
+      source={stacks}
+      hasFilter
+      empty={['stack', p.stacks.empty]}
+      actions={stackActions}
+      columns={[
+        nameColumn<Stack>('stack', pathOf),
+        {
+          title: w.status,
+          sort: (row) => row.status,
+          cell: (row) => <StackState status={row.status} />,
+        },
+        timeColumn(p.buckets.changed, (row) => row.updated ?? row.created),
+      ]}
+    />
+  </Page>
+);

@@ -1,11 +1,12 @@
 /** A template, pasted or dropped with the files that it reads, and a field for each of its parameters. */
+
 import type { Signal } from '@preact/signals';
-import { useId } from 'preact/hooks';
 import type { Parameters } from '../../api/stack-input.ts';
-import { chosenIn, type Dropped, droppedIn } from '../../components/dropped.ts';
-import { Field } from '../../components/form.tsx';
+import { type Dropped, droppedIn } from '../../components/dropped.ts';
+import { Field } from '../../components/fields.tsx';
 import { report, textOf } from '../../components/toasts.tsx';
 import { p } from '../../i18n/pages.ts';
+import { FileButton } from '../../transfers/pickers.tsx';
 import { type Draft, draftOf, textIn } from './draft.ts';
 import { ParameterField } from './parameter-field.tsx';
 
@@ -21,7 +22,6 @@ interface TemplateProps {
 const bytesMax = 512 * 1024;
 
 export function TemplateFields({ draft, parameters, refusal, present = {} }: TemplateProps) {
-  const id = useId();
   const { template, files, values } = draft.value;
   const read = async (dropped: readonly Dropped[]) => {
     const small = dropped.filter(({ file }) => file.size <= bytesMax);
@@ -39,6 +39,7 @@ export function TemplateFields({ draft, parameters, refusal, present = {} }: Tem
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: the field inside does the same for who drops nothing.
     <div
+      class="stack"
       onDragOver={(event) => event.preventDefault()}
       onDrop={(event) => {
         event.preventDefault();
@@ -53,17 +54,8 @@ export function TemplateFields({ draft, parameters, refusal, present = {} }: Tem
         isCode
         required
       />
-      <div class="field">
-        <label for={id}>{p.stacks.files}</label>
-        <input
-          id={id}
-          type="file"
-          multiple
-          onChange={({ currentTarget: field }) => {
-            read(chosenIn(field)).catch(report);
-            field.value = '';
-          }}
-        />
+      <div class="actions">
+        <FileButton label={p.stacks.files} take={(chosen) => read(chosen).catch(report)} />
         {Object.keys(files).length > 0 && <small>{Object.keys(files).join(', ')}</small>}
       </div>
       {refusal !== undefined && <p class="problem">{textOf(refusal)}</p>}

@@ -1,6 +1,8 @@
 /** What went into a stack, and what comes out of it. */
+
 import type { Output } from '../../api/stacks.ts';
-import { Copied } from '../../components/copied.tsx';
+import { CodeBlock } from '../../components/copy.tsx';
+import { Card, Facts } from '../../components/layout.tsx';
 import { p } from '../../i18n/pages.ts';
 
 /** Text as it is, all else as JSON. */
@@ -8,22 +10,21 @@ export const textFor = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(value, null, 2);
 
 export const Outputs = ({ of }: { readonly of: readonly Output[] }) => (
-  <section>
-    <h2>{p.stacks.outputs}</h2>
-    {of.length === 0 && <p class="empty">{p.stacks.noOutputs}</p>}
+  <Card title={p.stacks.outputs}>
+    {of.length === 0 && <p class="muted">{p.stacks.noOutputs}</p>}
     {of.map(({ output_key: key, output_value: value, output_error: error, description }) => (
-      <div key={key} class="output">
+      <div key={key} class="field output">
         <h3>{key}</h3>
         {description !== '' && <small>{description}</small>}
         {error !== undefined && <p class="problem">{error}</p>}
         {value === null ? (
-          error === undefined && <p class="empty">{p.stacks.notYet}</p>
+          error === undefined && <p class="muted">{p.stacks.notYet}</p>
         ) : (
-          <Copied text={textFor(value)} />
+          <CodeBlock text={textFor(value)} />
         )}
       </div>
     ))}
-  </section>
+  </Card>
 );
 
 /** The cloud's own come with every stack. */
@@ -33,14 +34,8 @@ export function Values({ of }: { readonly of: Readonly<Record<string, string>> }
   const own = Object.entries(of).filter(([name]) => isOwn(name));
   if (own.length === 0) return null;
   return (
-    <section>
-      <h2>{p.stacks.parameters}</h2>
-      <dl class="facts tight">
-        {own.flatMap(([name, value]) => [
-          <dt key={name}>{name}</dt>,
-          <dd key={`${name} value`}>{value}</dd>,
-        ])}
-      </dl>
-    </section>
+    <Card title={p.stacks.parameters}>
+      <Facts of={Object.fromEntries(own)} />
+    </Card>
   );
 }

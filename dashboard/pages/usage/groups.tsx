@@ -1,85 +1,62 @@
-/** What was used by projects, or by the values of a label. */
+/** Usage summed by resource type, project or label. */
+
 import { useState } from 'preact/hooks';
 import type { Period, Span } from '../../api/usage/spans.ts';
-import { Pick } from '../../components/form.tsx';
-import { shownMax } from '../../components/more.tsx';
-import { Name } from '../../components/name.tsx';
-import { Table } from '../../components/table.tsx';
+import { plainOptions, Select } from '../../components/fields.tsx';
+import { Section } from '../../components/layout.tsx';
+import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { amount } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { sumOf } from './sums.ts';
+import { sumOf, type Used } from './sums.ts';
 
 export interface SpansProps {
   readonly spans: readonly Span[];
   readonly period: Period;
 }
 
-/** Nothing is said of what a kind does not have. */
-export const some = (value: number): string => (value === 0 ? '' : amount(value));
-
 interface GroupsProps extends SpansProps {
   readonly title: string;
   readonly groupOf: (span: Span) => string;
-  readonly nameOf: (group: string) => string;
+  readonly nameOf?: (group: string) => string;
 }
 
-/** Who used most comes first. */
-export function Groups({ spans, period, title, groupOf, nameOf }: GroupsProps) {
-  const [things = '', , cpus = '', memory = '', disk = ''] = p.usage.columns;
-  const columns = [things, cpus, memory, disk];
+const sums = ['count', 'hours', 'cpus', 'memoryGib', 'gib'] as const;
+
+/** The largest group comes first. */
+export function UsageGroups({ spans, period, title, groupOf, nameOf = String }: GroupsProps) {
   const rows = [...Map.groupBy(spans, groupOf)]
     .map(([id, all]) => ({ id, ...sumOf(all, period, Date.now()) }))
     .toSorted((a, b) => b.cpus - a.cpus || b.gib - a.gib);
   return (
-    <>
-      <Table columns={[title, ...columns]}>
-        {rows.slice(0, shownMax).map((row) => (
-          <tr key={row.id}>
-            <th scope="row">
-              <Name of={nameOf(row.id)} />
-            </th>
-            {[String(row.things), some(row.cpus), some(row.memoryGib), some(row.gib)].map(
-              (value, at) => (
-                <td
-                  key={at}
-                  class="number"
-                  {...(value === '' ? {} : { 'data-label': columns[at] })}
-                >
-                  {value}
-                </td>
-              ),
-            )}
-          </tr>
-        ))}
-      </Table>
-      {rows.length > shownMax && <p>{p.buckets.first(shownMax)}</p>}
-    </>
+    <Table<(typeof rows)[number]>
+      rows={rows}
+      columns={[
+        textColumn(title, (row) => nameOf(row.id)),
+        ...sums.map((sum, at) =>
+          numberColumn<Used>(p.usage.columns[at] ?? '', (row) => row[sum] || null, amount),
+        ),
+      ]}
+    />
   );
 }
 
-/** Nothing where nobody has labelled anything. */
-export function ByLabel({ spans, period }: SpansProps) {
+export function UsageByLabel({ spans, period }: SpansProps) {
   const [wanted, want] = useState('');
   const labels = [...new Set(spans.flatMap((span) => Object.keys(span.labels)))].sort();
   const label = labels.find((one) => one === wanted) ?? labels[0];
   if (label === undefined) return null;
   return (
-    <>
-      <h2 class="below">{p.usage.byLabel}</h2>
-      <form class="inline" onSubmit={(event) => event.preventDefault()}>
-        <Pick
-          label={p.usage.label}
-          hint={p.usage.labelHint}
-          options={labels.map((id) => ({ id, name: id }))}
-          value={label}
-          set={want}
-        />
-      </form>
-      <Groups
-        {...{ spans, period, title: label }}
+    <Section title={p.usage.byLabel} hint={p.usage.labelHint}>
+      <div class="inline">
+        <Select label={p.usage.label} options={plainOptions(labels)} value={label} set={want} />
+      </div>
+      <UsageGroups
+        spans={spans}
+        period={period}
+        title={label}
         groupOf={(span) => span.labels[label] ?? ''}
         nameOf={(value) => value || p.usage.unlabelled}
       />
-    </>
+    </Section>
   );
 }

@@ -4,7 +4,7 @@ import type { Period, Span, UsedKind } from '../../api/usage/spans.ts';
 export interface Used {
   /** What is added up; the largest first within a kind. */
   readonly hours: number;
-  readonly things: number;
+  readonly count: number;
   /** Times hours. */
   readonly cpus: number;
   readonly memoryGib: number;
@@ -40,7 +40,7 @@ export function sumOf(spans: readonly Span[], period: Period, nowMs: number): Us
     sum.memoryGib += (hours * numberIn(span, 'memory_mib')) / mibPerGib;
     sum.gib += hours * gibOf(span);
   }
-  return { ...sum, things: new Set(spans.map(({ resource_id: id }) => id)).size };
+  return { ...sum, count: new Set(spans.map(({ resource_id: id }) => id)).size };
 }
 
 export const byKind = (spans: readonly Span[]): ReadonlyMap<UsedKind, readonly Span[]> =>

@@ -1,120 +1,210 @@
-/** Disks of the project, with the snapshots, copies and backups that were made of them. */
-import { useSignal } from '@preact/signals';
-import { backups } from '../../api/backups.ts';
+/** The list of volumes, and the page of one. Both show snapshots and backups below. */
+
+import { useEffect } from 'preact/hooks';
+import { type Backup, backups, deleteBackup, restoreBackup } from '../../api/backups.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import {
   beginVolume,
   deletedVolumes,
-  settleDeleted,
+  deleteSnapshot,
+  deleteVolume,
+  findVolume,
+  revertTo,
+  type Snapshot,
+  settleDeletedVolume,
   snapshots,
+  type Volume,
   volumes,
 } from '../../api/volumes.ts';
-import { operands } from '../../command-words.ts';
-import { Commands } from '../../components/command.tsx';
+import { ActionButtons, deleteAction } from '../../components/actions.tsx';
+import { Copyable } from '../../components/copy.tsx';
 import { Deleted } from '../../components/deleted.tsx';
-import { Filter, matches } from '../../components/filter.tsx';
-import { Field } from '../../components/form.tsx';
-import { InlineForm } from '../../components/inline-form.tsx';
-import { More, shownMax } from '../../components/more.tsx';
+import { matchesFilter } from '../../components/fields.tsx';
+import { namingAction } from '../../components/form.tsx';
+import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import { displayName, Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { VolumePrice } from '../../components/volume-price.tsx';
-import { w } from '../../i18n/index.ts';
+import { KnownState } from '../../components/state.tsx';
+import {
+  bulkDelete,
+  type Column,
+  nameColumn,
+  numberColumn,
+  statusColumn,
+  Table,
+  textColumn,
+  timeColumn,
+} from '../../components/table.tsx';
+import { later } from '../../components/toasts.tsx';
+import { size, w, when } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
-import { place } from '../../routes.ts';
-import { lineageOf, type Node, narrowed } from './lineage.ts';
-import { Row } from './rows.tsx';
+import { useLoaded } from '../../live/use-loaded.ts';
+import { replace } from '../../routes.ts';
+import { ServerLink } from '../servers/server-state.tsx';
+import { NewVolume, volumeActions } from './actions.tsx';
 
-const present = <T extends { readonly id: string }>(all: readonly T[] | undefined) =>
-  (all ?? []).filter(({ id }) => !isDeleting(id));
-
-export function Volumes() {
-  const disks = useCollection(volumes);
-  const all = lineageOf({
-    volumes: present(disks),
-    snapshots: present(useCollection(snapshots)),
-    backups: present(useCollection(backups)),
-  });
-  const shown = narrowed(all, matches);
-  return (
-    <>
-      <div class="title">
-        <h1>{p.volumes.title}</h1>
-      </div>
-      {[volumes, snapshots, backups].map((of, at) => (
-        <LoadProblem key={at} of={of} />
-      ))}
-      <NewVolume />
-      {disks !== undefined && all.length === 0 && (
-        <p class="empty">{isStorageOnly() ? p.volumes.none : p.volumes.empty}</p>
-      )}
-      <Filter of={disks} />
-      {shown.length === 0 && all.length > 0 && <p class="empty">{w.noMatch}</p>}
-      <Tree nodes={shown} />
-      <Deleted of={deletedVolumes} settle={settleDeleted} />
-    </>
-  );
-}
-
-const Tree = ({ nodes }: { readonly nodes: readonly Node[] }) => (
+const Attachments = ({ volume }: { readonly volume: Volume }) => (
   <>
-    <ul class="tree">
-      {nodes.slice(0, shownMax).map((node) => (
-        <li key={node.resource.id}>
-          <Row of={node} />
-          {node.children.length > 0 && <Tree nodes={node.children} />}
-        </li>
-      ))}
-    </ul>
-    <More of={nodes} />
+    {volume.attachments.map(({ server_id }) => (
+      <ServerLink key={server_id} id={server_id} />
+    ))}
   </>
 );
 
-function NewVolume() {
-  const name = useSignal('');
-  const size = useSignal('10');
-  const create = async () => {
-    await beginVolume({ name: name.value, size: Number(size.value) });
-    name.value = '';
-  };
+export const Volumes = () => (
+  <Page title={w.nav.volumes} create={{ label: w.forms.volume, form: <NewVolume /> }}>
+    <Table<Volume>
+      rows={useCollection(volumes)}
+      source={volumes}
+      hasFilter
+      empty={['volume', isStorageOnly() ? p.volumes.none : p.volumes.empty]}
+      bulk={bulkDelete(deleteVolume)}
+      actions={volumeActions}
+      columns={[
+        nameColumn('volume', ({ id }) => `/volumes/${id}`),
+        statusColumn(p.volumeStates),
+        numberColumn(w.size, (row) => row.size * 1024 ** 3, size),
+        textColumn(w.type, (row) => row.volume_type),
+        !isStorageOnly() && {
+          title: p.volumes.attachedTo,
+          cell: (row) => <Attachments volume={row} />,
+        },
+        timeColumn(w.created, (row) => row.created_at),
+      ]}
+    />
+    <Copies isShown={(copy) => matchesFilter(displayName(copy))} />
+    <Deleted of={deletedVolumes} icon="volume" settle={settleDeletedVolume} />
+  </Page>
+);
+
+export function VolumePage({ id }: { readonly id: string }) {
+  const [volume, source] = useLoaded(id, () => findVolume(id));
+  const snapshot = useCollection(snapshots)?.find((one) => one.id === volume?.snapshot_id);
+  const parent = [w.nav.volumes, '/volumes'] as const;
+  useEffect(() => {
+    if (isDeleting(id)) replace('/volumes');
+  }, [isDeleting(id)]);
+  if (volume === undefined || isMissing(source))
+    return <PendingPage parent={parent} source={source} />;
+  return (
+    <Page
+      title={displayName(volume)}
+      parents={[parent]}
+      status={<KnownState of={volume.status} words={p.volumeStates} />}
+      actions={<ActionButtons of={volumeActions(volume)} />}
+    >
+      <LoadProblem of={source} />
+      <Card title={w.details}>
+        <Facts
+          of={{
+            ID: <Copyable text={id} />,
+            [w.size]: size(volume.size * 1024 ** 3),
+            [w.type]: volume.volume_type,
+            [p.volumes.encrypted]: volume.encrypted ? w.yes : w.no,
+            [p.volumes.bootable]: volume.bootable === 'true' ? w.yes : w.no,
+            [p.volumes.attachedTo]: volume.attachments.length > 0 && (
+              <Attachments volume={volume} />
+            ),
+            [p.volumes.source]: volume.source_volid ? (
+              <VolumeLink id={volume.source_volid} />
+            ) : (
+              snapshot?.name || volume.snapshot_id
+            ),
+            [w.created]: when(volume.created_at),
+          }}
+        />
+      </Card>
+      <Copies isShown={(copy) => copy.volume_id === id} />
+    </Page>
+  );
+}
+
+function VolumeLink({ id }: { readonly id: string }) {
+  const volume = useCollection(volumes)?.find((one) => one.id === id);
+  return volume ? (
+    <a href={`/volumes/${id}`}>
+      <Name of={displayName(volume)} />
+    </a>
+  ) : (
+    <Name of={id} />
+  );
+}
+
+function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => boolean }) {
+  const byId = new Map(useCollection(volumes)?.map((volume) => [volume.id, volume]));
+  const allSnapshots = useCollection(snapshots) ?? [];
+  // Snapshots are deleted and restored with their volume.
+  const snapshotRows = allSnapshots.filter(
+    (row) => isShown(row) && byId.has(row.volume_id) && !isDeleting(row.volume_id),
+  );
+  const backupRows = useCollection(backups)?.filter(isShown) ?? [];
+  const columns: readonly Column<Snapshot | Backup>[] = [
+    statusColumn(p.volumeStates),
+    { title: p.volumes.source, cell: (row) => <VolumeLink id={row.volume_id} /> },
+    timeColumn(w.created, (row) => row.created_at),
+  ];
+  const cloneName = (row: Snapshot | Backup) =>
+    p.volumes.copyOf(displayName(byId.get(row.volume_id) ?? row));
+  // Only a detached volume can be reverted, and only to its latest snapshot.
+  const canRevert = ({ volume_id, created_at }: Snapshot) =>
+    byId.get(volume_id)?.status === 'available' &&
+    allSnapshots.every((other) => other.volume_id !== volume_id || other.created_at <= created_at);
   return (
     <>
-      <InlineForm
-        kind="main"
-        at="above"
-        button={w.forms.volume}
-        do={create}
-        disabled={name.value === '' || !(Number(size.value) >= 1)}
-      >
-        <Field
-          label={p.volumes.name}
-          value={name.value}
-          set={(value) => (name.value = value)}
-          focus={place.value.query.has('new')}
-        />
-        <Field
-          label={p.volumes.size}
-          type="number"
-          min={1}
-          value={size.value}
-          set={(value) => (size.value = value)}
-        />
-      </InlineForm>
-      <VolumePrice size={Number(size.value)} />
-      <Commands
-        lines={[
-          [
-            'openstack',
-            'volume',
-            'create',
-            '--size',
-            size.value,
-            ...operands(name.value || 'NAME'),
-          ],
-        ]}
-        send={() => beginVolume({ name: name.value, size: Number(size.value) })}
-      />
+      <LoadProblem of={snapshots} />
+      <LoadProblem of={backups} />
+      {snapshotRows.length > 0 && (
+        <Section title={p.server.snapshots}>
+          <Table<Snapshot>
+            rows={snapshotRows}
+            columns={[nameColumn('snapshot'), ...columns]}
+            actions={(row) => [
+              {
+                ...namingAction(p.volumes.copy, 'copy', cloneName(row), (name) =>
+                  beginVolume({ name, snapshot_id: row.id }),
+                ),
+                inline: 'text',
+                disabled: row.status !== 'available',
+              },
+              {
+                label: p.server.goBack,
+                icon: 'history',
+                inline: 'icon',
+                disabled: !canRevert(row),
+                run: () =>
+                  later(
+                    w.goingBack(byId.get(row.volume_id)?.name || row.volume_id, displayName(row)),
+                    () => revertTo(row),
+                  ),
+              },
+              deleteAction(row, deleteSnapshot),
+            ]}
+          />
+        </Section>
+      )}
+      {backupRows.length > 0 && (
+        <Section title={p.usage.kinds.backup}>
+          <Table<Backup>
+            rows={backupRows}
+            columns={[nameColumn('backup'), ...columns]}
+            actions={(row) => [
+              {
+                ...namingAction(w.putBack, 'history', cloneName(row), (name) =>
+                  restoreBackup(row.id, name),
+                ),
+                inline: 'text',
+                disabled: row.status !== 'available',
+              },
+              {
+                ...deleteAction(row, deleteBackup),
+                ...(row.has_dependent_backups && { disabled: true, label: p.volumes.backupNeeded }),
+              },
+            ]}
+          />
+        </Section>
+      )}
     </>
   );
 }

@@ -1,6 +1,8 @@
-/** Every page of the dashboard, by its address; what is new is named here. */
+/** The address of every page that exists in an empty cloud. */
 export const pages: readonly string[] = [
-  ...['', 'servers', 'servers?new', 'volumes', 'networks', 'buckets', 'images', 'stacks'],
-  ...['stacks?new', 'access', 'secrets', 'secrets?new', 'activity', 'alarms', 'usage', 'costs'],
-  ...['health', 'hosts', 'projects', 'flavors', 'audit'],
+  '',
+  ...`buckets volumes servers servers?new images stacks networks security-groups floating-ips access access/iam
+  account secrets projects users activity alarms usage costs health hosts flavors audit`.split(
+    /\s+/,
+  ),
 ];

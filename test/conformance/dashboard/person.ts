@@ -13,18 +13,18 @@ export interface Effort {
   readonly fields: number;
 }
 
-/** How often Tab leads on until it is there, as far as one can tell from outside; runs in the page. */
-const stepsTo = `(target) => {
+/** Runs in the page: the number of Tab presses from the focus to the target, negative for Shift+Tab. */
+const stepsTo = new Function(
+  'target',
+  `
   const within = [...document.querySelectorAll('dialog:modal')].at(-1) ?? document;
-  const kinds = 'a, button, input, select, textarea, summary, [tabindex]';
-  const isOnWay = (one) => one.tabIndex >= 0 && !one.disabled && one.checkVisibility();
-  const ways = [...within.querySelectorAll(kinds)].filter(
-    (one) => isOnWay(one) && (one.type !== 'radio' || one.checked),
-  );
-  // Where nothing has the focus, Tab goes on from what had it last, which nobody tells.
-  const from = ways.indexOf(document.activeElement);
-  return from < 0 ? 0 : Math.max(0, ways.indexOf(target) - from);
-}`;
+  const isStop = (one) =>
+    one.tabIndex >= 0 && !one.disabled && one.checkVisibility() && (one.type !== 'radio' || one.checked);
+  const stops = [...within.querySelectorAll('a, button, input, select, textarea, summary, [tabindex]')]
+    .filter((one) => one === document.activeElement || isStop(one));
+  const from = stops.indexOf(document.activeElement);
+  return from < 0 ? 0 : stops.indexOf(target) - from;`,
+) as (target: unknown) => number;
 
 export class Person {
   readonly page: Page;
@@ -53,6 +53,8 @@ export class Person {
       if (origin !== new URL(this.home).origin) this.faults.push(`asked ${request.url()}`);
       this.awaited.add(request);
     });
+    // Requests of a page that was left may never report their end.
+    page.on('domcontentloaded', () => this.awaited.clear());
     for (const end of ['requestfinished', 'requestfailed'] as const)
       page.on(end as 'requestfinished', (request) => this.awaited.delete(request));
   }
@@ -86,6 +88,69 @@ export class Person {
     return this.page.getByRole('button', { name, exact: typeof name === 'string' });
   }
 
+  /** A link of the sidebar. */
+  nav(name: string): Locator {
+    return this.page.getByRole('navigation').getByRole('link', { name, exact: true });
+  }
+
+  field(label: string): Locator {
+    return this.page.getByLabel(label, { exact: true });
+  }
+
+  /** The table row that has this header. */
+  row(name: string): Locator {
+    return this.page
+      .getByRole('row')
+      .filter({ has: this.page.getByRole('rowheader', { name, exact: true }) });
+  }
+
+  /** Fills in the uppermost dialog and submits it. Waits until it closes, or else for the error `refusal`. */
+  async submit(
+    fields: Readonly<Record<string, string>> = {},
+    refusal?: string | RegExp,
+  ): Promise<void> {
+    const id = await this.page
+      .locator('dialog[open]:has(form)')
+      .last()
+      .getAttribute('aria-labelledby');
+    const dialog = this.page.locator(`dialog[aria-labelledby="${id}"]`);
+    for (const [label, text] of Object.entries(fields))
+      await dialog.getByLabel(label, { exact: true }).fill(text);
+    await dialog.locator('[type=submit]').click();
+    if (refusal === undefined) await dialog.waitFor({ state: 'detached' });
+    else await dialog.getByRole('alert').getByText(refusal).waitFor();
+  }
+
+  async rowAction(name: string, action: string): Promise<void> {
+    await this.button(`Actions for ${name}`).click();
+    await this.page
+      .locator(':popover-open')
+      .getByRole('button', { name: action, exact: true })
+      .click();
+  }
+
+  upload(files: Parameters<Locator['setInputFiles']>[0]): Promise<void> {
+    return this.page.locator('main input[type=file]').first().setInputFiles(files);
+  }
+
+  async download(trigger: Locator): Promise<string> {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), trigger.click()]);
+    return download.path();
+  }
+
+  /** Ends the undo delay, as closing the page does. */
+  async skipUndo(): Promise<void> {
+    await this.button('Undo').waitFor();
+    await this.page.evaluate("dispatchEvent(new Event('pagehide'))");
+    await this.button('Undo').waitFor({ state: 'detached' });
+  }
+
+  async logOut(): Promise<void> {
+    await this.button(/^Logged in as/).click();
+    await this.button('Log out').click();
+    await this.field('User name').waitFor();
+  }
+
   link(name: string): Locator {
     return this.page.getByRole('link', { name, exact: true });
   }
@@ -105,7 +170,10 @@ export class Person {
   }
 
   /** What it takes from Home until `work` is done. */
-  async effortOf(work: () => Promise<void>, { byKeys }: { byKeys: boolean }): Promise<Effort> {
+  async effortOf(
+    work: () => Promise<void>,
+    { byKeys }: { readonly byKeys: boolean },
+  ): Promise<Effort> {
     await this.page.getByRole('link', { name: 'Pileus' }).click();
     this.effort = { clicks: 0, fields: 0 };
     this.byKeys = byKeys;
@@ -144,8 +212,9 @@ export class Person {
     await expect.poll(() => target.isEnabled()).toBe(true);
     const focused = target.and(this.page.locator(':focus'));
     // Most of the way at once: looking after each step takes longer than the step.
-    for (let steps: number = await target.evaluate(stepsTo); steps > 0; steps--)
-      await this.page.keyboard.press('Tab');
+    const steps = await target.evaluate(stepsTo);
+    for (let step = 0; step < Math.abs(steps); step++)
+      await this.page.keyboard.press(steps < 0 ? 'Shift+Tab' : 'Tab');
     for (let tabs = 0; (await focused.count()) === 0; tabs++) {
       if (tabs === tabsMax) throw new Error(`no way leads to ${target}`);
       await this.page.keyboard.press('Tab');
@@ -167,6 +236,18 @@ export class Person {
       const { violations } = await axe.run(only === undefined ? {} : { runOnly: only });
       return violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' ')}`);
     }, rules);
+  }
+
+  /** Anonymous and shared memory of all processes of the browser. */
+  async memoryBytes(): Promise<number> {
+    const session = await this.browser.newBrowserCDPSession();
+    const { processInfo } = await session.send('SystemInfo.getProcessInfo');
+    await session.detach();
+    return processInfo
+      .flatMap(({ id }) => [
+        ...readFileSync(`/proc/${id}/status`, 'utf8').matchAll(/Rss(?:Anon|Shmem):\s+(\d+)/g),
+      ])
+      .reduce((sum, [, kib]) => sum + Number(kib) * 1024, 0);
   }
 
   async close(): Promise<void> {

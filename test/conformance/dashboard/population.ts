@@ -5,6 +5,8 @@ import type { Route } from 'playwright-core';
 import type { TestCloud } from '../../support/cloud.ts';
 import type { ProjectClient } from '../../support/project-client.ts';
 
+import { fillBuckets } from './showcase.ts';
+
 interface One {
   readonly id: string;
 }
@@ -72,13 +74,6 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   while ((await stateOf()) === 'creating') await new Promise((resolve) => setTimeout(resolve, 200));
   await post(`${volumes}/snapshots`, { snapshot: { name: 'monday', volume_id: volume.id } });
 
-  const { url, token } = await cloud.session();
-  for (const path of ['holiday', 'holiday/beach.txt', 'holiday/day 2/hills.txt'])
-    await fetch(`${url}/${path}`, {
-      method: 'PUT',
-      headers: { 'X-Auth-Token': token },
-      ...(path === 'holiday' ? {} : { body: 'sunny' }),
-    });
   const { stack } = await post<{ stack: One }>(`/orchestration/v1/${project}/stacks`, {
     stack_name: 'words',
     template,
@@ -95,7 +90,9 @@ export async function fill(cloud: TestCloud, client: ProjectClient): Promise<rea
   return [
     ...made.map((id) => `servers/${id}`),
     `stacks/words/${stack.id}`,
-    'buckets/holiday',
+    `volumes/${volume.id}`,
+    `networks/${network.id}`,
+    ...(await fillBuckets(cloud)),
     `secrets/${secret.split('/').at(-1)}`,
   ];
 }

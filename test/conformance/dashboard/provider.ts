@@ -32,8 +32,7 @@ export async function signOn({ person, cloud, client }: World): Promise<void> {
     await person.link('Home').waitFor();
     expect(await page.getByLabel('Project', { exact: true }).textContent()).toBe('navy');
     // Whoever changes their mind over there is told so here.
-    await person.button('Log out').click();
-    await page.getByLabel('User name').waitFor();
+    await person.logOut();
     await page.context().clearCookies();
     await person.link('Log in with Acme & <b>Sons</b>').click();
     await person.button('Refuse').click();

@@ -5,11 +5,11 @@ import type { Person } from './person.ts';
 export async function keepSecret(person: Person): Promise<void> {
   const { page } = person;
   const text = 'correct horse <b>battery</b>';
-  await person.link('Secrets').click();
+  await person.link('Home').click();
   await person.link('Create secret').click();
   await page.getByLabel('Name', { exact: true }).fill('database');
   await page.getByLabel('Payload', { exact: true }).fill(text);
-  await page.getByText('API request').click();
+  await page.getByText('Equivalent command').click();
   await page.getByText('POST /key-manager/v1/secrets').waitFor();
   await person.button('Create secret').click();
   await page.getByRole('row', { name: /^database passphrase/ }).waitFor();
@@ -36,13 +36,12 @@ export async function keepSecret(person: Person): Promise<void> {
 export async function setPrices(person: Person): Promise<void> {
   const { page } = person;
   await person.link('Costs').click();
-  await person.link('Prices').click();
+  await person.link('Set prices').click();
   await person.button('Set prices').click();
   await page.getByRole('columnheader', { name: 'Total' }).waitFor();
   await page.getByRole('cell', { name: /^€/ }).first().waitFor();
-  await page.getByLabel('Name', { exact: true }).fill('Tests');
-  await page.getByLabel('Monthly amount').fill('40');
   await person.button('Create budget').click();
+  await person.submit({ Name: 'Tests', 'Monthly amount': '40' });
   await page.getByRole('row', { name: /^Tests .* of €40\.00/ }).waitFor();
   for (const place of ['Costs', 'Usage']) {
     await person.link(place).click();

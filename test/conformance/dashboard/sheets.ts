@@ -7,6 +7,8 @@ import { ProjectClient } from '../../support/project-client.ts';
 import { pages } from './pages.ts';
 import { changedBy, fill, many, named } from './population.ts';
 
+import { fillBuckets, takeManualPictures } from './showcase.ts';
+
 interface View {
   readonly name: string;
   readonly width: 1280 | 390;
@@ -30,7 +32,9 @@ const failing = (route: Route) => {
   const headers = { 'X-Openstack-Request-Id': 'req-6b9c2f1e-3c1d-4f7e-9a52-0d7b1f0c8e11' };
   return route.fulfill({ status: 500, headers, json });
 };
+
 const slowMs = 3_000;
+
 const slow = async (route: Route) => {
   await new Promise((resolve) => setTimeout(resolve, slowMs));
   // Who has gone on to another page does not wait for it any more.
@@ -41,6 +45,7 @@ const emptyViews: readonly View[] = [
   view('empty', [1280, 'light', 'en']),
   view('empty-narrow', [390, 'dark', 'de']),
 ];
+
 const views: readonly View[] = [
   view('one', [1280, 'light', 'en']),
   view('one-dark', [1280, 'dark', 'de']),
@@ -137,20 +142,19 @@ async function saveSheets(
   await sheet.close();
 }
 
-export interface Wish {
-  readonly folder: string;
-  /** All without any. */
-  readonly views: readonly string[];
-  /** All without one. */
-  readonly pages?: readonly string[];
-  /** Addresses of what is there already; without them one thing of each kind is made. */
-  readonly things?: readonly string[];
-}
-
-export async function takePictures(cloud: TestCloud, { folder, views: wanted, ...wish }: Wish) {
+export async function takePictures(
+  cloud: TestCloud,
+  folder: string | undefined,
+  wanted: readonly string[],
+): Promise<void> {
   const isWanted = ({ name }: View) => wanted.length === 0 || wanted.includes(name);
-  mkdirSync(folder, { recursive: true });
-  const args = ['--no-sandbox', '--disable-gpu'];
+
+  const args = [
+    '--no-sandbox',
+    '--disable-gpu',
+    '--font-render-hinting=none',
+    '--disable-lcd-text',
+  ];
   const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args });
   try {
     const context = await browser.newContext();
@@ -161,13 +165,18 @@ export async function takePictures(cloud: TestCloud, { folder, views: wanted, ..
     await page.getByLabel('Password').fill(cloud.info.admin.password);
     await page.keyboard.press('Enter');
     await page.locator('.bar').waitFor();
+    if (folder === undefined) {
+      await fillBuckets(cloud);
+      return await takeManualPictures(page);
+    }
+    mkdirSync(folder, { recursive: true });
     const take = async (some: readonly View[], paths: readonly string[]) => {
       for (const one of some.filter(isWanted))
-        await saveSheets(context, one, await picturesOf(page, one, wish.pages ?? paths), folder);
+        await saveSheets(context, one, await picturesOf(page, one, paths), folder);
     };
     await take(emptyViews, pages);
     if (!views.some(isWanted)) return;
-    const own = wish.things ?? (await fill(cloud, new ProjectClient(cloud)));
+    const own = await fill(cloud, new ProjectClient(cloud));
     await take(views, [...pages, ...own]);
   } finally {
     await browser.close();

@@ -25,7 +25,7 @@ export async function keepStack(person: Person): Promise<void> {
   // What goes on is seen without a reload.
   const state = page.locator('.title').first().getByText('complete');
   await state.waitFor();
-  await person.button('subnet, Subnet, needs net').click();
+  await person.button(/^Subnet subnet/).click();
   await page.getByText('OS::Neutron::Subnet').waitFor();
   await page.getByText('first', { exact: true }).first().waitFor();
   expect(await person.broken()).toEqual([]);
@@ -33,11 +33,10 @@ export async function keepStack(person: Person): Promise<void> {
   await page.keyboard.press('Control+k');
   await page.getByRole('combobox', { name: 'Search' }).fill('INSID');
   await page.getByRole('option', { name: 'inside stack' }).click();
-  await person.link('Update').click();
+  await person.button('Update').click();
   await page.getByLabel('called').fill('second');
   await page.getByText('"first" → "second"').waitFor();
-  await person.button('Update').click();
-  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await person.submit();
   await page.locator('.output').getByText('second').waitFor();
   await state.waitFor();
 

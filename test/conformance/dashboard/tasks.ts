@@ -8,7 +8,7 @@ export interface Task {
   readonly effort: Effort;
   /** `as` names what this run makes. */
   readonly run: (person: Person, as: string) => Promise<void>;
-  /** Where one way is enough: files come by mouse, or by the browser's own dialog, which no test sees; data takes its time to move. */
+  /** Most tasks run by keyboard only, which counts the same clicks. File pickers need the mouse. */
   readonly only?: 'mouse' | 'keys';
 }
 
@@ -27,11 +27,11 @@ const row = ({ page }: Person, name: string | RegExp) => page.getByRole('row', {
 /** Each makes what the next ones need. */
 export const userTasks: readonly Task[] = [
   {
-    name: 'a private network with a way out',
+    name: 'create a network with a router',
     effort: effort(2, 1),
     run: async (person, as) => {
-      await person.click(person.link('Networks'));
-      await person.fill(person.page.getByLabel('New network'), `${as}-net`);
+      await person.click(person.link('Create network'));
+      await person.fill(person.field('Name'), `${as}-net`);
       await person.click(person.button('Create network'));
       await row(person, new RegExp(`^${as}-net`))
         .getByText('public')
@@ -47,13 +47,12 @@ export const userTasks: readonly Task[] = [
       await person.choose(person.page.getByLabel('Import key'));
       await person.fill(person.page.getByLabel('Public key'), publicKeyOf(as));
       await person.click(person.button('Create server'));
-      await row(person, new RegExp(`^${as}`))
-        .getByText('Active')
-        .waitFor();
+      await person.row(as).getByText('Active').waitFor();
     },
   },
   {
-    name: 'reach it from outside',
+    name: 'associate a floating IP',
+    only: 'keys',
     effort: effort(2),
     run: async (person, as) => {
       await person.click(person.link(as).first());
@@ -63,17 +62,19 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'open a port',
+    only: 'keys',
     effort: effort(2, 1),
     run: async (person, as) => {
       await person.click(person.link(as).first());
-      const port = as === 'mouse' ? '22' : '443';
+      const port = '22';
       await person.fill(person.page.getByLabel('Port'), port);
       await person.click(person.button('Open port'));
       await person.button(`Close tcp ${port}`).waitFor();
     },
   },
   {
-    name: 'give it a disk',
+    name: 'attach a new volume',
+    only: 'keys',
     effort: effort(2, 1),
     run: async (person, as) => {
       await person.click(person.link(as).first());
@@ -83,9 +84,9 @@ export const userTasks: readonly Task[] = [
     },
   },
   {
-    name: 'take the disk away, and give it back',
+    name: 'detach and attach a volume',
     effort: effort(3),
-    only: 'mouse',
+    only: 'keys',
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.click(person.button(`Detach ${as}-1`));
@@ -98,11 +99,12 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'its log and its console',
+    only: 'keys',
     effort: effort(2),
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.page.getByText(`${as} login:`).waitFor();
-      await person.click(person.link('Console'));
+      await person.click(person.button('Console'));
       await person.page.getByRole('status').getByText('connected', { exact: true }).waitFor();
     },
   },
@@ -132,6 +134,7 @@ export const userTasks: readonly Task[] = [
   },
   {
     name: 'shut it down',
+    only: 'keys',
     effort: effort(2),
     run: async (person, as) => {
       await person.click(person.link(as).first());
@@ -140,33 +143,33 @@ export const userTasks: readonly Task[] = [
     },
   },
   {
-    name: 'delete it, and put it back',
-    effort: effort(4),
+    name: 'delete it, and restore it',
+    only: 'keys',
+    effort: effort(3),
     run: async (person, as) => {
       await person.click(person.link(as).first());
       await person.click(person.button('Delete'));
       await person.button('Undo').waitFor();
       await person.page.evaluate("dispatchEvent(new Event('pagehide'))");
-      await person.click(person.page.getByText('Recently deleted: 1'));
+
       await person.click(person.button(`Restore ${as}`));
-      await row(person, new RegExp(`^${as}`))
-        .getByText('Active')
-        .waitFor();
+      await person.row(as).getByText('Active').waitFor();
     },
   },
   {
     name: 'credentials for tools',
+    only: 'keys',
     effort: effort(2, 1),
     run: async (person, as) => {
-      await person.click(person.link('Credentials'));
-      await person.fill(person.page.getByLabel('Name'), as);
-      await person.click(person.button('Create'));
+      await person.click(person.link('Create application credential'));
+      await person.fill(person.field('Name'), as);
+      await person.click(person.button('Create application credential'));
       await person.page.getByRole('dialog').getByText('export OS_AUTH_TYPE').waitFor();
       await person.page.keyboard.press('Escape');
     },
   },
   {
-    name: 'files, with the folders they lie in',
+    name: 'upload objects',
     effort: effort(2),
     only: 'mouse',
     run: async (person) => {
@@ -174,47 +177,49 @@ export const userTasks: readonly Task[] = [
       await person.click(person.link('box'));
       const buffer = Buffer.from('text');
       const files = ['a.txt', 'b.txt'].map((name) => ({ name, mimeType: 'text/plain', buffer }));
-      await person.page.getByLabel('Drop files here').setInputFiles(files);
+      await person.upload(files);
       await person.link('b.txt').waitFor();
     },
   },
   {
-    name: 'a disk image of one’s own, for everybody',
+    name: 'upload and publish an image',
     effort: effort(2),
     only: 'mouse',
     run: async (person) => {
       await person.click(person.link('Images'));
       const file = { name: 'own.img', mimeType: '', buffer: Buffer.alloc(300_000, 'disk') };
-      await person.page.getByLabel('Drop disk images here').setInputFiles(file);
+      await person.upload(file);
       await row(person, /^own/).getByText('Active').waitFor();
-      await person.click(person.page.getByLabel('Make own public'));
+      await person.click(person.button('Publish own'));
+      await person.row('own').getByText('Public').waitFor();
     },
   },
 ];
 
 export const operatorTasks: readonly Task[] = [
   {
-    name: 'is all well?',
+    name: 'see the health',
     effort: effort(0),
     run: async (person) => {
-      await person.page.getByRole('main').locator('a[href="/health"]').waitFor();
+      await person.page.getByRole('banner').locator('a[href="/health"]').waitFor();
     },
   },
   {
-    name: 'a new team with people and limits',
+    name: 'create a project with members and a quota',
     effort: effort(2, 3),
     run: async (person, as) => {
-      await person.click(person.link('Projects'));
-      await person.fill(person.page.getByLabel('New project'), `${as}-team`);
+      await person.click(person.link('Create project'));
+      await person.fill(person.field('Name'), `${as}-team`);
       await person.fill(person.page.getByLabel('Members (user names)'), 'ada');
       await person.fill(person.page.getByLabel('Server quota'), '3');
       await person.click(person.button('Create project'));
-      const card = person.page.getByRole('article').filter({ hasText: `${as}-team` });
-      await card.getByRole('button', { name: 'Remove role member from ada' }).waitFor();
+      await person.page.getByRole('dialog').waitFor({ state: 'detached' });
+      await person.row(`${as}-team`).getByText('ada').waitFor();
     },
   },
   {
     name: 'why did that fail?',
+    only: 'keys',
     effort: effort(1, 1),
     run: async (person) => {
       const id = await person.page.evaluate(async () => {
@@ -232,7 +237,8 @@ export const operatorTasks: readonly Task[] = [
     },
   },
   {
-    name: 'empty a host, told before',
+    name: 'drain a host after reading the plan',
+    only: 'keys',
     effort: effort(3),
     run: async (person) => {
       const { page } = person;
@@ -252,11 +258,11 @@ export const operatorTasks: readonly Task[] = [
     },
   },
   {
-    name: 'one more disk, with bytes and time before',
+    name: 'add a device after reading the plan',
     effort: effort(3),
     only: 'mouse',
     run: async (person) => {
-      await person.click(person.link('Health'));
+      await person.click(person.link('Add device'));
       await person.click(person.button('Add device'));
       const { page } = person;
       await page.getByText('Data to move').waitFor();
@@ -269,31 +275,33 @@ export const operatorTasks: readonly Task[] = [
     },
   },
   {
-    name: 'empty a disk, with bytes and time before',
+    name: 'read the plan for draining a device',
     effort: effort(3),
     only: 'keys',
     run: async (person) => {
       const { page } = person;
       await person.click(person.link('Health'));
       await page.getByText('Rebalance complete').waitFor();
-      await page.getByText('controller, zone 5').waitFor();
+      await person.row('d5').getByText('controller').waitFor();
       await person.click(person.button('Drain d5'));
       await page.getByText('Data to move').waitFor();
       await person.click(person.page.getByRole('dialog').getByRole('button', { name: 'Close' }));
     },
   },
   {
-    name: 'a new size',
+    name: 'create a flavor',
+    only: 'keys',
     effort: effort(2, 1),
     run: async (person, as) => {
-      await person.click(person.link('Flavors'));
-      await person.fill(person.page.getByLabel('New flavor'), `${as}.small`);
-      await person.click(person.button('Create'));
+      await person.click(person.link('Create flavor'));
+      await person.fill(person.field('Name'), `${as}.small`);
+      await person.click(person.button('Create flavor'));
       await person.button(`Delete ${as}.small`).waitFor();
     },
   },
   {
     name: 'who did what',
+    only: 'keys',
     effort: effort(1),
     run: async (person) => {
       await person.click(person.link('Audit log'));

@@ -224,7 +224,7 @@ describe.each([
     await page.getByLabel(/^User ?name/).fill('admin');
     await page.getByLabel('Password').fill(await sh('printenv OS_PASSWORD'));
     await page.keyboard.press('Enter');
-    await page.getByRole('button', { name: 'Log out' }).waitFor();
+    await page.getByRole('link', { name: 'Home' }).waitFor();
     expect(await page.context().cookies()).toMatchObject([
       { name: expect.stringMatching(/^__Host-/), secure: true },
     ]);

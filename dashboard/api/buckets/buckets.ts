@@ -1,0 +1,152 @@
+/** Creates, deletes and configures buckets. */
+
+import { Collection, type Named } from '../../live/collection.ts';
+import { call, hasStatus, reach, unless } from '../http.ts';
+import { listingMax } from './listing.ts';
+import { deleteKeys } from './objects.ts';
+import { fetchXml, putXml, s3Path, swiftPath, xml, xmlText } from './requests.ts';
+import { abortUpload, listUploads } from './uploads.ts';
+import { listVersions } from './versions.ts';
+
+export const storagePolicies = new Collection<Named & { readonly default?: boolean }>(async () => {
+  const { swift } = await call<{ swift: { policies: readonly { name: string }[] } }>(
+    '/api/object-store/info',
+  );
+  return swift.policies.map((policy) => ({ ...policy, id: policy.name }));
+});
+
+interface BucketSpec {
+  readonly name: string;
+  readonly policy: string;
+  readonly versioning: boolean;
+  readonly objectLock: boolean;
+}
+
+export async function createBucket({
+  name,
+  policy,
+  versioning,
+  objectLock,
+}: BucketSpec): Promise<void> {
+  // S3 can name only erasure-coded policies; Swift can name all.
+  await call(policy ? swiftPath(name) : s3Path(name), {
+    method: 'PUT',
+    headers: policy ? { 'X-Storage-Policy': policy } : {},
+    mayBeRefused: true,
+  });
+  if (objectLock) await enableObjectLock(name);
+  else if (versioning) await setVersioning(name, true);
+}
+
+/** Also deletes every object, version and incomplete upload. */
+export async function deleteBucket(
+  bucket: string,
+  signal: AbortSignal,
+  progress: (count: number) => void,
+): Promise<void> {
+  const page = { after: undefined, limit: listingMax, order: undefined };
+  for (;;) {
+    const [versions, uploads] = await Promise.all([
+      listVersions(bucket, '', page),
+      listUploads(bucket),
+    ]);
+    signal.throwIfAborted();
+    if (versions.length + uploads.length === 0) return call(s3Path(bucket), { method: 'DELETE' });
+    await deleteKeys(bucket, versions);
+    for (const { name, id } of uploads) await abortUpload(bucket, name, id);
+    progress(versions.length);
+  }
+}
+
+export interface BucketInfo {
+  readonly count: number;
+  readonly bytes: number;
+  readonly storagePolicy: string;
+  readonly quotaBytes: number | undefined;
+  readonly quotaCount: number | undefined;
+  readonly versioning: string;
+}
+
+const quotaHeaders = {
+  bytes: 'X-Container-Meta-Quota-Bytes',
+  count: 'X-Container-Meta-Quota-Count',
+};
+
+export async function bucketInfo(bucket: string): Promise<BucketInfo> {
+  const { headers } = await reach(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true });
+  const number = (name: string) => (headers.has(name) ? Number(headers.get(name)) : undefined);
+  // A bucket policy may deny this call, and its owner must still get to the policy editor.
+  const versioning = await unless(403, fetchXml(`${s3Path(bucket)}?versioning`));
+  return {
+    count: number('X-Container-Object-Count') ?? 0,
+    bytes: number('X-Container-Bytes-Used') ?? 0,
+    storagePolicy: headers.get('X-Storage-Policy') ?? '',
+    quotaBytes: number(quotaHeaders.bytes),
+    quotaCount: number(quotaHeaders.count),
+    versioning: versioning ? xmlText(versioning, 'Status') || 'Disabled' : 'Unknown',
+  };
+}
+
+/** An empty value removes that quota. */
+export const setBucketQuota = (
+  bucket: string,
+  { bytes, count }: typeof quotaHeaders,
+): Promise<void> =>
+  call(swiftPath(bucket), {
+    method: 'POST',
+    headers: { [quotaHeaders.bytes]: bytes, [quotaHeaders.count]: count },
+  });
+
+export const setVersioning = (bucket: string, isEnabled: boolean): Promise<void> =>
+  putXml(
+    `${s3Path(bucket)}?versioning`,
+    xml('VersioningConfiguration', xml('Status', isEnabled ? 'Enabled' : 'Suspended')),
+  );
+
+export interface DefaultRetention {
+  /** Empty without a default. */
+  readonly mode: string;
+  readonly period: string;
+  readonly unit: string;
+}
+
+/** Null if Object Lock is off. */
+export async function objectLockOf(bucket: string): Promise<DefaultRetention | null> {
+  const lock = await unless(404, fetchXml(`${s3Path(bucket)}?object-lock`));
+  return lock === undefined
+    ? null
+    : {
+        mode: xmlText(lock, 'Mode'),
+        period: xmlText(lock, 'Days, Years'),
+        unit: xmlText(lock, 'Years') ? 'Years' : 'Days',
+      };
+}
+
+export const setObjectLock = (
+  bucket: string,
+  { mode, period, unit }: DefaultRetention,
+): Promise<void> =>
+  putXml(
+    `${s3Path(bucket)}?object-lock`,
+    xml(
+      'ObjectLockConfiguration',
+      xml('ObjectLockEnabled', 'Enabled'),
+      mode !== '' && xml('Rule', xml('DefaultRetention', xml('Mode', mode), xml(unit, period))),
+    ),
+  );
+
+export async function enableObjectLock(bucket: string): Promise<void> {
+  await setVersioning(bucket, true);
+  await setObjectLock(bucket, { mode: '', period: '', unit: '' });
+}
+
+/** Bucket names are shared by all projects. */
+export async function isNameTaken(bucket: string): Promise<boolean> {
+  try {
+    await unless(403, reach(s3Path(bucket), { method: 'HEAD', mayBeRefused: true }));
+    return true;
+  } catch (error) {
+    if (hasStatus(error, 404)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Uploads by S3. A large file is a multipart upload:
+ * 1. its upload ID is kept in local storage under the key, size and modification time;
+ * 2. parts that the server has are skipped, so choosing the same file again resumes;
+ * 3. each request is retried for some minutes, also across a new log-in;
+ * 4. cancelling aborts the upload, which frees its parts.
+ */
+
+import { p } from '../../i18n/pages.ts';
+import type { Named } from '../../live/collection.ts';
+import type { TransferControl } from '../../transfers/queue.ts';
+import { upload } from '../../transfers/upload.ts';
+import { call, isLocked, Problem, unless } from '../http.ts';
+import { own } from '../session.ts';
+import { findObject, ifAbsent, type ObjectRef } from './objects.ts';
+import { fetchXml, listedKey, s3Path, xml, xmlAll, xmlString, xmlText } from './requests.ts';
+
+const mib = 1024 ** 2;
+const multipartAboveBytes = 16 * mib;
+const partMibMin = 8;
+/** One ListParts call returns this many. */
+const partsMax = 1_000;
+const attemptsMax = 30;
+const retryMsMax = 15_000;
+
+/** Fails with status 412 if the object exists and the user has not agreed to replace it. */
+export async function uploadObject(
+  { bucket, key }: ObjectRef,
+  file: File,
+  control: TransferControl,
+): Promise<void> {
+  const { signal, progress, overwrite } = control;
+  const retried = <T>(request: () => Promise<T>) => withRetries(request, signal);
+  if (!overwrite && (await retried(() => findObject(bucket, key))))
+    throw new Problem(p.buckets.keyExists(key), { status: 412 });
+  const path = s3Path(bucket, key);
+  const type = { 'Content-Type': file.type || 'application/octet-stream' };
+  const condition = overwrite ? {} : ifAbsent;
+  if (file.size <= multipartAboveBytes) {
+    await retried(() =>
+      upload(path, file, { signal, progress, headers: { ...type, ...condition } }),
+    );
+    return;
+  }
+
+  const memo = JSON.stringify([
+    'upload',
+    own('project'),
+    bucket,
+    key,
+    file.size,
+    file.lastModified,
+  ]);
+  const knownId = localStorage.getItem(memo);
+  const resumed =
+    knownId === null
+      ? undefined
+      : await retried(() => unless(404, fetchXml(`${path}?uploadId=${knownId}`)));
+  const uploadId = xmlText(
+    resumed ??
+      (await retried(() => fetchXml(`${path}?uploads`, { method: 'POST', headers: type }))),
+    'UploadId',
+  );
+  localStorage.setItem(memo, uploadId);
+  const stored = new Map(
+    xmlAll(resumed, 'Part').map((part) => [xmlText(part, 'PartNumber'), xmlText(part, 'ETag')]),
+  );
+  const partBytes = Math.max(partMibMin, Math.ceil(file.size / partsMax / mib)) * mib;
+  const manifest = xml('CompleteMultipartUpload');
+  try {
+    for (let offset = 0; offset < file.size; offset += partBytes) {
+      const number = String(offset / partBytes + 1);
+      const etag =
+        stored.get(number) ??
+        (await retried(() =>
+          upload(
+            `${path}?uploadId=${uploadId}&partNumber=${number}`,
+            file.slice(offset, offset + partBytes),
+            { signal, progress: (bytes) => progress(offset + bytes) },
+          ),
+        ));
+      manifest.append(xml('Part', xml('PartNumber', number), xml('ETag', etag)));
+    }
+    const result = await retried(() =>
+      fetchXml(`${path}?uploadId=${uploadId}`, {
+        method: 'POST',
+        headers: condition,
+        body: xmlString(manifest),
+      }),
+    );
+    if (result.localName === 'Error') throw new Error(xmlText(result, 'Message'));
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    await abortUpload(bucket, key, uploadId);
+  }
+  localStorage.removeItem(memo);
+}
+
+async function withRetries<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    signal.throwIfAborted();
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof Problem) || attempt === attemptsMax) throw error;
+      if (error.status === 401 || error.code === 'InvalidToken') isLocked.value = true;
+      else if (![0, 408, 429, 500, 502, 503, 504].includes(error.status)) throw error;
+      do
+        await new Promise((resolve) =>
+          setTimeout(resolve, Math.min(250 * 2 ** attempt, retryMsMax)),
+        );
+      while (isLocked.value);
+    }
+  }
+}
+
+export interface IncompleteUpload extends Named {
+  readonly started: string;
+}
+
+/** The first 1,000. */
+export const listUploads = async (bucket: string): Promise<readonly IncompleteUpload[]> =>
+  xmlAll(await fetchXml(`${s3Path(bucket)}?uploads&encoding-type=url`), 'Upload').map((entry) => ({
+    id: xmlText(entry, 'UploadId'),
+    name: listedKey(entry),
+    started: xmlText(entry, 'Initiated'),
+  }));
+
+export const abortUpload = (bucket: string, key: string, uploadId: string): Promise<void> =>
+  call(`${s3Path(bucket, key)}?uploadId=${uploadId}`, { method: 'DELETE' });

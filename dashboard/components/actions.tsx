@@ -1,0 +1,131 @@
+/** What can be done with a resource: a few buttons, and a menu for the rest. */
+
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { w } from '../i18n/index.ts';
+import type { Named } from '../live/collection.ts';
+import { deleteLater } from '../live/pending-deletes.ts';
+import { Button } from './button.tsx';
+import { Icon, type IconName } from './icon.tsx';
+
+export interface Action {
+  readonly label: string;
+  readonly icon?: IconName;
+  readonly run: () => unknown;
+  readonly disabled?: boolean;
+  readonly isDangerous?: boolean;
+  /** Shown beside the menu instead of in it. */
+  readonly inline?: 'icon' | 'text';
+}
+
+export type ActionList = readonly (Action | false)[];
+
+/** Deletes after a delay in which it can be undone. */
+export const deleteAction = (
+  resource: Named,
+  remove: (id: string, keepalive: boolean) => Promise<unknown>,
+  isReused = false,
+): Action => ({
+  label: w.delete,
+  icon: 'delete',
+  inline: 'icon',
+  isDangerous: true,
+  run: () => deleteLater({ ...resource, isReused }, (keepalive) => remove(resource.id, keepalive)),
+});
+
+export const ActionButtons = ({ of }: { readonly of: ActionList }) => (
+  <>
+    {of
+      .filter((action) => action !== false)
+      .map(({ label, icon, run, disabled, isDangerous }) => (
+        <Button
+          key={label}
+          kind={isDangerous ? 'danger' : 'plain'}
+          icon={icon}
+          disabled={disabled}
+          do={run}
+        >
+          {label}
+        </Button>
+      ))}
+  </>
+);
+
+export function RowActions({ of, name }: { readonly of: ActionList; readonly name: string }) {
+  const all = of.filter((action) => action !== false);
+  const inMenu = all.filter(({ inline }) => inline === undefined);
+  return (
+    <div class="actions">
+      {all
+        .filter(({ inline }) => inline !== undefined)
+        .map(({ label, icon, run, disabled, inline }) => (
+          <Button
+            key={label}
+            kind="quiet"
+            icon={icon}
+            label={`${label} ${name}`}
+            disabled={disabled}
+            do={run}
+          >
+            {inline === 'text' && label}
+          </Button>
+        ))}
+      {inMenu.length > 0 && (
+        <Menu label={w.actionsFor(name)} trigger={<Icon name="more" />}>
+          <ActionButtons of={inMenu} />
+        </Menu>
+      )}
+    </div>
+  );
+}
+
+interface MenuProps {
+  readonly label: string;
+  readonly trigger: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+const marginPx = 4;
+
+export function Menu({ label, trigger, children }: MenuProps) {
+  const id = useId();
+  const button = useRef<HTMLButtonElement>(null);
+  const popover = useRef<HTMLDivElement>(null);
+  const isOpen = useSignal(false);
+  useLayoutEffect(() => {
+    const menu = popover.current;
+    if (!isOpen.value || menu === null || button.current === null) return;
+    const { top, bottom, right } = button.current.getBoundingClientRect();
+    const fitsBelow = bottom + menu.offsetHeight + marginPx < innerHeight;
+    menu.style.top = `${Math.max(0, fitsBelow ? bottom + marginPx : top - menu.offsetHeight - marginPx)}px`;
+    menu.style.left = `${Math.max(marginPx, right - menu.offsetWidth)}px`;
+  }, [isOpen.value]);
+  return (
+    <>
+      <button
+        ref={button}
+        type="button"
+        class="quiet"
+        aria-label={label}
+        title={label}
+        popovertarget={id}
+      >
+        {trigger}
+      </button>
+      <div
+        ref={popover}
+        id={id}
+        class="menu"
+        popover="auto"
+        onToggle={({ currentTarget }) => (isOpen.value = currentTarget.matches(':popover-open'))}
+        onClickCapture={({ target, currentTarget }) => {
+          if (target instanceof Element && target.closest('button, a') !== null)
+            currentTarget.hidePopover();
+        }}
+      >
+        {isOpen.value && children}
+      </div>
+    </>
+  );
+}

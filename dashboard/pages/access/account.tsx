@@ -1,0 +1,75 @@
+/** The logged-in user's account. */
+
+import { changePassword } from '../../api/access.ts';
+import { hasStatus } from '../../api/http.ts';
+import { who } from '../../api/session.ts';
+import { Copyable } from '../../components/copy.tsx';
+import { Field, FieldError, useFields } from '../../components/fields.tsx';
+import { Form } from '../../components/form.tsx';
+import { Card, Facts, Page } from '../../components/layout.tsx';
+import { finishAll } from '../../components/toasts.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+
+export function Account() {
+  const { user, project, roles } = who.value ?? {};
+  const [{ current, password, repeated }, bind] = useFields({
+    current: '',
+    password: '',
+    repeated: '',
+  });
+  const submit = async () => {
+    if (password !== repeated) throw new FieldError('repeated', p.access.passwordsDiffer);
+    await finishAll();
+    try {
+      await changePassword({ original_password: current, password });
+    } catch (error) {
+      throw hasStatus(error, 401) ? new FieldError('current', p.access.wrongPassword) : error;
+    }
+    // A reload drops this user's data from memory.
+    who.value = undefined;
+    location.assign('/');
+  };
+  return (
+    <Page title={w.nav.account}>
+      <div class="columns">
+        <Card title={w.details}>
+          <Facts
+            of={{
+              [w.log.user]: user?.name,
+              ID: user && <Copyable text={user.id} />,
+              [w.project]: project?.name,
+              [p.access.projectId]: project && <Copyable text={project.id} />,
+              [p.identity.roles]: roles?.join(', '),
+            }}
+          />
+        </Card>
+        <Card title={p.access.changePassword} hint={p.access.logInAgain}>
+          <Form button={p.access.changePassword} submit={submit} errors={{ password: /password/i }}>
+            <Field
+              label={p.access.currentPassword}
+              type="password"
+              autocomplete="current-password"
+              {...bind('current')}
+              required
+            />
+            <Field
+              label={p.access.newPassword}
+              type="password"
+              autocomplete="new-password"
+              {...bind('password')}
+              required
+            />
+            <Field
+              label={p.access.repeatPassword}
+              type="password"
+              autocomplete="new-password"
+              {...bind('repeated')}
+              required
+            />
+          </Form>
+        </Card>
+      </div>
+    </Page>
+  );
+}

@@ -1,0 +1,191 @@
+/** IAM users: access keys with a name, a scope and an expiry. */
+
+import { s3Keys } from '../../api/access.ts';
+import { buckets } from '../../api/buckets/listing.ts';
+import { policyDocument } from '../../api/buckets/permissions.ts';
+import {
+  createIamKey,
+  createIamUser,
+  defaultPolicyName,
+  deleteIamUser,
+  type IamUser,
+  type IamUserDetails,
+  iam,
+  iamUserDetails,
+  iamUsers,
+} from '../../api/iam.ts';
+import { Button } from '../../components/button.tsx';
+import { CodeBlock } from '../../components/copy.tsx';
+import { Dialog, showDialog } from '../../components/dialog.tsx';
+import { Choice, Field, optionsOf, Select, tomorrow, useFields } from '../../components/fields.tsx';
+import { confirmedDelete, FormDialog } from '../../components/form.tsx';
+import { Card, Facts, Section } from '../../components/layout.tsx';
+import { PolicyEditor } from '../../components/policy-editor.tsx';
+import { EnabledState } from '../../components/state.tsx';
+import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
+import { useLoaded } from '../../live/use-loaded.ts';
+import { Connect, NeedsKey } from './connect.tsx';
+
+export const IamUsers = () =>
+  useCollection(s3Keys)?.length === 0 ? <NeedsKey /> : <IamUserTable />;
+
+const IamUserTable = () => (
+  <Table<IamUser>
+    rows={useCollection(iamUsers)}
+    source={iamUsers}
+    hasFilter
+    empty={['users', p.access.noIamUsers]}
+    columns={[
+      nameColumn('user'),
+      textColumn('ARN', (row) => row.arn),
+      timeColumn(w.created, (row) => row.created),
+    ]}
+    actions={({ name }) => [
+      {
+        label: w.edit,
+        icon: 'edit',
+        inline: 'text',
+        run: () => showDialog(<IamUserDialog name={name} />),
+      },
+      confirmedDelete(name, p.access.deleteIamUserWhy, () => deleteIamUser(name)),
+    ]}
+  />
+);
+
+const readActions = [
+  's3:GetObject',
+  's3:GetObjectTagging',
+  's3:ListBucket',
+  's3:GetBucketLocation',
+];
+
+const writeActions = [
+  's3:PutObject',
+  's3:PutObjectTagging',
+  's3:DeleteObject',
+  's3:AbortMultipartUpload',
+  's3:ListMultipartUploadParts',
+  's3:ListBucketMultipartUploads',
+];
+
+export function NewIamUser() {
+  const all = useCollection(buckets) ?? [];
+  const [{ name, bucket, permission, expires }, bind] = useFields({
+    name: '',
+    bucket: '',
+    permission: 'write',
+    expires: '',
+  });
+  const policy = policyDocument({
+    Effect: 'Allow',
+    Action: [
+      ...readActions,
+      ...(permission === 'write' ? writeActions : []),
+      ...(bucket ? [] : ['s3:ListAllMyBuckets']),
+    ],
+    Resource: bucket ? [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`] : '*',
+    ...(expires && { Condition: { DateLessThan: { 'aws:CurrentTime': `${expires}T00:00:00Z` } } }),
+  });
+  const submit = async () =>
+    showDialog(
+      <Connect
+        accessKey={await createIamUser(name, policy)}
+        bucket={bucket || undefined}
+        isShownOnce
+      />,
+    );
+  return (
+    <FormDialog title={p.access.createIamUser} submit={submit} errors={{ name: /name|exists/i }}>
+      <Field label={w.name} {...bind('name')} focus required />
+      <Select
+        label={p.buckets.scope}
+        options={[{ id: '', name: p.access.allBuckets }, ...all]}
+        {...bind('bucket')}
+      />
+      <Choice
+        label={p.access.permission}
+        options={optionsOf(p.access.permissions)}
+        {...bind('permission')}
+      />
+      <Field label={p.secrets.endsOn} type="date" min={tomorrow()} {...bind('expires')} />
+      <details>
+        <summary>{p.buckets.policyJson}</summary>
+        <CodeBlock text={policy} />
+      </details>
+    </FormDialog>
+  );
+}
+
+function IamUserDialog({ name: UserName }: { readonly name: string }) {
+  const [user, source] = useLoaded(UserName, () => iamUserDetails(UserName));
+  const policies =
+    user?.policies.length === 0 ? [{ name: defaultPolicyName, text: '' }] : user?.policies;
+  return (
+    <Dialog title={UserName} kind="side broad">
+      <Facts
+        of={{
+          [p.access.attachedPolicies]: user?.attached.join(', '),
+          [p.access.groups]: user?.groups.join(', '),
+        }}
+      />
+      <Section
+        title={p.access.s3}
+        actions={
+          <Button
+            icon="add"
+            do={async () =>
+              showDialog(<Connect accessKey={await createIamKey(UserName)} isShownOnce />)
+            }
+          >
+            {w.forms.accessKey}
+          </Button>
+        }
+      >
+        <Table<IamUserDetails['keys'][number]>
+          rows={user?.keys}
+          source={source}
+          empty={['key', p.access.noKeys]}
+          columns={[
+            { ...nameColumn('key'), title: p.access.keyId },
+            {
+              title: w.status,
+              cell: (row) => <EnabledState isEnabled={row.status === 'Active'} />,
+            },
+            timeColumn(w.created, (row) => row.created),
+          ]}
+          actions={({ id, status }) => [
+            {
+              label: status === 'Active' ? w.disable : w.enable,
+              inline: 'text',
+              run: () =>
+                iam('UpdateAccessKey', {
+                  UserName,
+                  AccessKeyId: id,
+                  Status: status === 'Active' ? 'Inactive' : 'Active',
+                }),
+            },
+            confirmedDelete(id, w.irreversible, () =>
+              iam('DeleteAccessKey', { UserName, AccessKeyId: id }),
+            ),
+          ]}
+        />
+      </Section>
+      {policies?.map(({ name: PolicyName, text }) => (
+        <Card key={PolicyName} title={PolicyName}>
+          <PolicyEditor
+            key={text}
+            stored={text}
+            save={(PolicyDocument) =>
+              PolicyDocument.trim()
+                ? iam('PutUserPolicy', { UserName, PolicyName, PolicyDocument })
+                : iam('DeleteUserPolicy', { UserName, PolicyName })
+            }
+          />
+        </Card>
+      ))}
+    </Dialog>
+  );
+}

@@ -1,0 +1,228 @@
+/** Every page: its address, its place in the sidebar, and the module that is loaded for it. */
+
+import type { ComponentChildren } from 'preact';
+import { isOperator, isStorageOnly } from '../api/session.ts';
+import type { IconName } from '../components/icon.tsx';
+import { lazy } from '../components/lazy.tsx';
+import { w } from '../i18n/index.ts';
+import { place } from '../routes.ts';
+import { Home } from './home/home.tsx';
+
+const Buckets = lazy(async () => (await import('./buckets/buckets.tsx')).Buckets);
+const BucketPage = lazy(async () => (await import('./buckets/bucket.tsx')).BucketPage);
+const Volumes = lazy(async () => (await import('./volumes/volumes.tsx')).Volumes);
+const VolumePage = lazy(async () => (await import('./volumes/volumes.tsx')).VolumePage);
+const ServerList = lazy(async () => (await import('./servers/servers.tsx')).ServerList);
+const ServerPage = lazy(async () => (await import('./servers/server.tsx')).ServerPage);
+const Images = lazy(async () => (await import('./images/images.tsx')).Images);
+const Stacks = lazy(async () => (await import('./stacks/pages.ts')).Stacks);
+const StackPage = lazy(async () => (await import('./stacks/pages.ts')).StackPage);
+const Networks = lazy(async () => (await import('./networks/networks.tsx')).Networks);
+const NetworkPage = lazy(async () => (await import('./networks/networks.tsx')).NetworkPage);
+const securityGroups = () => import('./networks/security-groups.tsx');
+const SecurityGroups = lazy(async () => (await securityGroups()).SecurityGroups);
+const SecurityGroupPage = lazy(async () => (await securityGroups()).SecurityGroupPage);
+const FloatingIps = lazy(async () => (await import('./networks/floating-ips.tsx')).FloatingIps);
+const Access = lazy(async () => (await import('./access/access.tsx')).Access);
+const Account = lazy(async () => (await import('./access/account.tsx')).Account);
+const Secrets = lazy(async () => (await import('./secrets/secrets.tsx')).Secrets);
+const Alarms = lazy(async () => (await import('./alarms/alarms.tsx')).Alarms);
+const Usage = lazy(async () => (await import('./usage/usage.tsx')).Usage);
+const Costs = lazy(async () => (await import('./costs/costs.tsx')).Costs);
+const Activity = lazy(async () => (await import('./activity/activity.tsx')).Activity);
+const admin = () => import('./admin/pages.ts');
+const Health = lazy(async () => (await admin()).HealthPage);
+const Hosts = lazy(async () => (await admin()).Hosts);
+const Projects = lazy(async () => (await admin()).Projects);
+const Users = lazy(async () => (await admin()).Users);
+const Flavors = lazy(async () => (await admin()).Flavors);
+const Audit = lazy(async () => (await admin()).Audit);
+
+export interface Route {
+  /** The first segment of the address. */
+  readonly name: string;
+  readonly label: string;
+  readonly icon: IconName;
+  readonly show: (rest: readonly string[]) => ComponentChildren;
+  /** The label of the form at `?new`. */
+  readonly create?: string;
+}
+
+const home: Route = {
+  name: '',
+  label: w.nav.home,
+  icon: 'home',
+  show: () => <Home forms={quickForms()} />,
+};
+
+const account: Route = {
+  name: 'account',
+  label: w.nav.account,
+  icon: 'user',
+  show: () => <Account />,
+};
+
+/** The groups of the sidebar, without the pages that this cloud or this user does not have. */
+export function navigation(): readonly (readonly [title: string, routes: readonly Route[]])[] {
+  const full = !isStorageOnly();
+  const operator = isOperator();
+  const groups: readonly (readonly [string, readonly (Route | false)[]])[] = [
+    ['', [home]],
+    [
+      w.nav.storage,
+      [
+        {
+          name: 'buckets',
+          label: w.nav.buckets,
+          icon: 'bucket',
+          create: w.forms.bucket,
+          show: ([bucket, ...folders]) =>
+            bucket ? <BucketPage key={bucket} bucket={bucket} folders={folders} /> : <Buckets />,
+        },
+        {
+          name: 'volumes',
+          label: w.nav.volumes,
+          icon: 'volume',
+          create: w.forms.volume,
+          show: ([id]) => (id ? <VolumePage key={id} id={id} /> : <Volumes />),
+        },
+      ],
+    ],
+    [
+      w.nav.compute,
+      [
+        full && {
+          name: 'servers',
+          label: w.nav.servers,
+          icon: 'server',
+          create: w.forms.server,
+          show: ([id]) => (id ? <ServerPage key={id} id={id} /> : <ServerList />),
+        },
+        full && { name: 'images', label: w.nav.images, icon: 'image', show: () => <Images /> },
+        full && {
+          name: 'stacks',
+          label: w.nav.stacks,
+          icon: 'stack',
+          create: w.forms.stack,
+          show: ([name, id]) =>
+            name && id ? <StackPage key={id} name={name} id={id} /> : <Stacks />,
+        },
+      ],
+    ],
+    [
+      w.nav.network,
+      [
+        full && {
+          name: 'networks',
+          label: w.nav.networks,
+          icon: 'network',
+          create: w.forms.network,
+          show: ([id]) => (id ? <NetworkPage key={id} id={id} /> : <Networks />),
+        },
+        full && {
+          name: 'security-groups',
+          label: w.nav.securityGroups,
+          icon: 'shield',
+          show: ([id]) => (id ? <SecurityGroupPage key={id} id={id} /> : <SecurityGroups />),
+        },
+        full && {
+          name: 'floating-ips',
+          label: w.nav.floatingIps,
+          icon: 'public',
+          show: () => <FloatingIps />,
+        },
+      ],
+    ],
+    [
+      w.nav.identity,
+      [
+        {
+          name: 'access',
+          label: w.nav.access,
+          icon: 'key',
+          create: w.forms.accessKey,
+          show: ([tab = '']) => <Access tab={tab} />,
+        },
+        {
+          name: 'secrets',
+          label: w.nav.secrets,
+          icon: 'lock',
+          create: w.forms.secret,
+          show: ([id]) => <Secrets id={id} />,
+        },
+        operator && {
+          name: 'projects',
+          label: w.nav.projects,
+          icon: 'project',
+          create: w.forms.project,
+          show: () => <Projects />,
+        },
+        operator && {
+          name: 'users',
+          label: w.nav.users,
+          icon: 'users',
+          create: w.forms.user,
+          show: () => <Users />,
+        },
+      ],
+    ],
+    [
+      w.nav.monitoring,
+      [
+        { name: 'activity', label: w.nav.activity, icon: 'activity', show: () => <Activity /> },
+        full && { name: 'alarms', label: w.nav.alarms, icon: 'alarm', show: () => <Alarms /> },
+        full && { name: 'usage', label: w.nav.usage, icon: 'usage', show: () => <Usage /> },
+        full && { name: 'costs', label: w.nav.costs, icon: 'costs', show: () => <Costs /> },
+      ],
+    ],
+    [
+      w.nav.operators,
+      [
+        operator && {
+          name: 'health',
+          label: w.nav.health,
+          icon: 'health',
+          create: w.forms.device,
+          show: () => <Health />,
+        },
+        operator &&
+          full && { name: 'hosts', label: w.nav.hosts, icon: 'host', show: () => <Hosts /> },
+        operator &&
+          full && {
+            name: 'flavors',
+            label: w.nav.flavors,
+            icon: 'flavor',
+            create: w.forms.flavor,
+            show: () => <Flavors />,
+          },
+        operator && { name: 'audit', label: w.nav.audit, icon: 'audit', show: () => <Audit /> },
+      ],
+    ],
+  ];
+  return groups
+    .map(([title, routes]) => [title, routes.filter((route) => route !== false)] as const)
+    .filter(([, routes]) => routes.length > 0);
+}
+
+export const allRoutes = (): readonly Route[] => [
+  ...navigation().flatMap(([, routes]) => routes),
+  account,
+];
+
+/** An unknown address shows the home page. */
+export const currentRoute = (): Route =>
+  allRoutes().find(({ name }) => name === place.value.path[0]) ?? home;
+
+export interface QuickForm {
+  readonly label: string;
+  readonly icon: IconName;
+  readonly href: string;
+}
+
+/** The creation forms that the home page and the search open directly. */
+export const quickForms = (): readonly QuickForm[] => [
+  ...allRoutes().flatMap(({ name, icon, create }) =>
+    create ? [{ label: create, icon, href: `/${name}?new` }] : [],
+  ),
+  { label: w.forms.credential, icon: 'key', href: '/access/applications?new' },
+];

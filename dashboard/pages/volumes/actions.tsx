@@ -1,0 +1,145 @@
+/** What can be done with a volume, and the forms for it. */
+
+import { createBackup } from '../../api/backups.ts';
+import { attach, deletedServers, detach, servers, settleDeletedServer } from '../../api/compute.ts';
+import { isStorageOnly } from '../../api/session.ts';
+import {
+  beginVolume,
+  createSnapshot,
+  defaultType,
+  deleteVolume,
+  extendVolume,
+  renameVolume,
+  type Volume,
+  volumeTypes,
+} from '../../api/volumes.ts';
+import { operands, optional } from '../../command-words.ts';
+import { type ActionList, deleteAction } from '../../components/actions.tsx';
+import { Commands } from '../../components/command.tsx';
+import { showDialog } from '../../components/dialog.tsx';
+import { Field, plainOptions, Select, useFields } from '../../components/fields.tsx';
+import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
+import { displayName } from '../../components/name.tsx';
+import { VolumePrice } from '../../components/price.tsx';
+import { w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
+
+export function volumeActions(volume: Volume): ActionList {
+  const { id, status } = volume;
+  const name = displayName(volume);
+  const dated = `${name} ${new Date().toISOString().slice(0, 16).replace('T', ' ')}`;
+  const isAvailable = status === 'available';
+  const disabled = !isAvailable && status !== 'in-use';
+  const serverId = isStorageOnly() ? undefined : volume.attachments[0]?.server_id;
+  const deleted = deletedServers.items.value?.find((server) => server.id === serverId);
+  return [
+    isAvailable &&
+      !isStorageOnly() && {
+        label: p.server.attachDisk,
+        icon: 'link',
+        run: () => showDialog(<AttachVolume volume={volume} />),
+      },
+    typeof serverId === 'string' && {
+      label: p.volumes.detach,
+      icon: 'unlink',
+      run: () =>
+        deleted
+          ? confirmAction(w.deleteForGood(deleted.name), p.volumes.heldByDeleted, () =>
+              settleDeletedServer(serverId, false),
+            )
+          : detach(serverId, id),
+    },
+    {
+      ...namingAction(p.server.snapshot, 'snapshot', dated, (chosen) => createSnapshot(id, chosen)),
+      inline: 'icon',
+      disabled,
+    },
+    {
+      ...namingAction(p.volumes.backUp, 'backup', dated, (chosen) => createBackup(volume, chosen)),
+      disabled,
+    },
+    {
+      ...namingAction(p.volumes.copy, 'copy', p.volumes.copyOf(name), (chosen) =>
+        beginVolume({ name: chosen, source_volid: id }),
+      ),
+      disabled,
+    },
+    {
+      label: p.volumes.grow,
+      icon: 'add',
+      disabled,
+      run: () => showDialog(<ExtendVolume volume={volume} />),
+    },
+    namingAction(p.buckets.modes.rename, 'edit', name, (chosen) => renameVolume(id, chosen)),
+    {
+      ...deleteAction(volume, deleteVolume, true),
+      disabled: !isAvailable && !status.startsWith('error'),
+    },
+  ];
+}
+
+const errors = { gibs: /gigabytes|size/i };
+
+export function NewVolume() {
+  const types = useCollection(volumeTypes) ?? [];
+  const usual = useCollection(defaultType)?.[0]?.name ?? '';
+  const [{ name, gibs, type }, bind] = useFields({ name: '', gibs: '10', type: usual });
+  const submit = () =>
+    beginVolume({ name, size: Number(gibs), ...(type && { volume_type: type }) });
+  return (
+    <FormDialog title={w.forms.volume} submit={submit} errors={errors}>
+      <Field label={w.name} {...bind('name')} focus required />
+      <Field label={p.volumes.size} type="number" min={1} {...bind('gibs')} required />
+      {types.length > 1 && (
+        <Select label={w.type} options={plainOptions(types.map(displayName))} {...bind('type')} />
+      )}
+      <VolumePrice sizeGib={Number(gibs)} type={type} />
+      <Commands
+        lines={[
+          [
+            'openstack',
+            'volume',
+            'create',
+            '--size',
+            gibs,
+            ...optional('--type', type),
+            ...operands(name || 'NAME'),
+          ],
+        ]}
+        send={submit}
+      />
+    </FormDialog>
+  );
+}
+
+function ExtendVolume({ volume }: { readonly volume: Volume }) {
+  const [{ gibs }, bind] = useFields({ gibs: String(volume.size + 1) });
+  const submit = () => extendVolume(volume.id, Number(gibs));
+  return (
+    <FormDialog title={p.volumes.grow} kind="middle" submit={submit} errors={errors}>
+      <Field
+        label={p.volumes.size}
+        type="number"
+        min={volume.size + 1}
+        {...bind('gibs')}
+        focus
+        required
+      />
+      <Commands
+        lines={[['openstack', 'volume', 'set', '--size', gibs, ...operands(displayName(volume))]]}
+        send={submit}
+      />
+    </FormDialog>
+  );
+}
+
+function AttachVolume({ volume }: { readonly volume: Volume }) {
+  const all = useCollection(servers)?.filter(({ status }) => status !== 'ERROR') ?? [];
+  const [{ server }, bind] = useFields({ server: all[0]?.id ?? '' });
+  return (
+    <FormDialog title={p.server.attachDisk} kind="middle" submit={() => attach(server, volume.id)}>
+      <Select label={p.alarms.server} options={all} {...bind('server')} required />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,214 @@
+/** The dashboard's full forms for networks, servers and users, checked against the APIs. */
+import { readFileSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { TestCloud } from '../support/cloud.ts';
+import { ProjectClient } from '../support/project-client.ts';
+import { Person } from './dashboard/person.ts';
+import { fill } from './dashboard/population.ts';
+
+const settings = `image: { guest: false }
+compute: { hypervisor: fake, instancesPerProject: -1, coresPerProject: -1 }
+`;
+
+let cloud: TestCloud;
+let client: ProjectClient;
+let person: Person;
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('dashboard-compute', settings);
+  client = new ProjectClient(cloud);
+  await fill(cloud, client);
+  person = await Person.before(cloud);
+  await person.logIn();
+});
+
+afterAll(async () => {
+  await person?.close();
+  await cloud?.remove();
+});
+afterEach(async () => {
+  await person.show('');
+  expect(person.faults.splice(0)).toEqual([]);
+});
+
+const list = async (path: string): Promise<Record<string, unknown>[]> =>
+  Object.values(await client.call('GET', path)).find(Array.isArray) ?? [];
+
+const sees = (text: string | RegExp) => person.page.getByText(text).first().waitFor();
+const choose = (name: string | RegExp) => person.page.getByRole('radio', { name }).check();
+
+test('a network gets the chosen CIDR and DNS servers; those of other projects are not listed', async () => {
+  const [other] = await list('/identity/v3/projects?name=service');
+  await client.call('POST', '/network/v2.0/networks', {
+    network: { name: 'foreign', project_id: other?.id },
+  });
+  await person.show('networks?new');
+  await person.submit({ Name: 'office', CIDR: '192.168.7.0/24', 'DNS servers': '192.168.7.53' });
+  await person.link('office').waitFor();
+  expect(await person.link('foreign').count()).toBe(0);
+  await person.link('office').click();
+  expect(await person.page.getByRole('row', { name: '192.168.7.53' }).textContent()).toContain(
+    '192.168.7.0/24',
+  );
+  expect(await person.broken()).toEqual([]);
+});
+
+test('a security group allows SSH from one range', async () => {
+  await person.show('security-groups?new');
+  await person.submit({ Name: 'ssh' });
+  await person.link('ssh').click();
+  await person.link('Add rule').click();
+  await person.submit({ 'Port range': 'ssh', CIDR: '203.0.113.0/24' }, 'Enter a port');
+  await person.submit({ 'Port range': '22' });
+  expect(
+    await list('/network/v2.0/security-group-rules?remote_ip_prefix=203.0.113.0/24'),
+  ).toMatchObject([
+    { direction: 'ingress', protocol: 'tcp', port_range_min: 22, port_range_max: 22 },
+  ]);
+  expect(await person.broken()).toEqual([]);
+});
+
+test('the full server form sets count, group, boot volume, user data and a generated key', async () => {
+  await person.show('servers?new');
+  await choose('office');
+  await choose('Generate');
+  await person.page.getByText('Advanced options').click();
+  await person.field('Security group').selectOption({ label: 'ssh' });
+  const [key] = await Promise.all([
+    person.page.waitForEvent('download'),
+    person.submit({ Name: 'web', Count: '2', 'Boot volume in GiB': '1', 'User data': '# größe' }),
+  ]);
+  expect(readFileSync(await key.path(), 'utf8')).toContain('PRIVATE KEY');
+  for (const name of ['web-1', 'web-2'])
+    await person.row(name).getByText('Active', { exact: true }).waitFor();
+  expect(await list('/compute/v2.1/servers/detail?name=web-1')).toMatchObject([
+    {
+      image: '',
+      key_name: 'web-key',
+      security_groups: [{ name: 'ssh' }],
+      'OS-EXT-SRV-ATTR:user_data': Buffer.from('# größe').toString('base64'),
+    },
+  ]);
+  await person.rowAction('web-2', 'Rename');
+  await person.submit({ Name: 'db' });
+  await person.link('db').click();
+  await person.button('Edit').click();
+  await person.field('default').check();
+  await person.submit();
+  await person.link('default').waitFor();
+});
+
+test('the volume and the floating IP of a deleted server can be used again', async () => {
+  await person.show('floating-ips?new');
+  await person.submit();
+  await person.button(/^Associate 172/).click();
+  await person.field('Server').selectOption({ label: 'db (office)' });
+  await person.submit();
+  await person.show('volumes');
+  await person.rowAction('ledger', 'Attach');
+  await person.field('Server').selectOption({ label: 'db' });
+  await person.submit();
+  await person.row('ledger').getByText('In use').waitFor();
+  await person.show('servers');
+  await person.button('Delete db').click();
+  await person.skipUndo();
+  await person.show('volumes');
+  await sees('db (deleted)');
+  await person.rowAction('ledger', 'Detach');
+  await person.submit();
+  await person.row('ledger').getByText('Available').waitFor();
+  await person.show('floating-ips');
+  await sees('Unassociated');
+  await person.show('servers');
+  await person.link('web-1').click();
+  await person.button('Associate floating IP').click();
+  await person.button(/^Release 172/).click();
+  await person.submit();
+  expect(await list('/network/v2.0/floatingips')).toEqual([]);
+});
+
+test('a refused volume size is explained at its field', async () => {
+  await person.show('volumes?new');
+  await person.submit({ Name: 'huge', 'Size in GiB': '5000' }, /^Requested volume.*quota/);
+  expect(await person.field('Size in GiB').getAttribute('aria-invalid')).toBe('true');
+  expect(person.faults.splice(0)).toEqual([expect.stringContaining('413')]);
+});
+
+test('a firing alarm names its server and appears on the home page', async () => {
+  await person.show('alarms?new');
+  await person.field('Server').selectOption({ label: 'small' });
+  await person.submit();
+  await person.row('High CPU on small').getByRole('link', { name: 'small' }).waitFor();
+  // No evaluation changes the state of an event alarm back.
+  await client.call('POST', '/alarming/v2/alarms', {
+    name: 'outage',
+    type: 'event',
+    event_rule: { event_type: 'none' },
+    state: 'alarm',
+  });
+  await person.row('outage').getByText('In alarm').waitFor();
+  await person.show('');
+  await sees('has been in alarm since');
+});
+
+test('large: 500 servers are paged, sorted and filtered by the API', async () => {
+  const [image] = await list('/image/v2/images');
+  const flavor = (await list('/compute/v2.1/flavors')).find(({ name }) => name === 'small');
+  await client.call('POST', '/compute/v2.1/servers', {
+    server: {
+      name: 'many',
+      imageRef: image?.id,
+      flavorRef: flavor?.id,
+      networks: 'none',
+      min_count: 500,
+      max_count: 500,
+    },
+  });
+  await expect
+    .poll(() => list('/compute/v2.1/servers?status=BUILD&limit=1'), {
+      interval: 1_000,
+      timeout: 600_000,
+    })
+    .toEqual([]);
+  await person.show('servers?name=many');
+  await person.button('Name').click();
+  const names = new Set<string>();
+  for (let page = 0; page < 5; page++) {
+    if (page > 0) await person.button('Next page').click();
+    await person.page.locator('.table[aria-busy=false]').waitFor();
+    for (const name of await person.page.locator('tbody th').allInnerTexts()) names.add(name);
+  }
+  expect([names.size, await person.button('Next page').isEnabled()]).toEqual([500, false]);
+});
+
+test('a user gets a role, a quota and a reset password, and changes it', async () => {
+  await person.show('projects?new');
+  await person.submit({ Name: 'lab' });
+  await person.button('Quotas lab').click();
+  await person.submit({ 'Object storage in GiB': '5' });
+  await person.show('users?new');
+  await person.submit({ Name: 'mia' });
+  await person.button('Close').click();
+  await person.rowAction('mia', 'Reset password');
+  await person.submit();
+  const password = await person.page.locator('dialog code').textContent().then(String);
+  await person.show('projects');
+  await person.button('Members lab').click();
+  await person.field('User').selectOption({ label: 'mia' });
+  await person.field('Role').selectOption('manager');
+  await person.button('Add').click();
+  await person.row('mia').getByText('manager').waitFor();
+  await person.button('Close').click();
+  await person.logOut();
+  await person.logIn('mia', password);
+  await sees('0 B of 5 GiB');
+  await person.show('account');
+  for (const label of ['Current password', 'New password', 'Confirm password'])
+    await person.field(label).fill('a new password');
+  await person.button('Change password').click();
+  await sees('current password is incorrect');
+  await person.field('Current password').fill(password);
+  await person.button('Change password').click();
+  await person.field('User name').waitFor();
+  await person.logIn('mia', 'a new password');
+});
