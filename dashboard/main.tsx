@@ -1,4 +1,4 @@
-/** The dashboard: the browser program of the cloud. */
+/** The dashboard's entry point. */
 import { render } from 'preact';
 import { findSession } from './api/session.ts';
 import { report } from './components/toasts.tsx';

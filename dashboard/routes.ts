@@ -1,4 +1,4 @@
-/** Which page is shown: the browser's own address, so that Back, reload and links work. */
+/** Routing by the browser's address, so that Back, reload and links work. */
 import { signal } from '@preact/signals';
 
 interface Place {
@@ -34,7 +34,7 @@ export function replace(address: string): void {
   place.value = read();
 }
 
-/** Links within the program change the page without loading it anew. */
+/** Follows internal links without a page load. */
 export function followLinks(): void {
   addEventListener('popstate', () => {
     place.value = read();

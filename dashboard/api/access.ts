@@ -1,4 +1,4 @@
-/** What programs log in with: application credentials and S3 keys of who is logged in. */
+/** The user's application credentials, S3 access keys and password. */
 
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
@@ -9,7 +9,7 @@ const user = () => `/api/identity/v3/users/${own('user')}`;
 export interface ApplicationCredential extends Named {
   readonly project_id: string;
   readonly expires_at: string | null;
-  /** Told once, when it is made. */
+  /** Returned only on creation. */
   readonly secret?: string;
 }
 
@@ -80,7 +80,7 @@ interface CatalogEntry {
   readonly endpoints: readonly { readonly interface: string; readonly url: string }[];
 }
 
-/** Where programs find the services, as everybody is told who logs in. */
+/** The public endpoint of a service in the catalog. */
 export async function addressOf(type: string): Promise<string> {
   if (type === 's3' && who.value) return who.value.s3.endpoint;
   const { catalog } = await call<{ catalog: readonly CatalogEntry[] }>(

@@ -1,4 +1,4 @@
-/** Who has changed what, for operators. */
+/** The audit log. */
 
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { call } from './http.ts';

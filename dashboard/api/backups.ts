@@ -1,4 +1,4 @@
-/** Copies of disks in the object store, which outlive the disks themselves. */
+/** Volume backups. */
 import { Collection, type Named } from '../live/collection.ts';
 import { Problem } from './http.ts';
 import { ask, type Volume, volumes } from './volumes.ts';
@@ -17,7 +17,7 @@ export const backups = new Collection<Backup>(
   async () => (await ask<{ backups: readonly Backup[] }>('/backups/detail')).backups,
 );
 
-/** After the first of a disk only what has changed is sent, where the cloud still knows what that is. */
+/** Incremental where the volume service can do that, else full. */
 export async function createBackup({ id, status }: Volume, name: string): Promise<void> {
   const post = (incremental: boolean) => {
     const backup = { volume_id: id, name, incremental, force: status === 'in-use' };
@@ -35,7 +35,7 @@ export async function createBackup({ id, status }: Volume, name: string): Promis
   backups.touch();
 }
 
-/** Into a new disk. */
+/** Restores into a new volume. */
 export async function restoreBackup(id: string, name: string): Promise<void> {
   await ask(`/backups/${id}/restore`, { method: 'POST', body: { restore: { name } } });
   volumes.touch();

@@ -1,4 +1,4 @@
-/** The cloud's own parts, for its operators: how it is, where data lies, and the machines that servers run on. */
+/** Health, devices, the ring and compute hosts, from the control API. */
 import { Collection } from '../live/collection.ts';
 import { call } from './http.ts';
 
@@ -34,7 +34,7 @@ const byName = <T extends { readonly name: string }>({ name, ...more }: T) => ({
   ...more,
 });
 
-/** One thing: the cloud. */
+/** A collection of one element. */
 export const health = new Collection<Health>(async () => {
   const { status } = await call<{
     status: Omit<Health, 'id' | 'devices'> & { devices: readonly Told<Device>[] };
@@ -61,7 +61,7 @@ export const ring = new Collection<Ring>(async () => [
 export const isMoving = (change: Ring | undefined): boolean =>
   ['running', 'paused', 'undoing'].includes(change?.state ?? '');
 
-/** What is to be otherwise about where data lies. */
+/** New weights, or devices to remove. */
 export interface RingRequest {
   readonly weights?: Readonly<Record<string, number>>;
   readonly remove?: readonly string[];
@@ -94,7 +94,7 @@ export async function applyRingChange(wish: RingRequest): Promise<void> {
   touch();
 }
 
-/** Of the change that is under way. */
+/** Controls the running ring change. */
 export async function steer(how: 'pause' | 'resume' | 'undo'): Promise<void> {
   await call(`${root}/ring/${how}`, { method: 'POST' });
   touch();

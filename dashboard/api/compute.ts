@@ -1,4 +1,4 @@
-/** Servers, and what they are made of, as the compute API has them. */
+/** Servers, flavors and key pairs. */
 
 import { Collection, type Named, refreshWatched } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';

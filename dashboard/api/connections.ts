@@ -1,4 +1,4 @@
-/** What is connected with what: routers and servers with networks; and the changes that connect and disconnect them. */
+/** Connections of routers and servers to networks. */
 import { Collection } from '../live/collection.ts';
 import { ask as askCompute } from './compute.ts';
 import { call } from './http.ts';
@@ -7,7 +7,7 @@ import { type Router, routerInterfaces, routers, subnets, touchNetworks } from '
 const root = '/api/network/v2.0';
 
 export interface Connection {
-  /** `way`: out of a router; `leg`: of a router in a network; `plug`: of a server. */
+  /** A router's external gateway, a router interface, or a server's port. */
   readonly kind: 'gateway' | 'interface' | 'port';
   /** The router or server. */
   readonly of: string;

@@ -1,4 +1,4 @@
-/** Ways to a server's screen; each can be used once. */
+/** Single-use console addresses. */
 import { ask } from './compute.ts';
 
 /** The address of a page that shows it. */
@@ -8,7 +8,7 @@ export async function consoleOf(id: string): Promise<string> {
   return (await ask<{ remote_console: { url: string } }>('POST', path, body)).remote_console.url;
 }
 
-/** The line that such a page would open, by way of the dashboard's own address. */
+/** The console's websocket, through the dashboard's listener. */
 export async function consoleSocketOf(id: string): Promise<string> {
   // `…/vnc_auto.html?path=%3Ftoken%3D…`
   const query = new URL(await consoleOf(id)).searchParams.get('path') ?? '';

@@ -1,4 +1,4 @@
-/** Moving all servers off a host. */
+/** Drains a compute host. */
 import { hosts } from './cloud.ts';
 import { call } from './http.ts';
 

@@ -1,4 +1,4 @@
-/** Requests to the cloud, by way of the dashboard's door, which puts in who is logged in. */
+/** API requests. The dashboard's listener adds the session's token. */
 import { signal } from '@preact/signals';
 
 /** What went wrong, in words for people, with the id that finds it in the cloud's log. */
@@ -42,7 +42,7 @@ for (const type of ['pointerdown', 'keydown'])
     lastWork = Date.now();
   });
 
-/** What the door wants to see, so that no other page acts for who is logged in. */
+/** The listener requires this header, which prevents cross-site request forgery. */
 export const headersOf = (person: 'active' | 'idle') => ({ 'X-Pileus-Dashboard': person });
 
 export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -61,7 +61,7 @@ export interface Call {
   readonly reviver?: (key: string, value: unknown) => unknown;
 }
 
-/** Requests whose answers are on their way. */
+/** Requests in flight. */
 const asked = new Set<Promise<unknown>>();
 
 /** Resolves when all that was asked so far has been answered. */
@@ -180,7 +180,7 @@ interface Said {
   readonly reason?: string;
 }
 
-/** Each service wraps its message in a way of its own. */
+/** Each service has its own error format. */
 export function problemOf(status: number, text: string, requestId: string | null): Problem {
   const more = { status, ...(requestId === null ? {} : { requestId }) };
   try {

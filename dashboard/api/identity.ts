@@ -1,4 +1,4 @@
-/** Who there is, in which projects, and how much each project may use: for operators. */
+/** Projects, users and role assignments. */
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
 
@@ -14,7 +14,7 @@ export interface User extends Named {
   readonly enabled: boolean;
 }
 
-/** Somebody's part in a project. */
+/** A user's role in a project. */
 export interface Membership {
   readonly id: string;
   readonly user: Named;

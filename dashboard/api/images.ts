@@ -1,4 +1,4 @@
-/** Images that servers start from, snapshots of servers among them. */
+/** Images, including server snapshots. */
 
 import { Collection, type Named } from '../live/collection.ts';
 import type { TransferControl } from '../transfers/queue.ts';
@@ -26,7 +26,7 @@ export const images = new Collection<Image>(
   ),
 );
 
-/** What files of disks begin with; whatever begins otherwise is the disk itself. */
+/** Magic bytes of the disk formats. Any other file is raw. */
 const beginnings: readonly (readonly [format: string, at: number, bytes: string])[] = [
   ['qcow2', 0, 'QFI\u00fb'],
   ['vmdk', 0, 'KDMV'],
@@ -44,7 +44,7 @@ async function formatOf(file: File): Promise<string> {
   return found?.[0] ?? 'raw';
 }
 
-/** Makes an image of a disk in a file; one that could not be sent whole is taken away again. */
+/** Creates an image from a file, and deletes it again if the upload fails. */
 export async function sendImage(file: File, control: TransferControl): Promise<void> {
   const name = file.name.replace(/\.(img|raw|qcow2|vmdk|vdi|vhdx?|iso)$/i, '');
   const body = { name, disk_format: await formatOf(file), container_format: 'bare' };

@@ -1,4 +1,4 @@
-/** How much of each kind of thing the project uses, and how much it may. */
+/** The project's quota usage. */
 import { Collection } from '../live/collection.ts';
 import { call, headersAt } from './http.ts';
 import { beyondStorage, own } from './session.ts';
@@ -15,7 +15,7 @@ export type Limited =
 
 export interface Use {
   readonly id: Limited;
-  /** Memory in MiB, disks in GiB, files in bytes; else a count. */
+  /** Memory in MiB, volume storage in GiB, object storage in bytes; otherwise a count. */
   readonly used: number;
   /** Missing where there is none. */
   readonly max?: number;

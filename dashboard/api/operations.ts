@@ -1,4 +1,4 @@
-/** What the cloud is doing and has done: the changes that take longer than a moment. */
+/** Long-running operations. */
 
 import { Collection } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
@@ -6,7 +6,7 @@ import { call } from './http.ts';
 
 export interface Operation {
   readonly id: string;
-  /** `server.create`: the kind of thing, and what is done with it. */
+  /** Resource type and action, such as `server.create`. */
   readonly workflow: string;
   readonly state: string;
   readonly request_id: string | null;

@@ -1,4 +1,4 @@
-/** How much a project may use, as operators set it. */
+/** Reads and sets the quotas of a project. */
 
 import { accountPath } from './buckets/requests.ts';
 import { call, headersAt, unless } from './http.ts';

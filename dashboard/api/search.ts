@@ -1,4 +1,4 @@
-/** Things of all kinds, by a part of their name, their id or their address. */
+/** Searches all resource types by name, ID or IP address. */
 import type { Named } from '../live/collection.ts';
 import { call } from './http.ts';
 

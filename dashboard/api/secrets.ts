@@ -1,9 +1,9 @@
-/** Secrets of the project: passwords, keys, certificates. What one holds is fetched by whoever asks to see it, and kept nowhere. */
+/** Secrets. Payloads are never cached. */
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call, reach } from './http.ts';
 
 const root = '/api/key-manager/v1/secrets';
-/** The first that tells who uses a secret. */
+/** The first microversion with consumers. */
 const headers = { 'OpenStack-API-Version': 'key-manager 1.1' };
 
 export interface Secret extends Named {
@@ -11,7 +11,7 @@ export interface Secret extends Named {
   readonly created: string;
   /** When it goes by itself. */
   readonly ends: string | null;
-  /** What cannot do without it, such as an encrypted disk. */
+  /** Consumers, such as an encrypted volume. */
   readonly users: readonly { readonly kind: string; readonly id: string }[];
 }
 
@@ -85,7 +85,7 @@ export async function deleteSecret(id: string, keepalive = false): Promise<void>
 
 export interface Payload {
   readonly text: string;
-  /** What is no text is told in base64. */
+  /** A binary payload is given in base64. */
   readonly isText: boolean;
 }
 

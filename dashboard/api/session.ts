@@ -1,4 +1,4 @@
-/** Who is logged in. */
+/** The session: user, project and permissions. */
 import { signal } from '@preact/signals';
 import { w } from '../i18n/index.ts';
 import { answered, call, isLocked, Problem } from './http.ts';
@@ -20,10 +20,10 @@ export interface Session {
   readonly s3: { readonly endpoint: string; readonly region: string };
 }
 
-/** Undefined until the door has said. */
+/** Undefined while loading; null when logged out. */
 export const who = signal<Session | null | undefined>(undefined);
 
-/** Whose things are asked for. What still goes on when nobody is logged in any more ends here. */
+/** The session's project or user ID. Throws after log-out, which stops pending work. */
 export function own(what: 'project' | 'user'): string {
   const id = who.value?.[what]?.id;
   if (id === undefined) throw new Problem(w.log.first, { status: 401, code: 'not-logged-in' });
@@ -44,7 +44,7 @@ export const beyondStorage =
 
 const remembered = 'project';
 
-/** All windows share one session. Whoever came in by another provider is led to the project that they were in before. */
+/** All windows share one session. After single sign-on, returns to the last project. */
 async function present(): Promise<Session | null> {
   const found = await call<Session | null>('/session');
   const last = localStorage.getItem(remembered);
@@ -62,7 +62,7 @@ addEventListener('storage', ({ key, newValue }) => {
   if (key === remembered && id !== undefined && newValue !== id) location.assign('/');
 });
 
-/** Somebody may have logged in again in another window. */
+/** The user may have logged in again in another window. */
 addEventListener('focus', () => {
   if (!isLocked.value) return;
   present()

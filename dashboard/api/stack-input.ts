@@ -1,4 +1,4 @@
-/** What a template asks for, and what somebody gives it. */
+/** Template parameters and the user's input for them. */
 export interface Parameter {
   readonly Type: 'String' | 'Number' | 'Boolean' | 'CommaDelimitedList' | 'Json';
   readonly Label: string;
@@ -16,7 +16,7 @@ export interface Parameter {
 
 export type Parameters = Readonly<Record<string, Parameter>>;
 
-/** What somebody wants a stack to be. */
+/** The body of a create, update or preview request. */
 export interface StackInput {
   /** Missing where it stays as it is. */
   readonly template?: string;

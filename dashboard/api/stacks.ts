@@ -1,4 +1,4 @@
-/** Stacks: what templates say there shall be, and how far that has come. */
+/** Stacks, their resources and their events. */
 
 import { Collection, type Named } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';

@@ -1,9 +1,9 @@
-/** Templates before they are a stack: what they ask for, and what would come of them. */
+/** Validates, previews and applies templates. */
 import type { Call, Method } from './http.ts';
 import type { Parameters, StackInput } from './stack-input.ts';
 import { ask, pathOf, type StackRef, stacks } from './stacks.ts';
 
-/** Whoever is still writing is wrong most of the time. */
+/** Errors are expected while the user is typing. */
 const asked = (method: Method, body: unknown): Call => ({ method, body, mayBeRefused: true });
 
 export const parametersOf = async (wanted: StackInput): Promise<Parameters> =>
@@ -22,7 +22,7 @@ export interface DataLoss {
 export interface PropertyChange {
   readonly property: string;
   readonly before: unknown;
-  /** Missing when nobody can know it yet. */
+  /** Missing if it is known only after the update. */
   readonly after?: unknown;
   readonly replaces: boolean;
 }

@@ -1,4 +1,4 @@
-/** Whole networks: their ranges of addresses, and the routers that lead out of them. */
+/** Subnets and routers, and networks together with them. */
 
 import { p } from '../i18n/pages.ts';
 import { Collection, type Named } from '../live/collection.ts';
@@ -19,7 +19,7 @@ export interface Router extends Named {
   readonly external_gateway_info: { readonly network_id: string } | null;
 }
 
-/** Where a router has a leg in a network. */
+/** A router's port in a network. */
 export interface RouterInterface {
   readonly id: string;
   readonly device_id: string;

@@ -1,4 +1,4 @@
-/** Disks of their own and their snapshots, as the volume API has them. */
+/** Volumes and snapshots. */
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call } from './http.ts';
 import { own } from './session.ts';
@@ -40,7 +40,7 @@ export const volumes = new Collection<Volume>(async () => {
   return all;
 });
 
-/** What a disk is of when nobody says: its price may go by that. */
+/** The default volume type, on which the price may depend. */
 export const defaultType = new Collection<Named>(async () => [
   (await ask<{ volume_type: Named }>('/types/default')).volume_type,
 ]);
@@ -80,7 +80,7 @@ export async function beginVolume(volume: VolumeSpec): Promise<string> {
 
 const againMs = 300;
 
-/** Makes an empty disk, and waits until it is there. */
+/** Creates an empty volume and waits until it is available. */
 export async function createVolume(name: string, size: number): Promise<string> {
   const id = await beginVolume({ name, size });
   for (;;) {
@@ -114,7 +114,7 @@ export async function extendVolume(id: string, size: number): Promise<void> {
 }
 
 export async function createSnapshot(volume_id: string, name: string): Promise<void> {
-  // A disk in use gives what was on it at one moment, as after a power failure.
+  // The snapshot of an attached volume is crash-consistent.
   const body = { snapshot: { volume_id, name, force: true } };
   await ask('/snapshots', { method: 'POST', body });
   snapshots.touch();

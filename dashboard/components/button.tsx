@@ -1,4 +1,4 @@
-/** A button that does one thing at a time, and says so while it does. */
+/** A button that shows when it is busy, reports failures, and reloads the page's data afterwards. */
 
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';

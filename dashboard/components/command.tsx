@@ -1,4 +1,4 @@
-/** What does the same as a form, ready to be copied: command lines, and the request that the form itself sends. */
+/** The commands and the API request that are equivalent to a form. */
 
 import { captureRequest } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
@@ -34,7 +34,7 @@ function Request({ send }: SentProps) {
   );
 }
 
-/** Out of the way until somebody wants them. */
+/** Collapsed by default. */
 export const Commands = ({ lines, send }: SentProps & { readonly lines: readonly Line[] }) => (
   <details>
     <summary>{w.commandLine}</summary>

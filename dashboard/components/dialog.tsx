@@ -1,4 +1,4 @@
-/** A form or a question over the page, which stays where it is. */
+/** Modal dialogs and side panels. */
 
 import { signal } from '@preact/signals';
 import { type ComponentChildren, createContext } from 'preact';

@@ -1,4 +1,4 @@
-/** Where boxes and the lines between them stand in a drawing of columns. */
+/** Geometry of diagrams whose nodes are arranged in columns. */
 export const columnPx = 216;
 export const heightPx = 34;
 /** From one box to the next below it. */

@@ -1,4 +1,4 @@
-/** Files that were dropped or chosen, with the folders that they lie in. */
+/** Dropped or chosen files, with their relative paths. */
 export interface Dropped {
   readonly file: File;
   /** With the folders above it, `holiday/beach.jpg`. */

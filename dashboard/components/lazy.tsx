@@ -1,4 +1,4 @@
-/** Parts of the program that are fetched when they are first wanted. */
+/** Components that are loaded on first use. */
 import { useSignal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { useEffect } from 'preact/hooks';

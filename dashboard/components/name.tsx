@@ -1,4 +1,4 @@
-/** What somebody called a thing: one line however long it is, and apart from the direction of the words around it. */
+/** Names that users chose: truncated to one line, and isolated from the surrounding text direction. */
 
 import { Icon, type IconName } from './icon.tsx';
 

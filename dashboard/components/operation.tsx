@@ -1,4 +1,4 @@
-/** One change that takes longer than a moment: what is done, to what, and how far it has come. */
+/** The name and status of an operation. */
 
 import { backups } from '../api/backups.ts';
 import { servers } from '../api/compute.ts';
@@ -18,7 +18,7 @@ interface Place {
 
 const named = ({ name }: Named) => new URLSearchParams({ name });
 
-/** Where things are listed, by the kind that operations call them. */
+/** By the operation's resource type. */
 const places: Readonly<Record<string, Place>> = {
   server: { all: servers, page: ({ id }) => `/servers/${id}` },
   volume: { all: volumes, page: ({ id }) => `/volumes/${id}` },

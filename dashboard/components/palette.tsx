@@ -1,4 +1,4 @@
-/** One field for everything: what is typed finds pages, things, and what can be done. */
+/** The search palette. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useId } from 'preact/hooks';
 import { w } from '../i18n/index.ts';
@@ -8,7 +8,7 @@ import { Dialog } from './dialog.tsx';
 export interface Entry {
   readonly id: string;
   readonly name: string;
-  /** What kind of thing it is. */
+  /** The resource type. */
   readonly kind: string;
   readonly href: string;
 }

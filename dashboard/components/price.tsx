@@ -1,4 +1,4 @@
-/** What something costs from the moment it is there, where the cloud has prices. */
+/** A price estimate, if the cloud has prices. */
 import { isStorageOnly } from '../api/session.ts';
 import { estimateOf, type Priced } from '../api/usage/costs.ts';
 import { money, w } from '../i18n/index.ts';

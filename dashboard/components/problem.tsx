@@ -1,4 +1,4 @@
-/** What stands where things will be: nothing at first, a line above the page when it takes its time, or why they could not be loaded and the way on. */
+/** A progress bar while data loads, or the error with a retry button. */
 
 import { w } from '../i18n/index.ts';
 import type { Loading } from '../live/collection.ts';

@@ -1,4 +1,4 @@
-/** How a thing is: a sign and a word, never a colour alone. */
+/** Status badges. Each has an icon and a word, never colour alone. */
 
 import { w } from '../i18n/index.ts';
 import { Icon, type IconName } from './icon.tsx';
@@ -7,7 +7,7 @@ export type StateKind = 'good' | 'working' | 'off' | 'bad';
 
 interface StateProps {
   readonly word: string;
-  /** What is not known is on its way to something. */
+  /** Defaults to a transitional status. */
   readonly kind?: StateKind;
   readonly icon?: IconName;
 }
@@ -21,7 +21,7 @@ export function State({ word, kind = 'working', icon = kind }: StateProps) {
   );
 }
 
-/** By the words of the APIs, for all kinds of things; what is not here is on its way to something. */
+/** API statuses of all resource types. Any other status is transitional. */
 const kinds: Readonly<Record<string, StateKind>> = {
   ACTIVE: 'good',
   RESCUE: 'good',
@@ -59,10 +59,10 @@ interface KnownProps {
   readonly words: Readonly<Record<string, string>>;
 }
 
-/** Undefined for what is on its way to something. */
+/** Undefined for a transitional status. */
 export const kindOf = (state: string): StateKind | undefined => kinds[state];
 
-/** What an API calls it, in the words of whoever reads. */
+/** An API status, translated. */
 export const KnownState = ({ of, words }: KnownProps) => (
   <State word={words[of] ?? of} kind={kinds[of] ?? 'working'} />
 );

@@ -1,4 +1,4 @@
-/** Short notes at the lower edge: what failed, and what can still be undone. */
+/** Toasts: confirmations, failures, and actions that can still be undone. */
 
 import { signal } from '@preact/signals';
 import { Problem } from '../api/http.ts';
@@ -55,7 +55,7 @@ export function report(error: unknown): void {
 /** What waits for its time, so that it can be done before. */
 const waiting = new Set<(isClosing: boolean) => Promise<unknown>>();
 
-/** Does all that still waits: whoever logs out could not do it later. */
+/** Runs all delayed actions now, before the session ends. */
 export async function finishAll(): Promise<void> {
   await Promise.all([...waiting].map((work) => work(false)));
 }
@@ -64,10 +64,7 @@ addEventListener('pagehide', () => {
   for (const work of waiting) void work(true);
 });
 
-/**
- * Does what cannot be taken back a little later, so that it can be called off. It is done at once when the page is closed.
- * `work` is told whether it must go on without the page; `settled` hears whether it was done, or else refused or called off.
- */
+/** Delays an action so that it can be undone. Closing the page runs it at once, with `isClosing` set. `settled` learns whether it ran and succeeded. */
 export function later(
   text: string,
   work: (isClosing: boolean) => Promise<unknown>,

@@ -1,4 +1,4 @@
-/** The words of the language that is spoken. */
+/** The main texts, and formats for numbers and times. */
 import { words as english, type Words } from './en/main.ts';
 import { isRightToLeft, language, translated } from './language.ts';
 
@@ -36,7 +36,7 @@ const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle
 const dateOf = (time: string): Date => new Date(/T[\d:.]+$/.test(time) ? `${time}Z` : time);
 export const when = (time: string): string => dates.format(dateOf(time));
 
-/** Where several things happen in a minute. */
+/** With seconds. */
 const moments = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'medium' });
 export const moment = (time: string): string => moments.format(dateOf(time));
 

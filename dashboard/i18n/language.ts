@@ -1,7 +1,7 @@
-/** The language that is spoken: the one chosen here, or else the first that the browser asks for and that there is. */
+/** The language: the user's choice, or else the browser's first supported one. */
 const remembered = 'language';
 
-/** In their own names, as whoever looks for one of them knows it. */
+/** Each in its own language. */
 export const languages = { en: 'English', de: 'Deutsch', ar: 'العربية' } as const;
 export type Language = keyof typeof languages;
 
@@ -16,7 +16,7 @@ export const isRightToLeft = language === 'ar';
 document.documentElement.lang = language;
 document.documentElement.dir = isRightToLeft ? 'rtl' : 'ltr';
 
-/** English is always there; another language is fetched by who speaks it. When it does not arrive, English is better than nothing. */
+/** Loads a translation, and falls back to English if that fails. */
 export const translated = async <T>(
   english: T,
   others: Readonly<Record<Exclude<Language, 'en'>, () => Promise<{ words: T }>>>,
@@ -28,7 +28,7 @@ export const translated = async <T>(
         () => english,
       );
 
-/** Words are read once, so the page begins anew. */
+/** Texts are read once, so the page reloads. */
 export function setLanguage(chosen: string): void {
   localStorage.setItem(remembered, chosen);
   location.reload();

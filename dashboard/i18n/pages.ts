@@ -1,4 +1,4 @@
-/** The words of all pages but the first, fetched together with any of them. */
+/** The texts of all pages but the home page, loaded with the first of them. */
 import { words as english, type PageWords } from './en/pages.ts';
 import { translated } from './language.ts';
 

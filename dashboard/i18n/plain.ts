@@ -1,3 +1,3 @@
-/** Text as people type it when they look for something: without case and accents. */
+/** Removes case and accents, for searching. */
 export const plain = (text: string): string =>
   text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();

@@ -1,4 +1,4 @@
-/** Things of one kind, loaded once for all who show them, and again when the cloud says that something has changed. */
+/** A list that is loaded once for all components, and again when the cloud reports a change. */
 import { type Signal, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Problem } from '../api/http.ts';
@@ -37,7 +37,7 @@ export class Collection<T extends { readonly id: string }> {
     this.timer = setTimeout(
       () => {
         this.timer = undefined;
-        // Who was looking may have gone, and whoever is logged in with them.
+        // The last watcher may have gone, or the user logged out.
         if (this.watchers > 0) void this.refresh();
       },
       Math.max(this.delayMs, this.tookMs * restRatio),
@@ -47,15 +47,15 @@ export class Collection<T extends { readonly id: string }> {
   refresh(): Promise<void> {
     this.loading ??= this.fetch().finally(() => {
       this.loading = undefined;
-      // Told of a change while the answer was on its way.
+      // A change was reported during the request.
       if (this.isStale) this.touch();
     });
     return this.loading;
   }
 
-  /** As they are now, for who cannot wait until they are on the screen. */
+  /** The current items, for use outside rendering. */
   async get(): Promise<readonly T[]> {
-    // What is on its way may have been asked for before the last change.
+    // A request in flight may predate the last change.
     if (this.loading !== undefined) await this.loading;
     if (this.isStale || this.items.value === undefined) await this.refresh();
     if (this.items.value === undefined) throw this.problem.value;
@@ -74,7 +74,7 @@ export class Collection<T extends { readonly id: string }> {
     };
   }
 
-  /** Nobody will ask for it again. */
+  /** Stops tracking changes. */
   end(): void {
     clearTimeout(this.timer);
     collections.delete(this);
@@ -106,12 +106,12 @@ export async function refreshWatched(): Promise<void> {
   await Promise.all([...collections].filter((one) => one.isWatched).map((one) => one.refresh()));
 }
 
-/** After a break nobody knows what was missed. */
+/** Marks every collection as stale. */
 export function touchAll(): void {
   for (const collection of collections) collection.touch();
 }
 
-/** The things, kept up to date as long as the part that asks is on the screen. */
+/** The items, kept current while the component is mounted. */
 export function useCollection<T extends { readonly id: string }>(
   collection: Collection<T>,
 ): readonly T[] | undefined {

@@ -1,4 +1,4 @@
-/** Things that are about to be deleted: they are out of sight, and come back when the deletion is called off. */
+/** Pending deletions. Their resources are hidden, and reappear on undo. */
 import { signal } from '@preact/signals';
 import { later } from '../components/toasts.tsx';
 import { brief, w } from '../i18n/index.ts';
@@ -10,11 +10,11 @@ export const isDeleting = (id: string): boolean => leaving.value.has(id);
 interface Leaving {
   readonly id: string;
   readonly name: string;
-  /** It may be put back later, or another thing have its id: it must not stay out of sight. Whoever removes it looks again first. */
+  /** The ID may appear again, so it is hidden only until `remove`, which must reload the list, resolves. */
   readonly isReused?: boolean;
 }
 
-/** Deletes a thing unless that is called off; `remove` is told whether it must go on without the page. */
+/** Deletes a resource after the undo delay. */
 export function deleteLater(
   { id, name, isReused = false }: Leaving,
   remove: (isClosing: boolean) => Promise<unknown>,

@@ -1,4 +1,4 @@
-/** The line on which the cloud says that something has changed. */
+/** The websocket on which the cloud reports changes. */
 import { computed, effect, signal } from '@preact/signals';
 import { isLocked } from '../api/http.ts';
 import { who } from '../api/session.ts';
@@ -11,7 +11,7 @@ const againMs = 1_000;
 const againMsMax = 15_000;
 const isWanted = computed(() => who.value != null && !isLocked.value);
 
-/** Keeps one open for as long as somebody is logged in. */
+/** Stays connected while the user is logged in. */
 export function listen(): void {
   let socket: WebSocket | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;

@@ -1,4 +1,4 @@
-/** What the cloud says to something that is being typed: asked once whoever types rests, and only the latest answer counts. */
+/** A debounced request of which only the latest response counts. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 

@@ -3,7 +3,7 @@ import { type Collection, useCollection } from './collection.ts';
 
 const everyMs = 5_000;
 
-/** Things that change by themselves, without an event, such as how full a disk is: looked at again and again while they are shown. */
+/** Polls data that changes without an event, such as device usage. */
 export function usePolled<T extends { readonly id: string }>(
   collection: Collection<T>,
 ): readonly T[] | undefined {

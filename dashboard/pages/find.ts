@@ -1,4 +1,4 @@
-/** What the palette finds: pages and forms at once, and things as soon as the cloud has answered. */
+/** Search results: pages, forms, resources and objects. */
 
 import { useEffect } from 'preact/hooks';
 import { listObjects } from '../api/buckets/listing.ts';
@@ -21,7 +21,7 @@ const textMax = 255;
 
 const named = ({ id, name }: Found) => new URLSearchParams({ name: name || id });
 
-/** Where each kind of thing is shown. */
+/** The page of each resource type. */
 const places: Readonly<Record<Kind, (thing: Found) => string>> = {
   servers: ({ id }) => `/servers/${id}`,
   volumes: ({ id }) => `/volumes/${id}`,

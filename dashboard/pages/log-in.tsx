@@ -1,4 +1,4 @@
-/** Name, password and, where the user has a second factor, a one-time password. */
+/** The log-in form, with second factor and single sign-on. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -80,7 +80,7 @@ function SignOns() {
         </p>
       )}
       {all.value.map(({ name, title }) => (
-        // What is under way on a page that was locked goes on there.
+        // A new window keeps the state of a page whose session expired.
         <a
           key={name}
           class="button"

@@ -1,4 +1,4 @@
-/** The field in the bar, and the palette that it opens. */
+/** The search button of the top bar. */
 
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';

@@ -1,4 +1,4 @@
-/** Keys that do by themselves what is done most often. Whoever is disturbed by them turns them off. */
+/** Single-key shortcuts, which the user can turn off. */
 
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -23,7 +23,7 @@ const acts: Readonly<Record<string, () => void>> = {
   '?': showShortcuts,
 };
 
-/** Where keys are letters, or go to somebody else. */
+/** Elements that take keyboard input themselves. */
 const typing = 'input, textarea, select, dialog, .screen';
 
 function onKey(event: KeyboardEvent): void {

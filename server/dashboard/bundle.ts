@@ -1,7 +1,4 @@
-/**
- * The browser program, made from the sources when it is first asked for and kept in memory: nothing generated lies in the repository, the start
- * of a cloud waits for nothing, and what runs is what stands in `dashboard/`. The bundler is a process of its own, which ends afterwards.
- */
+/** Bundles `dashboard/` at the first request and keeps the result in memory, so nothing generated is committed and start-up does not wait. esbuild's process exits afterwards. */
 import * as fs from 'node:fs';
 import { basename, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -30,13 +27,13 @@ export interface Bundle {
 export class Bundler {
   private made: { readonly of: number; readonly bundle: Promise<Bundle> } | undefined;
 
-  /** Made anew when the sources have changed. */
+  /** Rebuilt when the sources have changed. */
   bundle(): Promise<Bundle> {
     const of = newest(folder);
     if (this.made?.of !== of) {
       const bundle = make();
       this.made = { of, bundle };
-      // Whoever asks next tries again.
+      // The next request retries.
       bundle.catch(() => {
         this.made = undefined;
       });
@@ -52,10 +49,7 @@ function newest(path: string): number {
   return Math.max(...times);
 }
 
-/**
- * Parts that come later reach the whole beginning, so the bundler keeps that in one piece; else it would be cut into twenty, by who shares what.
- * Words are left out: the beginning waits for them.
- */
+/** Makes every lazy chunk import the entry point, which keeps esbuild from splitting that into many shared chunks. Translations are exempt, because the entry point awaits them. */
 const together: Plugin = {
   name: 'together',
   setup: (build) => {
@@ -164,7 +158,7 @@ interface Part {
   readonly imports: readonly { readonly path: string; readonly kind: string }[];
 }
 
-/** Parts that the program begins with, told at once: a browser would find them one behind the other. */
+/** The chunks to preload; a browser would otherwise discover them one after another. */
 function neededBy(name: string, outputs: Readonly<Record<string, Part>>): readonly string[] {
   const parts = new Map(Object.entries(outputs).map(([path, part]) => [basename(path), part]));
   const found = new Set([name]);

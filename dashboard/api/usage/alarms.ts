@@ -1,4 +1,4 @@
-/** Alarms: what they watch, and how it is. */
+/** Alarms. */
 
 import { Collection } from '../../live/collection.ts';
 import { call, Problem } from '../http.ts';
@@ -53,7 +53,7 @@ export interface BusyAlarm {
   /** Percent of its processors, for so many minutes. */
   readonly above: number;
   readonly minutes: number;
-  /** Who is told; nobody when it is empty. */
+  /** The webhook; empty for none. */
   readonly url: string;
 }
 

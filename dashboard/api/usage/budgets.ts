@@ -1,4 +1,4 @@
-/** What a project means to spend in a month, and how far it has come. */
+/** Monthly budgets. */
 import { Collection } from '../../live/collection.ts';
 import { call, Problem } from '../http.ts';
 import { beyondStorage } from '../session.ts';

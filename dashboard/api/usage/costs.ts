@@ -1,4 +1,4 @@
-/** What things cost: before anybody has them, and each month. */
+/** Price estimates and monthly costs. */
 import { Collection } from '../../live/collection.ts';
 import { call, Problem, reach } from '../http.ts';
 import type { MonthOfCosts, PriceBook } from './prices.ts';
@@ -93,7 +93,7 @@ export const costsOf = (
 ): Collection<MonthOfCosts> =>
   new Collection(() => Promise.all(months.map((month) => costsIn(month, project, by))));
 
-/** Names of labels that things have, or had. */
+/** The labels of current and past resources. */
 export const labelsOf = (project: string | undefined): Collection<{ readonly id: string }> =>
   new Collection(async () => {
     const query = new URLSearchParams(filterOf(project));
@@ -101,7 +101,7 @@ export const labelsOf = (project: string | undefined): Collection<{ readonly id:
     return labels.map((id) => ({ id }));
   });
 
-/** A month as far as it has come, line by line. */
+/** The month's draft invoice. */
 export async function csvOf(month: string, project: string): Promise<string> {
   const query = new URLSearchParams({ project_id: project });
   return (await reach(`${root}/v1/invoices/draft/${month}?${query}`)).text();

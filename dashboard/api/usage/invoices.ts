@@ -1,4 +1,4 @@
-/** Invoices and credit notes, and how they are printed. */
+/** Invoices and credit notes. */
 import { Collection } from '../../live/collection.ts';
 import { call, reach } from '../http.ts';
 

@@ -1,4 +1,4 @@
-/** What the cloud has measured of a server: how busy it was, and what it sent and got. */
+/** Metrics of servers and buckets. */
 
 import { call, Problem } from '../http.ts';
 import { own } from '../session.ts';

@@ -1,4 +1,4 @@
-/** What costs and prices are told in. */
+/** Types of prices and costs. */
 import type { UsedKind } from './spans.ts';
 
 export interface PriceBook {

@@ -1,4 +1,4 @@
-/** What usage is told in. */
+/** Types of usage records. */
 export const usedKinds = [
   'server',
   'volume',
@@ -15,7 +15,7 @@ export type UsedKind = (typeof usedKinds)[number];
 /** Amounts, not times: how long they took says nothing. */
 export const isCounted = ({ kind }: Pick<Span, 'kind'>): boolean => kind.endsWith('-traffic');
 
-/** A time in which nothing about a thing changed. */
+/** An interval in which a resource did not change. */
 export interface Span {
   readonly kind: UsedKind;
   readonly resource_id: string;

@@ -1,4 +1,4 @@
-/** Who had what, from when to when. */
+/** Usage records. */
 import { call } from '../http.ts';
 import type { Period, Span } from './spans.ts';
 

@@ -1,4 +1,4 @@
-/** What a change of where data lies would cost, told before anything moves. */
+/** The plan of a ring change. */
 import { Fragment } from 'preact';
 import { applyRingChange, type Plan, planOf, type RingRequest } from '../../api/cloud.ts';
 import { PlanPreview } from '../../components/plan-preview.tsx';

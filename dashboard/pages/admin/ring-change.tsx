@@ -1,4 +1,4 @@
-/** How far the last change of where data lies has come, and the way to hold it. */
+/** Progress and controls of the running ring change. */
 import { isMoving, ring, steer } from '../../api/cloud.ts';
 import { Button } from '../../components/button.tsx';
 import { LoadProblem } from '../../components/problem.tsx';

@@ -1,4 +1,4 @@
-/** What the project watches, and how that is. */
+/** The project's alarms. */
 
 import { servers } from '../../api/compute.ts';
 import {

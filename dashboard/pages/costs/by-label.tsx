@@ -1,4 +1,4 @@
-/** What each month has cost by the values of a label, which are metadata of things. */
+/** Monthly costs by label value. */
 
 import { useState } from 'preact/hooks';
 import { costsOf, labelsOf } from '../../api/usage/costs.ts';
@@ -17,7 +17,7 @@ interface ByLabelProps {
   readonly text: (amount: number) => string;
 }
 
-/** Nothing where nobody has labelled anything. */
+/** Renders nothing without labels. */
 export function ByLabel({ months, project, text }: ByLabelProps) {
   const labels = useCollection(useOwn(() => labelsOf(project), String(project)));
   const [wanted, want] = useState('');

@@ -1,4 +1,4 @@
-/** What each month has cost: by kind of thing, and for operators by project. */
+/** Monthly costs by resource type, project and label. */
 
 import { projects } from '../../api/identity.ts';
 import { isOperator, who } from '../../api/session.ts';
@@ -108,7 +108,7 @@ function Months({ isAll, currency }: MonthsProps) {
   );
 }
 
-/** Line by line, for other programs. */
+/** Downloads the month's line items. */
 async function save(id: string, project: string): Promise<void> {
   saveAs(new Blob([await csvOf(id, project)], { type: 'text/csv' }), `${id}.csv`);
 }

@@ -1,4 +1,4 @@
-/** What each month has cost by projects, or by the values of a label. */
+/** Monthly costs by project or label value. */
 
 import type { MonthOfCosts } from '../../api/usage/prices.ts';
 import { plainOptions } from '../../components/fields.tsx';

@@ -1,4 +1,4 @@
-/** What has been invoiced, to be read and printed. */
+/** The list of invoices. */
 
 import { type Invoice, invoicesOf, pdfOf } from '../../api/usage/invoices.ts';
 import { Section } from '../../components/layout.tsx';

@@ -1,4 +1,4 @@
-/** Other prices from a day on: the last ones are there to begin with. */
+/** The form for a new price book, which starts from the last one. */
 
 import { priceBooks, setPrices } from '../../api/usage/costs.ts';
 import type { PriceBook } from '../../api/usage/prices.ts';

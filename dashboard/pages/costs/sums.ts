@@ -1,4 +1,4 @@
-/** What costs come to, and in which order they are shown. */
+/** Sums and ordering of costs. */
 import type { Cost, MonthOfCosts, PriceBook } from '../../api/usage/prices.ts';
 
 /** `2026-01`, the present one first. */

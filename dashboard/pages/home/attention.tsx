@@ -1,4 +1,4 @@
-/** What does not go on without somebody, each with the way on. */
+/** Failures, alarms and pending decisions, each with a remedy. */
 
 import type { ComponentChildren } from 'preact';
 import { health } from '../../api/cloud.ts';

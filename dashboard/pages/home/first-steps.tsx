@@ -1,4 +1,4 @@
-/** The first five minutes in an empty project: a list that ticks itself off. */
+/** A checklist for a new project. */
 
 import { useSignal } from '@preact/signals';
 import { s3Keys } from '../../api/access.ts';

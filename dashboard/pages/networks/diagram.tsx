@@ -1,7 +1,4 @@
-/**
- * The networks as a drawing that can be changed. Whoever chooses two things connects them, or disconnects them when they are connected; dragging one onto the
- * other does the same. Nothing happens before the plan below is agreed to.
- */
+/** The editable network topology. Selecting two nodes, or dragging one onto the other, adds a change to the plan. */
 
 import { useSignal } from '@preact/signals';
 import { servers } from '../../api/compute.ts';

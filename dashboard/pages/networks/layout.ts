@@ -1,4 +1,4 @@
-/** Where things stand in the diagram: routers, networks and servers side by side, each near what it is connected with. */
+/** Lays out routers, networks and servers in columns, each near its connections. */
 import type { Connection } from '../../api/connections.ts';
 import { apart, type Placed, step } from '../../components/drawing.ts';
 import type { Item } from './plan.ts';
@@ -16,11 +16,11 @@ export function layoutOf({ things, wires }: Drawn): ReadonlyMap<string, Placed> 
     const known = ids.flatMap((id) => placed.get(id)?.y ?? []);
     return known.length === 0 ? otherwise : known.reduce((sum, y) => sum + y, 0) / known.length;
   };
-  /** In the order of their wishes, none closer than a step to the one above. */
+  /** Sorted by preferred height, at least one step apart. */
   const place = (column: number, wishes: readonly (readonly [id: string, y: number])[]): void => {
     for (const [id, y] of apart(wishes)) placed.set(id, { column: column - shift, y });
   };
-  // Without routers their column takes no room.
+  // Without routers their column is omitted.
   const shift = things.some(({ kind }) => kind === 'router') ? 0 : 1;
   const inColumn = (column: number) => things.filter(({ kind }) => columns[kind] === column);
   const networks = inColumn(1);

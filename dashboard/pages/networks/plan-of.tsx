@@ -1,4 +1,4 @@
-/** What would be changed, with the commands that do the same, and the button that begins it. */
+/** The planned topology changes, with their commands. */
 import type { Signal } from '@preact/signals';
 import { type Connection, connect, disconnect, keyOf } from '../../api/connections.ts';
 import { subnets } from '../../api/topology.ts';

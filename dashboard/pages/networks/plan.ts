@@ -1,4 +1,4 @@
-/** Changes of the diagram that are only thought of yet: each connects or disconnects one router or server and one network. */
+/** Planned changes of the topology. Each connects or disconnects a router or server and a network. */
 import { type Connection, keyOf } from '../../api/connections.ts';
 
 export interface Change {
@@ -11,7 +11,7 @@ export interface Item {
   readonly kind: 'router' | 'server' | 'network' | 'outside';
 }
 
-/** The wire that could be between two things; undefined where there cannot be any. */
+/** Undefined if the two cannot be connected. */
 export function connectionBetween(one: Item, other: Item): Connection | undefined {
   const isNet = ({ kind }: Item) => kind === 'network' || kind === 'outside';
   if (isNet(one) === isNet(other)) return undefined;
@@ -20,7 +20,7 @@ export function connectionBetween(one: Item, other: Item): Connection | undefine
   return { kind, of: of.id, network: network.id };
 }
 
-/** The plan with one wire the other way round. A router has one way out: a new one takes the place of the old. */
+/** Toggles one connection. A new external gateway replaces the router's old one. */
 export function turned(
   plan: readonly Change[],
   present: readonly Connection[],
@@ -37,6 +37,6 @@ export function turned(
   return [...kept, ...gone, { wire, isWanted }];
 }
 
-/** What is taken away goes first: it may be in the way of what comes. */
+/** Removals come first, because they may conflict with additions. */
 export const inOrder = (plan: readonly Change[]): readonly Change[] =>
   plan.toSorted((a, b) => Number(a.isWanted) - Number(b.isWanted));

@@ -1,4 +1,4 @@
-/** What can be done with a server in the state that it is in. */
+/** The actions that a server's status allows. */
 
 import { act, deleteServer, flavors, renameServer, type Server } from '../../api/compute.ts';
 import { operands, option } from '../../command-words.ts';

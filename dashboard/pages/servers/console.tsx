@@ -12,7 +12,7 @@ import { p } from '../../i18n/pages.ts';
 
 interface ScreenProps {
   readonly id: string;
-  /** Begins anew whenever this changes: a server that was off has another screen. */
+  /** A change reconnects, because a restarted server has a new console. */
   readonly status: string;
   readonly close: () => void;
 }

@@ -1,4 +1,4 @@
-/** Why a server has failed, and the way on. */
+/** The cause of a server's failure, and the remedy. */
 import type { Server } from '../../api/compute.ts';
 import { brief, w } from '../../i18n/index.ts';
 

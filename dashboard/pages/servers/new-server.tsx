@@ -1,4 +1,4 @@
-/** The form of a new server: a name is all that must be typed. */
+/** The form for a new server. Only the name is required. */
 
 import {
   createKeyPair,

@@ -1,4 +1,4 @@
-/** The last lines that the guest wrote to its serial line. */
+/** The end of a server's console log. */
 
 import { useSignal } from '@preact/signals';
 import { logOf } from '../../api/compute.ts';

@@ -1,4 +1,4 @@
-/** One server: how it is, and everything that is done with it. */
+/** The page of one server. */
 
 import { useEffect } from 'preact/hooks';
 import { findServer } from '../../api/compute.ts';

@@ -1,4 +1,4 @@
-/** Images that were made of a server, and the way back to them. */
+/** A server's snapshots. */
 
 import { act, type Server } from '../../api/compute.ts';
 import { type Image, images } from '../../api/images.ts';

@@ -1,4 +1,4 @@
-/** Another template, or other parameters, for a stack that is there. The plan is shown while they are written, and nothing happens before it is agreed to. */
+/** The form that updates a stack. It previews the changes while the user types. */
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';

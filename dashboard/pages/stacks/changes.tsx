@@ -1,4 +1,4 @@
-/** What a template would do, resource by resource, with the reason of each change. */
+/** The planned changes of a stack, with the reason for each. */
 import type { Change, DataLoss, PropertyChange } from '../../api/templates.ts';
 import { textOf } from '../../components/toasts.tsx';
 import { p } from '../../i18n/pages.ts';

@@ -1,4 +1,4 @@
-/** What somebody is writing: a template, what it reads, and what they give for its parameters. */
+/** The state of a stack form: template, files and parameter values. */
 import type { Parameters, StackInput } from '../../api/stack-input.ts';
 
 export interface Draft {

@@ -1,4 +1,4 @@
-/** What a stack is made of, as a drawing: each resource to the right of what it needs. Whoever chooses one reads more of it. */
+/** The dependency graph of a stack's resources. */
 
 import { useSignal } from '@preact/signals';
 import type { Resource } from '../../api/stacks.ts';

@@ -1,4 +1,4 @@
-/** Where resources stand in the drawing of a stack: each to the right of what it needs. */
+/** Places each resource of a stack to the right of its dependencies. */
 import { apart, type Placed, step } from '../../components/drawing.ts';
 
 interface Node {

@@ -1,4 +1,4 @@
-/** A new stack: a name and a template; what would be made is told while it is written. */
+/** The form for a new stack. It previews the resources while the user types. */
 
 import { useSignal } from '@preact/signals';
 import { pathOf } from '../../api/stacks.ts';

@@ -1,4 +1,4 @@
-/** The field for one parameter of a template: a list where only some values are right, or where it names a thing of the cloud. */
+/** The field for a template parameter: a select if its values are constrained. */
 
 import { flavors, keyPairs } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
@@ -31,7 +31,7 @@ const lists: Readonly<Record<string, Collection<Named>>> = {
 interface ParameterProps {
   readonly name: string;
   readonly of: Parameter;
-  /** Undefined as long as nobody has touched it. */
+  /** Undefined until the user edits it. */
   readonly given: string | undefined;
   /** What it is in the stack that is there. */
   readonly present: string | undefined;

@@ -1,4 +1,4 @@
-/** One resource of a stack: how it is, why, and where it is shown by itself. */
+/** Details of one stack resource. */
 
 import { pathOf, type Resource } from '../../api/stacks.ts';
 import { Copyable } from '../../components/copy.tsx';
@@ -7,7 +7,7 @@ import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StackState } from './stack-state.tsx';
 
-/** Pages that show a kind of thing; those of lists take what is looked for by name alone. */
+/** The page of each resource type. */
 const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] = [
   [/^OS::Nova::Server$/, (id) => `/servers/${id}`],
   [/^OS::Cinder::Volume$/, (id) => `/volumes/${id}`],

@@ -1,4 +1,4 @@
-/** What can be done with a stack as it is now. */
+/** The actions that a stack's status allows. */
 
 import {
   actOn,

@@ -1,4 +1,4 @@
-/** How a stack or a resource of it is: `UPDATE_FAILED`, in the words of whoever reads. */
+/** The status badge of a stack or its resources. */
 import { State, type StateKind } from '../../components/state.tsx';
 import { p } from '../../i18n/pages.ts';
 

@@ -1,4 +1,4 @@
-/** One stack: what it is made of, what it gives, and what has happened to it. */
+/** The page of one stack. */
 
 import {
   eventsOf,

@@ -1,4 +1,4 @@
-/** What went into a stack, and what comes out of it. */
+/** The parameters and outputs of a stack. */
 
 import type { Output } from '../../api/stacks.ts';
 import { CodeBlock } from '../../components/copy.tsx';

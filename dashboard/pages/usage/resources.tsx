@@ -1,4 +1,4 @@
-/** Each thing that was there, with how long it was; what has gone since is known by its id alone. */
+/** Usage by resource. A deleted resource is shown by its ID. */
 
 import { servers } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';

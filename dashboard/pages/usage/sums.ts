@@ -1,4 +1,4 @@
-/** How much of everything was used: hours, and hours times what there was of it. */
+/** Sums of usage: hours, and quantities multiplied by hours. */
 import type { Period, Span, UsedKind } from '../../api/usage/spans.ts';
 
 export interface Used {
@@ -15,7 +15,7 @@ const hourMs = 3_600_000;
 const mibPerGib = 1024;
 const bytesPerGib = 1024 ** 3;
 
-/** As far as it lies in the period, which may not have ended yet. */
+/** The hours within the period, up to now. */
 export function hoursOf({ from, to }: Span, { start, end }: Period, nowMs: number): number {
   const begun = Math.max(Date.parse(from), start.getTime());
   const ended = Math.min(to === null ? nowMs : Date.parse(to), end.getTime(), nowMs);
@@ -24,7 +24,7 @@ export function hoursOf({ from, to }: Span, { start, end }: Period, nowMs: numbe
 
 const numberIn = ({ facts }: Span, name: string): number => Number(facts[name] ?? 0);
 
-/** What a server has of its own, what a disk is, what files take. */
+/** Storage of any resource type. */
 const gibOf = (span: Span): number =>
   numberIn(span, 'size_gib') +
   numberIn(span, 'disk_gib') +

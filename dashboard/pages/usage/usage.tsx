@@ -1,4 +1,4 @@
-/** What was used in a month: by the project, or for operators by each of them. */
+/** A month's usage, of the project or of all projects. */
 
 import { projects } from '../../api/identity.ts';
 import { isOperator } from '../../api/session.ts';
