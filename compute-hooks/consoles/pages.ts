@@ -43,7 +43,7 @@ rfb.addEventListener('connect', () => {
   rfb.focus();
 });
 rfb.addEventListener('disconnect', () => {
-  said.textContent = 'Disconnected. An address can be opened once, for a short while: ask for a new one to connect again.';
+  said.textContent = 'Disconnected. A console URL works once and expires. Request a new one to reconnect.';
   keys.hidden = true;
 });
 keys.addEventListener('click', () => rfb.sendCtrlAltDel());

@@ -62,7 +62,7 @@ export class ConsoleProxy {
       if (await this.mayLook(standing)) return;
     } catch (error) {
       // Who cannot be asked about may not look.
-      this.core.log.warn({ err: error }, `console: ${messageOf(error)}`);
+      this.core.log.warn({ err: error }, `could not check console access: ${messageOf(error)}`);
     }
     websocket.close(4003, 'console access was revoked');
   }
@@ -77,7 +77,7 @@ export class ConsoleProxy {
 
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     this.begin(request, socket, head).catch((error: unknown) => {
-      this.core.log.warn({ err: error }, `console: ${messageOf(error)}`);
+      this.core.log.warn({ err: error }, `a console connection failed: ${messageOf(error)}`);
       socket.destroy();
     });
   }
@@ -117,7 +117,10 @@ export class ConsoleProxy {
       return { stream, serverId: server.id, what, standing: row.standing };
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      this.core.log.info({ server: server.id }, `console: ${(error as Failure).message}`);
+      this.core.log.info(
+        { server: server.id },
+        `could not open a console: ${(error as Failure).message}`,
+      );
       return { refusal: refusals.off };
     }
   }

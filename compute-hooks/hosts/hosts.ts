@@ -75,7 +75,10 @@ export class HostKeeper {
       reportSuccess(this.core.log, work);
     } catch (error) {
       reportFailure(this.core.log, work, error);
-      this.core.log.warn({ err: error, host: host.name }, `guests: ${messageOf(error)}`);
+      this.core.log.warn(
+        { err: error, host: host.name },
+        `could not reconcile guests: ${messageOf(error)}`,
+      );
     }
   }
 

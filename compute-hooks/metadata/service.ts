@@ -69,7 +69,10 @@ export class MetadataService {
     try {
       reply = await this.answer(request, who);
     } catch (error) {
-      this.core.log.error({ err: error, port: who.portId }, `metadata: ${messageOf(error)}`);
+      this.core.log.error(
+        { err: error, port: who.portId },
+        `a metadata request failed: ${messageOf(error)}`,
+      );
       reply = { status: 500, body: "The server's metadata could not be read. Try again later.\n" };
     }
     const body = Buffer.from(reply.body as string);
