@@ -57,11 +57,6 @@ export function applyQuoting(exchange: Exchange, owner: Owner, present: Fields):
   return toFields(next);
 }
 
-export function namesQuoting(exchange: Exchange, owner: Owner): boolean {
-  const { given, removed } = quotingHeaders(exchange, owner);
-  return given !== undefined || removed;
-}
-
 function quotingHeaders(exchange: Exchange, owner: Owner) {
   const name = `${owner.toLowerCase()}-rfc-compliant-etags`;
   const removed = Boolean(headerOf(exchange, `x-remove-${name}`));
