@@ -34,7 +34,7 @@ describe('what is refused, and the sentence that says so', () => {
     [{ ...spec, overload: -1 }, 'field=spec.overload'],
     [{ ...spec, min_part_hours: 256 }, 'field=spec.min_part_hours'],
     [{ ...spec, devices: undefined }, 'devices must be a list'],
-    [{ ...spec, devices: [device, device] }, 'the same id id=3'],
+    [{ ...spec, devices: [device, device] }, 'Make the ids unique id=3'],
     [{ ...spec, devices: [null] }, 'field=devices[0]'],
     [{ ...spec, devices: [{ ...device, id: 65535 }] }, 'field=devices[0].id'],
     [{ ...spec, devices: [{ ...device, port: 70000 }] }, 'field=devices[0].port'],
