@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { request } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
-import { defaultsOf, Failure } from '#common';
+import { defaultsOf, Failure, systemClock } from '#common';
 import type { AuditRecord } from './edge.ts';
 import { type Microversions, versionDocument } from './microversions.ts';
 import { Policy } from './policy.ts';
@@ -173,6 +173,24 @@ describe('every request', () => {
     ]);
     // A caller with a token has a bucket of his own.
     expect((await get('/by/x', { 'x-auth-token': 'good' })).status).toBe(200);
+  });
+
+  it('behind a trusted proxy is limited by the address of its client', async () => {
+    const settings = {
+      ...defaultsOf(apiSettings),
+      requestsPerSecondMax: 1,
+      requestsBurstMax: 1,
+      trustedProxies: '127.0.0.1',
+    };
+    server = await startTestServer(
+      { routes },
+      { settings, clock: { ...systemClock, monotonicMs: () => 0 } },
+    );
+    const from = async (address: string) =>
+      (await get('/by/x', { 'x-forwarded-for': address })).status;
+    expect([await from('192.0.2.1'), await from('192.0.2.1'), await from('192.0.2.2')]).toEqual([
+      200, 429, 200,
+    ]);
   });
 
   it('may come from pages of origins that are named', async () => {
