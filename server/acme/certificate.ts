@@ -91,7 +91,7 @@ export class AcmeCertificate {
 
   /** The stored certificate, even if it has expired; not one whose key a crash has replaced. */
   stored(): CertificateAndKey | undefined {
-    const pair = findPair(this.parts.folder, 'acme');
+    const pair = this.read();
     const fits =
       pair && new X509Certificate(pair.certificate).checkPrivateKey(createPrivateKey(pair.key));
     return fits ? pair : undefined;
@@ -111,10 +111,10 @@ export class AcmeCertificate {
   }
 
   private async ensure(): Promise<CertificateAndKey> {
-    const { folder, log } = this.parts;
+    const { log } = this.parts;
     let valid: CertificateAndKey | undefined;
     try {
-      const stored = findPair(folder, 'acme');
+      const stored = this.read();
       if (stored !== undefined && this.nowMs < this.keepUntilMs) return stored;
       valid = stored && this.isValid(stored) ? stored : undefined;
       const renewed = valid && this.isFromThisCa() ? valid : undefined;
@@ -248,6 +248,22 @@ export class AcmeCertificate {
       return await work(client);
     } finally {
       await client.close();
+    }
+  }
+
+  private read(): CertificateAndKey | undefined {
+    const pair = findPair(this.parts.folder, 'acme');
+    if (pair === undefined) return undefined;
+    try {
+      new X509Certificate(pair.certificate);
+      createPrivateKey(pair.key);
+      return pair;
+    } catch (error) {
+      this.parts.log.warn(
+        { err: error },
+        'secrets/acme.pem or acme.key is damaged; the next ACME order replaces it',
+      );
+      return undefined;
     }
   }
 

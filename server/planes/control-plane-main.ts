@@ -78,7 +78,13 @@ async function open(handover: Handover): Promise<ServedControlPlane> {
     stored: async (accounts) => accounts.forEach(stored),
     replaceCertificate: async (pair) => data.tls?.tls.replace(pair),
     info: plane.info,
-    listen: () => inTurn(plane.listen),
+    listen: () =>
+      inTurn(async () => {
+        // A renewal while this process was opening reached no `replaceCertificate`.
+        const pair = await handover.data.tls?.currentPair();
+        if (pair !== undefined) data.tls?.tls.replace(pair);
+        await plane.listen();
+      }),
     startWork: () => inTurn(plane.startWork),
   };
 }

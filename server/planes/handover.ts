@@ -24,7 +24,11 @@ export const socketsOf = (folder: DataFolder) => ({
 export interface ServedDataPlane
   extends Omit<DataPlane, 'tls' | 'tables' | 'gateway' | 'swift' | 's3'> {
   readonly tls:
-    | { readonly pair: KeyAndCertificate; readonly authority: string | undefined }
+    | {
+        readonly pair: KeyAndCertificate;
+        readonly authority: string | undefined;
+        currentPair(): Promise<KeyAndCertificate>;
+      }
     | undefined;
   readonly tables: ServedRows;
   readonly gateway: Omit<GatewayCalls, 'socketOf'>;

@@ -85,7 +85,11 @@ export function startTwoProcesses(
 function served({ tls, tables, swift: _swift, s3: _s3, ...rest }: DataPlane): ServedDataPlane {
   return {
     ...rest,
-    tls: tls && { pair: tls.tls.pair, authority: tls.authority },
+    tls: tls && {
+      pair: tls.tls.pair,
+      authority: tls.authority,
+      currentPair: async () => tls.tls.pair,
+    },
     tables: serveRows(tables),
   };
 }

@@ -1,5 +1,6 @@
 /** Certificates from Debian's Pebble, also when it is silent or busy. */
 import { X509Certificate } from 'node:crypto';
+import { truncateSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type Pebble, startPebble } from '../support/pebble.ts';
 
@@ -125,4 +126,11 @@ test('renewal information is polled as the CA asks, and a window in the past ren
   ca.aheadMs = 61 * minuteMs;
   expect(await running.find()).not.toEqual(first);
   expect(ca.paths).toContain(`/ari/${ca.orders[1]?.replaces}`);
+});
+
+test('a damaged certificate file is replaced', async () => {
+  await ca.client('damaged').find();
+  truncateSync(`${ca.scratch}/damaged/secrets/acme.pem`, 100);
+  expect(ca.client('damaged').stored()).toBeUndefined();
+  expect(await ca.client('damaged').find()).toEqual(ca.client('damaged').stored());
 });

@@ -90,6 +90,7 @@ export async function startPebble(program = 'pebble') {
   };
   const ca = {
     port,
+    scratch,
     settings,
     /** Path prefix → what the relay does instead of asking the CA. */
     faults: {} as Record<string, (response: ServerResponse) => unknown>,

@@ -75,11 +75,14 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
   const clock = { ...systemClock, nowUs: () => systemClock.nowUs() - 100 * 86_400e6 };
   const past = { clock, random: systemRandom };
   const authority = await createAuthority({ cluster: 'past', ...past });
-  writePair(
-    folder,
-    'acme',
-    await issueCertificate({ authority, name: 'x', hosts: ['localhost'], validDays: 90, ...past }),
-  );
+  const expired = await issueCertificate({
+    authority,
+    name: 'x',
+    hosts: ['localhost'],
+    validDays: 90,
+    ...past,
+  });
+  writePair(folder, 'acme', expired);
   ca.faults['/'] = () => undefined;
   expect(await up()).toMatchObject({ code: 0, stderr: expect.stringContaining('expired on') });
   await cloud.restart();
@@ -116,6 +119,15 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
   const trusted = join(cloud.data, '../root.pem');
   fs.writeFileSync(trusted, await manage('/roots/0'));
   const { identity, dashboard } = cloud.info.endpoints;
-  for (const url of [identity, `${dashboard}sign-on`])
-    await runOk('curl', ['-sSf', '--cacert', trusted, url]);
+  const fetchBoth = () =>
+    runOk('curl', ['-sSf', '--fail-early', '--cacert', trusted, identity, `${dashboard}sign-on`]);
+  await fetchBoth();
+
+  // This renewal happens while the control plane starts.
+  await cloud.down();
+  writePair(folder, 'acme', expired);
+  await up();
+  await cloud.restart();
+  await expect.poll(status, slowly).toMatchObject({ healthy: true });
+  await fetchBoth();
 });
