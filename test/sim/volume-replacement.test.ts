@@ -202,7 +202,7 @@ const faults: readonly Fault[] = [
   {
     kind: 'reimage',
     when: 'the image is deleted',
-    says: 'not found',
+    says: 'no such',
     cause: ({ remains }) => remains.imageVolumes.clear(),
   },
   {
