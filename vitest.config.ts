@@ -68,7 +68,7 @@ const beforeRelease = [
   ].map((name) => `test/conformance/${name}.test.ts`),
   ...[
     'database-outlives-control-plane',
-    'database-outlives-front',
+    'database-outlives-api-node',
     'engine-upgrade',
     'fault-storm',
     'oversized-requests',

@@ -24,14 +24,14 @@ export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatu
   ];
 }
 
-export interface Wishes extends FirstStart {
+export interface FirstStartOptions extends FirstStart {
   readonly replicas: number | undefined;
 }
 
-/** A line for each wish that the running cloud does not meet, because this was not its first start. */
-export async function unmetWishes(
+/** A line for each option that was ignored, because this was not its first start. */
+export async function ignoredOptions(
   folder: DataFolder,
-  { key, buckets, replicas }: Wishes,
+  { key, buckets, replicas }: FirstStartOptions,
   cloud: { readonly info: CloudInfo; readonly status: CloudStatus },
 ): Promise<string[]> {
   const { s3 } = cloud.info;

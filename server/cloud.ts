@@ -20,9 +20,9 @@ import { type ClusterFile, dataFormatVersion, findCluster, newCluster } from './
 import { readFirstStart } from './first-start.ts';
 import type { Supervisor } from './planes/supervisor.ts';
 import { startTwoProcesses } from './planes/two-processes.ts';
+import type { ApiNode, ApiNodeParts } from './roles/api-node.ts';
 import type { RoleContext } from './roles/context.ts';
 import { closeDevices, ensureMap, openDevices, ownDevices } from './roles/devices.ts';
-import type { Front, FrontParts } from './roles/front.ts';
 import { nodeConnections } from './roles/node-connections.ts';
 import { readSettings } from './settings.ts';
 import { onlyOf, type Place, placeOf, type StartChoice } from './start-check.ts';
@@ -137,8 +137,11 @@ const firstCluster = (random: Random, place: Place): ClusterFile => ({
 });
 
 /** Loaded on demand: a data plane that is a process of its own keeps no service in memory. */
-function inOneProcess(context: RoleContext, opened: Undo): (parts: FrontParts) => Promise<Front> {
-  return async (parts) => (await import('./roles/front.ts')).openFront(parts, context, opened);
+function inOneProcess(
+  context: RoleContext,
+  opened: Undo,
+): (parts: ApiNodeParts) => Promise<ApiNode> {
+  return async (parts) => (await import('./roles/api-node.ts')).openApiNode(parts, context, opened);
 }
 
 function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {

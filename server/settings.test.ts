@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { parseSettings } from '#common';
-import { settingsRooms } from './settings.ts';
+import { settingsSections } from './settings.ts';
 
 test('the least and the greatest number that a setting names are taken', () => {
   const refused: string[] = [];
-  for (const [room, settings] of Object.entries(settingsRooms))
+  for (const [room, settings] of Object.entries(settingsSections))
     for (const [name, setting] of Object.entries(settings)) {
       if (setting.type !== 'integer' && setting.type !== 'number') continue;
       for (const value of [setting.min, setting.max])

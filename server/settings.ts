@@ -86,7 +86,7 @@ const cloudSettings = declareSettings({
   },
 });
 
-export const settingsRooms = {
+export const settingsSections = {
   cloud: cloudSettings,
   storage: storageNodeSettings,
   cluster: clusterSettings,
@@ -141,17 +141,17 @@ export const firstSettings: readonly string[] = [
   ),
 ];
 
-export type Settings = ReturnType<typeof parseSettings<typeof settingsRooms>>;
+export type Settings = ReturnType<typeof parseSettings<typeof settingsSections>>;
 
 export function readSettings(folder: DataFolder): Settings {
   const path = folder.path('settings.yaml');
-  if (!fs.existsSync(path)) return parseSettings(settingsRooms, {});
+  if (!fs.existsSync(path)) return parseSettings(settingsSections, {});
   return readYamlFile(path, { code: 'bad-settings', read: settingsOf });
 }
 
 /** Every default filled in, and nothing that contradicts itself. */
 export function settingsOf(document: unknown): Settings {
-  const settings = parseSettings(settingsRooms, document ?? {});
+  const settings = parseSettings(settingsSections, document ?? {});
   checkGrace(settings);
   checkApiSettings(settings.api);
   return settings;

@@ -49,7 +49,7 @@ export function clusterCommand(): Command {
       if (options.json === true) return print(cluster);
       for (const { name, address, zone } of cluster.machines)
         print(
-          `${name.padEnd(6)} ${address.padEnd(14)} ${zone === undefined ? 'controller, front door' : `zone ${zone}`}`,
+          `${name.padEnd(6)} ${address.padEnd(14)} ${zone === undefined ? 'controller, API node' : `zone ${zone}`}`,
         );
       print(`\n${self} status --data ${folder}/front`);
     });

@@ -6,8 +6,8 @@ import { self } from '#server/command-name';
 import { integerArgument, print } from './options.ts';
 
 /** Roles that share the control plane's database file and so run in one process for the time being. */
-const frontRoles = ['proxy', 'controller', 'gateway'] as const;
-const roles = ['storage', 'compute', ...frontRoles] as const;
+const apiNodeRoles = ['proxy', 'controller', 'gateway'] as const;
+const roles = ['storage', 'compute', ...apiNodeRoles] as const;
 type Role = (typeof roles)[number];
 
 export function runCommand(): Command {
@@ -28,11 +28,11 @@ export function runCommand(): Command {
         return runComputeHost(readHostConfig(options.config), print);
       }
       const { readNodeConfig } = await import('#server/roles/node-config');
-      const { runFront, runStorage } = await import('#server/roles/processes');
+      const { runApiNode, runStorage } = await import('#server/roles/processes');
       const config = readNodeConfig(options.config);
       if (wanted.size === 1 && wanted.has('storage')) return runStorage(config, print);
-      if (frontRoles.every((role) => wanted.has(role)) && wanted.size === frontRoles.length)
-        return runFront(config, print);
+      if (apiNodeRoles.every((role) => wanted.has(role)) && wanted.size === apiNodeRoles.length)
+        return runApiNode(config, print);
       throw new Failure(
         'invalid',
         'roles-apart',

@@ -15,10 +15,10 @@ export function settingsCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options: DataOptions & { json?: boolean }) => {
-      const { readSettings, settingsRooms } = await import('#server/settings');
+      const { readSettings, settingsSections } = await import('#server/settings');
       const { withFormerNames } = await import('#common/settings');
       const settings = withoutSecrets(
-        withFormerNames(settingsRooms, readSettings(folderOf(options))),
+        withFormerNames(settingsSections, readSettings(folderOf(options))),
       );
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
@@ -27,9 +27,9 @@ export function settingsCommand(): Command {
   const reference = new Command('reference')
     .description('print the reference page of all settings, as Markdown')
     .action(async () => {
-      const { firstSettings, settingsRooms } = await import('#server/settings');
+      const { firstSettings, settingsSections } = await import('#server/settings');
       const { renderSettingsReference } = await import('#common/settings-reference');
-      print(renderSettingsReference(settingsRooms, firstSettings).trimEnd());
+      print(renderSettingsReference(settingsSections, firstSettings).trimEnd());
     });
   return groupCommand('settings', 'show and explain settings', [show, reference]);
 }

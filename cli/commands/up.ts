@@ -22,7 +22,7 @@ import { progressLine } from '#server/progress';
 import { lastStep, tellReady } from '#server/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
-import { copiesNote, unmetWishes, type Wishes } from '../start-notes.ts';
+import { copiesNote, type FirstStartOptions, ignoredOptions } from '../start-notes.ts';
 import { renderOutages, renderWelcome } from '../welcome.ts';
 import {
   type DataOptions,
@@ -125,10 +125,10 @@ function refuseOtherServices({ only = 'all', data }: CloudInfo, wanted: Only | u
   throw new Failure('conflict', 'other-services', `The cloud runs with --only ${only}: ${remedy}`);
 }
 
-function showing(options: UpOptions, wishes: Wishes) {
+function showing(options: UpOptions, wishes: FirstStartOptions) {
   const folder = folderOf(options);
   return async (info: CloudInfo, status: CloudStatus): Promise<void> => {
-    const warnings = await unmetWishes(folder, wishes, { info, status });
+    const warnings = await ignoredOptions(folder, wishes, { info, status });
     warnings.push(...(status.warnings ?? []));
     if (options.json === true) {
       print(info);

@@ -220,7 +220,7 @@ export async function startAll(folder: string): Promise<void> {
   for (const machine of machines.filter(isFront)) await startMachine(folder, machine);
 }
 
-/** One storage machine after the other, each when the cluster can do without it; the front last. */
+/** One storage machine after the other, each when the cluster can do without it; the API node last. */
 export async function restartAll(folder: string, say: (line: string) => void): Promise<void> {
   const { machines } = readCluster(folder);
   const front = dataOf(folder, { name: 'front' });

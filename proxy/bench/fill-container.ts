@@ -10,7 +10,7 @@ import {
   largeContainer,
   loadedNames,
   loadObjects,
-  openFront,
+  openApiNode,
   openStore,
 } from './large-container.ts';
 
@@ -19,7 +19,7 @@ const objects = Number(objectsText);
 if (folder === undefined || !(objects > 0)) throw new Error('say how many objects, and where');
 
 const store = await openStore(folder, 1);
-const front = openFront(store, 1, 0);
+const front = openApiNode(store, 1, 0);
 const { container } = await front.containers.create(largeContainer);
 const beforeMs = performance.now();
 await loadObjects(store, front, container, loadedNames(objects));

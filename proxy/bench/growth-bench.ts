@@ -5,7 +5,7 @@
  *     node proxy/bench/growth-bench.ts FOLDER …
  */
 import type { ListObjects } from '#objects';
-import { type Front, largeContainer, nameOf, openFront, openStore } from './large-container.ts';
+import { type ApiNode, largeContainer, nameOf, openApiNode, openStore } from './large-container.ts';
 
 const written = 5_000;
 const pages = 100;
@@ -32,7 +32,7 @@ async function measure(what: string, count: number, inFlight: number, work: () =
   console.log(`  ${what.padEnd(34)} ${cpu} µs of CPU ${rate}/s  p50 ${at(0.5)} p99 ${at(0.99)} ms`);
 }
 
-async function measureContainer(front: Front): Promise<void> {
+async function measureContainer(front: ApiNode): Promise<void> {
   const container = await front.containers.open(largeContainer.account, largeContainer.name);
   const { objects } = await front.containers.usage(container);
   console.log(`${objects} objects`);
@@ -68,7 +68,7 @@ for (const folder of process.argv.slice(2)) {
   const cpuMs = ((user + system) / 1000).toFixed(0);
   const ms = (performance.now() - openedMs).toFixed(0);
   console.log(`${folder}: three devices opened in ${ms} ms, ${cpuMs} ms of CPU`);
-  const front = openFront(store, 1, 0);
+  const front = openApiNode(store, 1, 0);
   await measureContainer(front);
   await front.close();
   await store.close();

@@ -1,4 +1,4 @@
-/** What benches of large containers share: three devices, fronts over them, and objects that are there from the start. */
+/** What benches of large containers share: three devices, API nodes over them, and objects that are there from the start. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as giveWay } from 'node:timers/promises';
@@ -29,7 +29,7 @@ export interface Store {
   close(): Promise<void>;
 }
 
-export interface Front extends ObjectService {
+export interface ApiNode extends ObjectService {
   readonly tables: Tables;
 }
 
@@ -78,7 +78,7 @@ async function saltOf(folder: string): Promise<Buffer> {
   return readFile(file);
 }
 
-export function openFront(store: Store, coordinator: number, shardRowsMax: number): Front {
+export function openApiNode(store: Store, coordinator: number, shardRowsMax: number): ApiNode {
   const { salt, devices } = store;
   const cluster = createCluster({
     ...shared,
@@ -116,7 +116,7 @@ export function* loadedNames(objects: number): Generator<string, void, undefined
  */
 export async function loadObjects(
   store: Store,
-  front: Front,
+  front: ApiNode,
   container: Container,
   names: Iterable<string>,
 ): Promise<void> {

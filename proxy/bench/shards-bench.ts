@@ -19,7 +19,7 @@ import {
   loadedNames,
   loadObjects,
   nameOf,
-  openFront,
+  openApiNode,
   openStore,
   largeContainer as place,
   shared,
@@ -51,7 +51,7 @@ const openMs = (performance.now() - openedMs).toFixed(0);
 const residentMiB = (process.memoryUsage().rss / 2 ** 20).toFixed(0);
 console.log(`devices opened in ${openMs} ms; the process takes ${residentMiB} MiB`);
 const fronts = [1, 2].map((coordinator) => {
-  const front = openFront(store, coordinator, shardRows);
+  const front = openApiNode(store, coordinator, shardRows);
   startWorker(front.shards.work, { ...shared, restRatio: 1, idleMs: 1_000 });
   return front;
 });

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, parseSettings } from '#common';
-import { type Settings, settingsRooms } from '../settings.ts';
+import { type Settings, settingsSections } from '../settings.ts';
 import { readYamlFile } from '../yaml-file.ts';
 
 const HostConfig = Type.Object(
@@ -53,6 +53,6 @@ function configIn(document: unknown, path: string): HostConfig {
     ...document,
     data: at(document.data),
     secrets: at(document.secrets),
-    settings: parseSettings(settingsRooms, document.settings ?? {}),
+    settings: parseSettings(settingsSections, document.settings ?? {}),
   };
 }

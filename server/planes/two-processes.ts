@@ -14,9 +14,9 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { acceptForwarded, Gauge, listenPrivately, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import { addressOf } from '../ports.ts';
+import type { ApiNode, ApiNodeParts } from '../roles/api-node.ts';
 import type { RoleContext } from '../roles/context.ts';
 import { openDataPlane } from '../roles/data-plane.ts';
-import type { Front, FrontParts } from '../roles/front.ts';
 import type { DataPlane } from '../roles/plane-interfaces.ts';
 import { closeServer, listenForApi, serveObjects } from './api-listener.ts';
 import { ControlProcess } from './control-process.ts';
@@ -30,7 +30,7 @@ export function startTwoProcesses(
   { folder, supervisor }: { readonly folder: DataFolder; readonly supervisor: Supervisor },
   context: RoleContext,
   opened: Undo,
-): (parts: FrontParts) => Promise<Front> {
+): (parts: ApiNodeParts) => Promise<ApiNode> {
   const { clusterId, name, settings, log } = context;
   const retriesFirstStart = supervisor.restarts > 0;
   const child = new ControlProcess({

@@ -1,4 +1,4 @@
-/** Identity as the object front door asks for it. */
+/** Identity as the S3 and Swift proxy asks for it. */
 import {
   type Context,
   IdentityFollower,

@@ -20,7 +20,7 @@ export interface DashboardOptions {
   readonly tls?: ServerTls;
   readonly only: Only;
   readonly s3Endpoint: string;
-  /** The same in all fronts of the cluster, so that each can open the others' cookies. */
+  /** The same in all API nodes of the cluster, so that each can open the others' cookies. */
   readonly salt: Buffer;
   /** The file that names other ways to log in. */
   readonly signOnsPath: string;

@@ -36,7 +36,7 @@ export interface PreparedFile {
   readonly file: string;
 }
 
-/** Storage processes listen from here above the port base, so that the front's own ports stay free. */
+/** Storage processes listen from here above the port base, so that the API node's own ports stay free. */
 const storageOffset = 10;
 
 /** One device and one zone each, all at one address. */

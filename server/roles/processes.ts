@@ -1,4 +1,4 @@
-/** Roles as processes of their own: a storage process serves its devices, the front reaches them over the wire. */
+/** Roles as processes of their own: a storage process serves its devices, the API node reaches them over the wire. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -140,10 +140,10 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
   });
 }
 
-export function runFront(config: NodeConfig, say: Say): Promise<void> {
+export function runApiNode(config: NodeConfig, say: Say): Promise<void> {
   return live(config, say, async (opened) => {
     // With it come all services, which a storage process should neither load nor keep in memory.
-    const { openFront } = await import('./front.ts');
+    const { openApiNode } = await import('./api-node.ts');
     const context = contextOf(config);
     const salt = saltOf(config);
     const membership = membershipOf(config, context);
@@ -167,7 +167,7 @@ export function runFront(config: NodeConfig, say: Say): Promise<void> {
       stayLinked({ ...parts, tls: tlsOf(config), log: context.log, work: context.work }, link);
       await opening.begin(systemClock);
     }
-    await openFront(
+    await openApiNode(
       {
         folder: dataFolder(config.data),
         place,

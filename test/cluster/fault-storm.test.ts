@@ -1,5 +1,5 @@
 /**
- * Machines of three zones and two fronts under mixed load, the ring changing all the while, and one fault after the other: nothing acknowledged is lost, nobody
+ * Machines of three zones and two API nodes under mixed load, the ring changing all the while, and one fault after the other: nothing acknowledged is lost, nobody
  * is given wrong bytes, a guest's database is whole, and once all is healed the copies are the same everywhere.
  * PILEUS_STORM_SECONDS=3600 PILEUS_STORM_FAULT_SECONDS=20 PILEUS_STORM_SEED=7 make it a long one.
  */
@@ -98,7 +98,7 @@ async function weather(parts: Parts, random: Random, forMs: number): Promise<voi
   say(`the devices hold ${used.join(', ')} MiB; a disk has ${diskMib}`);
 }
 
-/** On a volume that the first front serves. */
+/** On a volume that the first API node serves. */
 async function startDatabase(): Promise<DatabaseGuest> {
   const files = new DatabaseFiles(folder);
   const front = ['--data', join(machines.folder, machines.front.name), '--json'];

@@ -112,7 +112,7 @@ export class MixedLoad {
       if (answer.status >= 500) this.refused.push(`${method} ${known.path} ${answer.status}`);
       return answer;
     } catch (error) {
-      // The front was killed, or is not there yet.
+      // The API node was killed, or is not there yet.
       if (!(error instanceof Error)) throw error;
       said = error.message;
       this.refused.push(`${method} ${known.path} ${said}`);

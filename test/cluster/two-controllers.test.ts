@@ -15,7 +15,7 @@ import {
 } from '#common';
 import { dataFolder } from '#membership/data-folder';
 import { type Controller, openController } from '#server/roles/controller';
-import { settingsRooms } from '#server/settings';
+import { settingsSections } from '#server/settings';
 import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';
 
@@ -27,7 +27,7 @@ let two: Controller;
 let urls: string[];
 
 async function open(name: string): Promise<Controller> {
-  const settings = parseSettings(settingsRooms, {
+  const settings = parseSettings(settingsSections, {
     state: { url: database.settings.url },
     identity: { passwordCostLog2: 10 },
     operations: { pollMs: 20, leaseMs: 1_000 },

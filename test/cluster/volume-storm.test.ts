@@ -1,5 +1,5 @@
 /**
- * Three volumes are written with verification while storage processes are killed and come back; then the front with the gateway is killed and started
+ * Three volumes are written with verification while storage processes are killed and come back; then the API node with the gateway is killed and started
  * again: fio finds no wrong block, and everything a flush had answered is there. `PILEUS_STORM_S` makes it longer.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';

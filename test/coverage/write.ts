@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { renderSettingsReference } from '#common';
-import { firstSettings, settingsRooms } from '#server/settings';
+import { firstSettings, settingsSections } from '#server/settings';
 import { program } from '../../cli/program.ts';
 import { renderCommands } from './commands.ts';
 import { renderCoverage } from './render.ts';
@@ -10,4 +10,7 @@ import { renderCoverage } from './render.ts';
 const docs = join(import.meta.dirname, '../../docs');
 fs.writeFileSync(join(docs, 'api-coverage.md'), renderCoverage());
 fs.writeFileSync(join(docs, 'commands.md'), renderCommands(program()));
-fs.writeFileSync(join(docs, 'settings.md'), renderSettingsReference(settingsRooms, firstSettings));
+fs.writeFileSync(
+  join(docs, 'settings.md'),
+  renderSettingsReference(settingsSections, firstSettings),
+);

@@ -11,7 +11,7 @@ import {
   renderSettingsReference,
   withFormerNames,
 } from '#common';
-import { settingsOf, settingsRooms } from '#server/settings';
+import { settingsOf, settingsSections } from '#server/settings';
 import { sources } from './sources.ts';
 
 const released: { settings: Record<string, string[]>; metrics: string[] } = parse(
@@ -19,7 +19,7 @@ const released: { settings: Record<string, string[]>; metrics: string[] } = pars
 );
 
 test('every released setting is printed and accepted', () => {
-  const shown = withFormerNames(settingsRooms, settingsOf({}));
+  const shown = withFormerNames(settingsSections, settingsOf({}));
   const missing = Object.entries(released.settings).flatMap(([section, names]) =>
     names
       .filter((name) => shown[section]?.[name] === undefined)

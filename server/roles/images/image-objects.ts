@@ -1,4 +1,4 @@
-/** Objects of the cloud's users as sources of images: found by their URL, read as the front door would let them be, shared by reference. */
+/** Objects of the cloud's users as sources of images: found by their URL, read as the proxy would let them be, shared by reference. */
 
 import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';

@@ -7,7 +7,7 @@ import { blockDevice } from '../../../compute-hooks/drivers/qemu/arguments.ts';
 import { Guest } from '../../../tools/guest-image/guest.ts';
 import { makeDatabaseDisk, makeProgramsDisk } from './database-disks.ts';
 
-/** While its disk stands still nothing is committed, and on a busy host a front takes its time to start. */
+/** While its disk stands still nothing is committed, and on a busy host an API node takes its time to start. */
 const silentMsMax = 300_000;
 
 /** On a busy host as the guest image has them: see its `extlinux.conf`. */

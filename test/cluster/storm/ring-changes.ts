@@ -14,7 +14,7 @@ import type { NodeLine } from '#server/control/answers';
 import type { CallName } from '#server/control/call-table';
 import { call } from '#server/control/client';
 import { dataOf, type Machine, stopMachine } from '../../../cli/test-cluster/test-cluster.ts';
-import { addMachine } from './second-front.ts';
+import { addMachine } from './second-api-node.ts';
 import type { StormMachines } from './storm-machines.ts';
 
 const weight = 100;

@@ -1,5 +1,5 @@
 /**
- * Numbers that several clients count on by conditional writes over either front. Each was acknowledged to one of them at most, and nobody reads less than
+ * Numbers that several clients count on by conditional writes over either API node. Each was acknowledged to one of them at most, and nobody reads less than
  * what was acknowledged before he asked.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,8 +1,8 @@
-/** One way to ask over Swift and S3, now at one front and now at another: every answer is counted, and its status is 0 when there was none. */
+/** One way to ask over Swift and S3, now at one API node and now at another: every answer is counted, and its status is 0 when there was none. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CloudInfo } from '../../support/cloud.ts';
 import type { S3Answer, S3Call } from '../../support/s3-client.ts';
-import { Door } from './door.ts';
+import { StormEndpoint } from './endpoint.ts';
 import { type Figures, unanswered } from './figures.ts';
 
 export type Dialect = 'swift' | 's3';
@@ -10,12 +10,12 @@ export type Dialect = 'swift' | 's3';
 const afterFailureMs = 250;
 
 export class StormClient {
-  private readonly doors: readonly Door[];
+  private readonly doors: readonly StormEndpoint[];
   private readonly figures: Figures;
   private asked = 0;
 
   constructor(fronts: readonly CloudInfo[], figures: Figures) {
-    this.doors = fronts.map((info) => new Door(info));
+    this.doors = fronts.map((info) => new StormEndpoint(info));
     this.figures = figures;
   }
 
@@ -27,7 +27,7 @@ export class StormClient {
     for (const door of this.doors) await door.close();
   }
 
-  /** `what` is the kind of request that it counts as. Whoever asks next is at another front: what one has written is read at the other. */
+  /** `what` is the kind of request that it counts as. Whoever asks next is at another API node: what one has written is read at the other. */
   async ask(dialect: Dialect, what: string, call: S3Call): Promise<S3Answer> {
     const door = this.doors[this.asked % this.doors.length];
     if (door === undefined) throw new Error('no fronts');
@@ -37,7 +37,7 @@ export class StormClient {
     const answer = await (dialect === 's3' ? door.askS3(call) : door.askSwift(call)).catch(
       (error: unknown) => {
         if (!(error instanceof Error)) throw error;
-        // The front was killed, is not there yet, or took too long.
+        // The API node was killed, is not there yet, or took too long.
         return { status: unanswered, headers: {}, body: Buffer.from(error.message) };
       },
     );

@@ -15,7 +15,7 @@ import {
   startMachine,
 } from '../../../cli/test-cluster/test-cluster.ts';
 import { type CloudInfo, launcher, runOk, scratchFolder } from '../../support/cloud.ts';
-import { makeSecondFront } from './second-front.ts';
+import { makeSecondApiNode } from './second-api-node.ts';
 
 export interface StormMachine extends Machine {
   readonly disk: Disk;
@@ -44,7 +44,7 @@ export class StormMachines {
     });
   }
 
-  /** Two fronts share the state that the settings name. */
+  /** Two API nodes share the state that the settings name. */
   static async start(name: string, settings: string, diskMib: number): Promise<StormMachines> {
     const scratch = scratchFolder(name);
     const file = join(scratch, 'settings.yaml');
@@ -53,7 +53,7 @@ export class StormMachines {
     const shape = ['--zones', '3', '--nodes', '2', '--part-power', '6'];
     const how = [...shape, '--disk-mib', String(diskMib), '--settings', file];
     await runOk(launcher, ['cluster', 'up', folder, ...how], { timeoutMs: startMsMax });
-    const machines = new StormMachines(folder, await makeSecondFront(folder), diskMib);
+    const machines = new StormMachines(folder, await makeSecondApiNode(folder), diskMib);
     for (const front of machines.fronts) await machines.start(front);
     return machines;
   }

@@ -1,4 +1,4 @@
-/** Versions of objects, written and deleted over either front: each stays what it was until it is deleted itself, and then it stays away. */
+/** Versions of objects, written and deleted over either API node: each stays what it was until it is deleted itself, and then it stays away. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#common';
 import { unanswered } from './figures.ts';
@@ -37,7 +37,7 @@ export class VersionedObjects {
       const { status } = await this.client.ask('s3', 'prepare', { method: 'PUT', ...call });
       if (status !== 200) throw new Error(`${call.path}: ${status}`);
     }
-    // The other fronts hear of it a little later.
+    // The other API nodes hear of it a little later.
     for (let informed = 0; informed < this.client.frontCount; ) {
       const put = { method: 'PUT', path: `${bucket}/first`, body: 'first' };
       const { headers } = await this.client.ask('s3', 'prepare', put);

@@ -16,8 +16,8 @@ import { computeApiRoutes } from '../../../compute-hooks/service.ts';
 import { hollow } from '../../coverage/render.ts';
 import { type Asked, givenAt } from './bodies.ts';
 import { examplesOf } from './examples.ts';
+import { makes, things } from './fixtures.ts';
 import { filled, referenceTo } from './references.ts';
-import { makes, things } from './things.ts';
 import type { Call, Ids, Json } from './world.ts';
 
 export interface Place {

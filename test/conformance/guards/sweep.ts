@@ -8,9 +8,9 @@
  */
 import { type Allowance, allowed, mayList } from './allowed.ts';
 import type { Caller } from './callers.ts';
+import { makes, things } from './fixtures.ts';
 import { callOf, type Place } from './openstack.ts';
 import { filled } from './references.ts';
-import { makes, things } from './things.ts';
 import { type Answer, type Call, type Client, secretWord, type Team } from './world.ts';
 
 export interface Finding {

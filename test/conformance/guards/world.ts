@@ -1,8 +1,8 @@
 /** A cloud with two teams, strangers around them, and one of everything that a team can have. */
 import { Pool } from 'undici';
 import type { CloudInfo } from '../../support/cloud.ts';
+import { things } from './fixtures.ts';
 import { stackOf } from './stack.ts';
-import { things } from './things.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,4 @@
-/** A second front of a cluster of made-up machines: a machine of its own, which shares the database and the secrets of the first and follows its ring. */
+/** A second API node of a cluster of made-up machines: a machine of its own, which shares the database and the secrets of the first and follows its ring. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
@@ -9,7 +9,7 @@ import { issueCertificate } from '#wire';
 import { addressAt, makeNamespace, namespaceOf } from '../../../cli/test-cluster/namespaces.ts';
 import { type Machine, readCluster } from '../../../cli/test-cluster/test-cluster.ts';
 
-export async function makeSecondFront(folder: string): Promise<Machine> {
+export async function makeSecondApiNode(folder: string): Promise<Machine> {
   const name = 'front-2';
   const [first] = readCluster(folder).machines.filter((one) => one.name === 'front');
   if (first === undefined) throw new Error('the cluster has no front');

@@ -1,5 +1,5 @@
 /**
- * A guest's database goes on while the front, which serves its disk, is killed and started again, and it is whole in the end. `PILEUS_FRONT_KILLS=50` is the
+ * A guest's database goes on while the API node, which serves its disk, is killed and started again, and it is whole in the end. `PILEUS_FRONT_KILLS=50` is the
  * long form.
  */
 import * as fs from 'node:fs';
@@ -23,7 +23,7 @@ let guest: DatabaseGuest | undefined;
 
 beforeAll(async () => {
   folder = scratchFolder('database');
-  cloud = await SplitCloud.start('outlives-front', 3);
+  cloud = await SplitCloud.start('outlives-api-node', 3);
 });
 afterAll(async () => {
   await guest?.kill();

@@ -1,4 +1,4 @@
-/** Two whole front processes on one PostgreSQL and the same storage processes: both serve at once, and one takes over what the other died in. */
+/** Two whole API node processes on one PostgreSQL and the same storage processes: both serve at once, and one takes over what the other died in. */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -50,7 +50,7 @@ beforeAll(async () => {
       webDownloadPorts: String(port),
     },
   };
-  cloud = await SplitCloud.start('two-fronts', 3, (folder) => {
+  cloud = await SplitCloud.start('two-api-nodes', 3, (folder) => {
     const file = join(folder, 'front.yaml');
     change(file, (document) => ({ ...document, settings }));
     for (const kind of ['pem', 'key'])

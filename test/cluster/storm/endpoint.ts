@@ -1,4 +1,4 @@
-/** A front, asked over Swift and S3 with a deadline. */
+/** An API node, asked over Swift and S3 with a deadline. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, request } from 'undici';
 import type { CloudInfo } from '../../support/cloud.ts';
@@ -6,7 +6,7 @@ import { type S3Answer, type S3Call, S3Client } from '../../support/s3-client.ts
 
 const answerMsMax = 60_000;
 
-export class Door {
+export class StormEndpoint {
   private readonly info: CloudInfo;
   private readonly s3: S3Client;
   private readonly agent = new Agent({ connections: 64, pipelining: 1 });

@@ -13,19 +13,19 @@ import { type ControlPlaneParts, openControlPlane } from './control-plane.ts';
 import { type DataPlaneParts, openDataPlane } from './data-plane.ts';
 import type { ControlPlane } from './plane-interfaces.ts';
 
-export type FrontParts = DataPlaneParts & ControlPlaneParts;
+export type ApiNodeParts = DataPlaneParts & ControlPlaneParts;
 
-export interface Front {
+export interface ApiNode {
   info(): Promise<CloudInfo>;
   status(): Promise<CloudStatus>;
 }
 
 /** Everything that is opened is registered with `opened`, which closes it in reverse. */
-export async function openFront(
-  parts: FrontParts,
+export async function openApiNode(
+  parts: ApiNodeParts,
   context: RoleContext,
   opened: Undo,
-): Promise<Front> {
+): Promise<ApiNode> {
   let control: ControlPlane | undefined;
   const started = (): ControlPlane => {
     if (control !== undefined) return control;
