@@ -107,7 +107,7 @@ function paths({ endpoints }: CloudInfo): string {
   return [...new Set(catalogAt(endpoints).map(({ url }) => `/${first(url)}`))].join(' ');
 }
 
-/** How clients come to trust the cloud's own certificate authority. */
+/** How clients come to trust the cloud's own CA. */
 function trust({ ca }: CloudInfo): string[] {
   if (ca === undefined) return [];
   return [

@@ -74,7 +74,7 @@ export interface CloudInfo {
   readonly s3: { access_key: string; secret_key: string };
   readonly data: string;
   readonly pid: number;
-  /** The certificate authority that clients must trust, where the APIs speak TLS. */
+  /** The CA that clients must trust, where the APIs speak TLS. */
   readonly ca?: string;
 }
 
@@ -217,7 +217,7 @@ export interface NetworkStatus {
   readonly hosts?: readonly { readonly host: string; readonly reason: string }[];
 }
 
-/** What `pileus host add` writes: a settings file, and what lies in its folder of secrets. */
+/** What `pileus host add` writes: a settings file, and what is stored in its folder of secrets. */
 export interface HostAdded {
   readonly config: Readonly<Record<string, unknown>>;
   readonly secrets: Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import type { DataFolder } from '#membership/data-folder';
 
 /**
  * Raised whenever an older program could not read what this one writes: it then refuses the folder before it touches anything. Others would find out late, when the
- * devices' indexes have been made anew already.
+ * devices' indexes have been recreated already.
  * 1: the first release. 2: steps of the state and an index of devices (version 3) that the first release does not know.
  * 3: object row version 4, contents of volumes, and steps of the state that the second release does not know.
  */

@@ -1,6 +1,6 @@
 /**
- * Joins the rooms' settings into one document, read from `settings.yaml` in the data folder. Declarations are taken from their files, not from
- * the rooms: a process that runs one role must not load the others to read what it is told.
+ * Joins the modules' settings into one document, read from `settings.yaml` in the data folder. Declarations are taken from their files, not from
+ * the modules: a process that runs one role must not load the others to read what it is told.
  */
 import * as fs from 'node:fs';
 import { blockGatewaySettings } from '#block-gateway/settings';
@@ -157,7 +157,7 @@ export function settingsOf(document: unknown): Settings {
   return settings;
 }
 
-/** A body's bytes lie in the store before its row does: reclaim must not take them for garbage while they may still get one. */
+/** A body's bytes are stored in the store before its row does: reclaim must not take them for garbage while they may still get one. */
 function checkGrace({ replicator, proxy }: Settings): void {
   if (replicator.reclaim !== 'on' || replicator.orphanGraceMs >= 2 * proxy.bodyDurationMsMax)
     return;

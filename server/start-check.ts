@@ -1,6 +1,6 @@
 /**
  * What can be known to be wrong before another process is started. The settings are read there, first of all: knowing their
- * declarations means loading every room, which costs seconds of processor time and should be done once.
+ * declarations means loading every module, which costs seconds of processor time and should be done once.
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';

@@ -98,7 +98,7 @@ export function upCommand(): Command {
           const only = await checkStart(folder, choice);
           if (options.foreground === true) {
             if (supervisor === undefined) becomeSupervisor(only);
-            // Every room is loaded only in the process that runs them.
+            // Every module is loaded only in the process that runs them.
             const { runCloud } = await import('#server/foreground');
             return runCloud(folder, { ...choice, supervisor }, show);
           }

@@ -1,4 +1,4 @@
-/** How this room asks the other services: by their own APIs, as whoever asks here. So their policies, words and audit hold. */
+/** How this module asks the other services: by their own APIs, as the caller. So their policies, words and audit hold. */
 import type { ApiRequest, AskNeighbour, Caller } from '#cloud/api';
 import { Failure, type FailureKind } from '#common';
 

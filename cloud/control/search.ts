@@ -1,5 +1,5 @@
 /**
- * One question for everything: an id, a part of a name, an address, the id of a request. Each service is asked by its own API as whoever asks here, so nobody is
+ * One question for everything: an id, a part of a name, an address, the id of a request. Each service is asked by its own API as the caller, so nobody is
  * shown what they could not have listed. What is asked follows from what the text looks like: an id is looked up, and only words go through names.
  */
 import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';

@@ -16,7 +16,7 @@ import {
 export type ObjectStore = ReturnType<typeof objectCalls>;
 
 export interface VolumeCalls extends Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
-  /** Of a sealed volume or a snapshot. */
+  /** Of a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
   allocatedBytes(id: string): Promise<number>;
   contents(id: string, snapshot: string): Promise<StoredBytes>;

@@ -50,7 +50,7 @@ export async function openCompute(
   for (const [at, name] of hostNames(settings.compute.hosts).entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);
     opened.add(() => hypervisor.close());
-    // Both rooms know a host by the same name.
+    // Both modules know a host by the same name.
     const network = networks.hosts.get(name);
     hosts.push({
       name,

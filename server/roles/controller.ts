@@ -58,7 +58,7 @@ export type ListenOptions = Pick<
   ApiServerOptions,
   'host' | 'port' | 'socketPath' | 'tls' | 'services' | 'unavailable' | 'rawHandlers' | 'upgrades'
 > & {
-  /** What the control service has of other rooms. */
+  /** What the control service has of other modules. */
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
 };
 
@@ -68,7 +68,7 @@ export interface Controller {
   readonly quotas: Quotas;
   readonly events: Events;
   readonly audit: AuditTrail;
-  /** For what must not lie in the state as it is. */
+  /** For what must not be stored in the state as it is. */
   readonly sealer: Sealer;
   /** The caller behind a token, as every service but identity knows callers. */
   authenticate(token: string): Promise<Caller | undefined>;

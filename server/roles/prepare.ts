@@ -122,7 +122,7 @@ interface CertificatesFor {
 async function writeCertificates(parts: CertificatesFor, random: Random): Promise<void> {
   const { folder, cluster, named } = parts;
   const authority = await createAuthority({ cluster, clock: systemClock, random });
-  // The controller lets in who has a certificate of this authority, and gives new ones.
+  // The controller lets in who has a certificate of this CA, and gives new ones.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
   for (const place of ['secrets', 'front/secrets']) {
     writePrivate(join(folder, place, 'authority.pem'), authority.certificate);

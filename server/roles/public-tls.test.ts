@@ -24,7 +24,7 @@ test('a certificate of somebody else is taken with its key, and refused with ano
   const [one, other] = await Promise.all([issue(), issue()]);
   const certificate = file('one.pem', `${one.certificate}\n${authority.certificate}`);
   const pair = ownCertificate(certificate, file('one.key', one.key));
-  // The authority that clients know already is not named to them.
+  // The CA that clients know already is not named to them.
   expect(pair).toEqual({ certificate: fs.readFileSync(certificate, 'utf8'), key: one.key });
   expect(() => ownCertificate(certificate, file('other.key', other.key))).toThrow('does not match');
   expect(() => ownCertificate(certificate, '')).toThrow('api.keyFile');

@@ -1,4 +1,4 @@
-/** Keeps copies whole, beside the devices: its cursors lie in the data folder. */
+/** Keeps copies whole, beside the devices: its cursors are stored in the data folder. */
 import * as fs from 'node:fs';
 import { volumeReferrers } from '#block-gateway';
 import { measureReferrers } from '#cloud/metering/referrers';
@@ -48,7 +48,7 @@ export async function openReplicator(
   return replicator;
 }
 
-/** A small file for each. One that cannot be read only means that its duty begins anew. */
+/** A small file for each. One that cannot be read only means that its duty begins again. */
 function cursorsIn(folder: DataFolder): CursorStore {
   const pathOf = (name: string) => folder.path('replicator', name);
   return {

@@ -1,4 +1,4 @@
-/** The key manager: payloads are sealed by the object store's master keys, whose rows lie apart from the database. */
+/** The key manager: payloads are encrypted with the object store's master keys, whose rows are stored apart from the database. */
 import { authenticatorFor } from '#cloud/identity';
 import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
 import { systemClock } from '#common';

@@ -1,4 +1,4 @@
-/** How this room asks what commands ask on the control socket, and how a refusal from there becomes an answer. */
+/** How this module asks what commands ask on the control socket, and how a refusal from there becomes an answer. */
 import { Failure, type FailureKind, isFailure } from '#common';
 
 /** `server/` hands it in: the same calls, by the same names, with the same checks of what they are given. */

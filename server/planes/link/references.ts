@@ -1,4 +1,4 @@
-/** Takes out of a value what cannot be copied to another process, and puts stand-ins back in its place. */
+/** Takes out of a value what cannot be copied to another process, and puts proxies back in its place. */
 import { Failure } from '#common/failure';
 
 type Path = readonly (string | number)[];

@@ -3,7 +3,7 @@
  *
  *  1. Its hypervisor finds the guests that lived on; a socket for their disks and one for its ovn-controller lead to the controller.
  *  2. It connects to the controller, which asks from then on: guests and ports are made and removed by calls.
- *  3. A connection that ends is made anew, for ever. Guests do not notice: they run on, and their disks wait.
+ *  3. A connection that ends is recreated, for ever. Guests do not notice: they run on, and their disks wait.
  */
 import * as fs from 'node:fs';
 import { Agent, request as httpsRequest } from 'node:https';

@@ -1,4 +1,4 @@
-/** How compute asks the image, volume and network services by their APIs, with the token of whoever asks it. */
+/** How compute asks the image, volume and network services by their APIs, with the token of the caller. */
 import type { AskNeighbour } from '#cloud/api';
 import type { ServiceCalls } from '#compute-hooks';
 import type { Endpoints } from '../../cloud-types.ts';

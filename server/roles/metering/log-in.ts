@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import type { AskForClient } from '#cloud/api';
 
 const tokensMax = 1_000;
-/** A token is asked for anew after so long; that it still counts is looked at with each request. */
+/** A token is asked for again after so long; that it still counts is looked at with each request. */
 const tokenMs = 300_000;
 
 export type TokenFor = (authorization: string, from: string) => Promise<string | undefined>;

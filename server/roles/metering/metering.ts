@@ -1,4 +1,4 @@
-/** The metering service: its measures lie in the cluster's rows, beside objects. */
+/** The metering service: its measures are stored in the cluster's rows, beside objects. */
 import type { RequestLine } from '#cloud/api';
 import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor } from '#cloud/metering';

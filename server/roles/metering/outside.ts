@@ -1,7 +1,7 @@
 /**
  * Traffic with the outside as usage: once a minute what switches have counted since is added to the day of the floating address or router.
  *
- * Switches count on while this program is away, and begin anew when they are started: what went through between the last look before and the first one after
+ * Switches count on while this program is away, and begin again when they are started: what went through between the last look before and the first one after
  * costs nobody anything.
  */
 import type { Networks, OutsideTraffic } from '#cloud/network';
@@ -79,7 +79,7 @@ export class OutsideWatch {
 
 const isSome = ({ incomingBytes, outgoingBytes }: Crossed) => incomingBytes + outgoingBytes > 0;
 
-/** One that counts less than before has begun anew. */
+/** One that counts less than before has begun again. */
 function since(last: OutsideTraffic | undefined, { host: _, ...now }: OutsideTraffic): Crossed {
   const isNew =
     last === undefined ||

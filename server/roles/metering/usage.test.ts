@@ -104,7 +104,7 @@ it('traffic is added to the day of its project, and of each floating address and
           })),
       },
     });
-    // What was counted before it began, then more, a host that is away, one more router, a switch that was started anew.
+    // What was counted before it began, then more, a host that is away, one more router, a switch that was started again.
     const looks: (typeof seen)[] = [
       seen,
       [['r', 1_010]],

@@ -1,4 +1,4 @@
-/** Templates and their files out of the object store, as far as whoever asks may read them there; and from other hosts that a setting names. */
+/** Templates and their files out of the object store, as far as the caller may read them there; and from other hosts that a setting names. */
 
 import type { Identity } from '#cloud/identity';
 import { download } from '#cloud/image';
