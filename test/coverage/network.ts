@@ -11,7 +11,7 @@ const notes: Readonly<Record<string, string>> = {
   'PUT /routers/:id': 'ha=True, distributed=True and enable_ndp_proxy=True answer 501',
   'POST /floatingips/:floatingip_id/port_forwardings': 'tcp and udp, ranges up to 100 ports',
   'POST /ports':
-    'extra DHCP options that OVN does not know are kept and not sent, as by Neutron’s own driver',
+    'an extra DHCP option that OVN cannot send is stored and ignored, as in Neutron; a malformed value of a basic option, such as `mtu` or `router`, is refused',
   'POST /rbac-policies': '`access_as_external` is for administrators only',
   'GET /networks/:id/dhcp-agents': 'always empty: OVN answers DHCP on each host',
   'GET /service-providers': 'always empty: OVN is the only provider',

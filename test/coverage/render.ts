@@ -66,7 +66,7 @@ function identitySection(): string[] {
   const rows = operations.map(({ name, state, policy }) => [`\`${name}\``, state, policy]);
   return [
     `## Identity (Keystone v3): ${works} of ${operations.length} operations`,
-    'Log-in methods: password, token, totp, application_credential, and those of OpenID Connect providers; refused: external, oauth1, saml2, kerberos. OAuth 1.0a consumers can be registered, its delegation is refused.',
+    'Log-in methods: password, token, totp, application_credential, and those of OpenID Connect providers; refused: external, oauth1, saml2, kerberos. Federation mappings with `schema_version` 2.0 or 3.0 return 501. OAuth 1.0a consumers can be registered, its delegation is refused.',
     table(['Operation', 'State', 'Policy rule'], rows),
   ];
 }
