@@ -113,7 +113,7 @@ test('what was restored outlives a loss of power, and is a cloud only when it is
 test('another cloud, and a folder of something else, are left alone', () => {
   const backup = madeFolder('backup', 'cluster-1');
   const other = madeFolder('other', 'cluster-2');
-  expect(() => replaceWith(other, backup)).toThrow("another cloud's");
+  expect(() => replaceWith(other, backup)).toThrow('different cloud');
   const foreign = dataFolder(fs.mkdtempSync(join(scratch, 'foreign-')));
   fs.writeFileSync(foreign.path('thesis.odt'), '');
   expect(() => replaceWith(foreign, backup)).toThrow('thesis.odt');

@@ -9,7 +9,7 @@ import { extract, type Pack, pack } from 'tar-stream';
 import { Failure } from '#common';
 import { type DataFolder, syncFolder } from '#membership/data-folder';
 
-/** What is made anew, is on the disks, or belongs to this machine's running guests. */
+/** What is rebuilt, is on the disks, or belongs to this machine's running guests. */
 export const leftOut =
   /^(devices|gateway|run|log|kept|guests(-\d+)?|replicator|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 const database = 'state/pileus.sqlite';
@@ -77,7 +77,13 @@ export async function unpackInto(target: string, packed: AsyncIterable<Buffer>):
   tar.on('entry', (header, content, next) => {
     const path = join(target, header.name);
     if (header.type !== 'file' || relative(target, path).startsWith('..')) {
-      next(new Failure('corrupt', 'backup-damaged', 'The backup has what no backup has'));
+      next(
+        new Failure(
+          'corrupt',
+          'backup-damaged',
+          `The backup contains an unexpected entry: ${JSON.stringify(header.name)}. Restore another backup`,
+        ),
+      );
       return;
     }
     fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

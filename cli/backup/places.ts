@@ -22,7 +22,7 @@ export function backupPlace(address: string, env: NodeJS.ProcessEnv = process.en
     throw new Failure(
       'invalid',
       'bad-backup-place',
-      'A backup goes to a file or to s3://BUCKET/NAME',
+      'Invalid backup location. Use a file path or s3://BUCKET/NAME',
     );
   return {
     write: (bytes) => writeWhole(address, bytes),

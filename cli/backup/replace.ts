@@ -14,13 +14,17 @@ import { leftOut } from './contents.ts';
 export function replaceWith(folder: DataFolder, restored: DataFolder): string | undefined {
   const wanted = findCluster(restored);
   if (wanted === undefined)
-    throw new Failure('corrupt', 'backup-damaged', 'The backup does not say whose it is');
+    throw new Failure(
+      'corrupt',
+      'backup-damaged',
+      'The backup does not contain pileus.json. Restore another backup',
+    );
   const found = fs.existsSync(folder.path('pileus.json')) ? findCluster(folder) : undefined;
   if (found !== undefined && found.clusterId !== wanted.clusterId)
     throw new Failure(
       'conflict',
       'another-cloud',
-      `The backup is another cloud's than the one in ${folder.root}: name a new folder`,
+      `The backup is of a different cloud than the one in ${folder.root}. Restore it into a new folder with --data`,
       { facts: { found: found.clusterId, backup: wanted.clusterId } },
     );
   const marker = markerPathIn(restored);
@@ -35,7 +39,7 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
     throw new Failure(
       'invalid',
       'not-a-data-folder',
-      `${folder.root} holds something else (${foreign}): name an empty or new folder`,
+      `${folder.root} is not a data folder: it contains ${foreign}. Pass an empty or new folder to --data`,
     );
   // Copies of what is replaced would be taken for the right ones.
   const old = ['pileus.json', ...names, 'kept'].filter((name) => fs.existsSync(folder.path(name)));

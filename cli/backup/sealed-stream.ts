@@ -56,10 +56,18 @@ export async function* unseal(
   const input = new Reader(sealed);
   const head = await input.take(headBytes);
   if (head === undefined || !head.subarray(0, magic.length).equals(magic))
-    throw new Failure('invalid', 'no-backup', 'This is no backup of a control plane');
+    throw new Failure(
+      'invalid',
+      'no-backup',
+      'The file is not a control plane backup. Name a file that pileus backup wrote',
+    );
   const [found = 0, cost = 0] = head.subarray(magic.length);
   if (found > version)
-    throw new Failure('invalid', 'newer-backup', 'A newer version of Pileus wrote this backup');
+    throw new Failure(
+      'invalid',
+      'newer-backup',
+      'A newer version of Pileus wrote this backup. Upgrade Pileus to restore it',
+    );
   if (cost > costLog2Max) throw damaged();
   const key = await keyOf(passphrase, head.subarray(headBytes - saltBytes), cost);
   for (let place = 0; ; place++) {
@@ -78,7 +86,11 @@ export async function* unseal(
     const plain = decryptGcm(key, Buffer.concat(parts), head);
     if (plain === undefined && place > 0) throw damaged();
     if (plain === undefined)
-      throw new Failure('denied', 'wrong-passphrase', 'The passphrase is not that of this backup');
+      throw new Failure(
+        'denied',
+        'wrong-passphrase',
+        'Wrong passphrase for this backup. Enter the passphrase that it was created with',
+      );
     yield plain;
     if (isLast) break;
   }
@@ -86,7 +98,11 @@ export async function* unseal(
 }
 
 const damaged = (): Failure =>
-  new Failure('corrupt', 'backup-damaged', 'The backup is damaged or cut short');
+  new Failure(
+    'corrupt',
+    'backup-damaged',
+    'The backup is damaged or truncated. Copy it again, or restore another backup',
+  );
 
 function nonceOf(place: number, isLast: boolean): Buffer {
   const nonce = Buffer.alloc(12);

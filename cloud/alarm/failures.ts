@@ -19,8 +19,16 @@ export const alarmFailures = {
     status: 400,
     say: (facts) => `Invalid input: ${facts.detail}`,
   },
-  'body-invalid': { kind: 'invalid', status: 400, say: () => 'The body is no JSON' },
-  'body-too-large': { kind: 'invalid', status: 413, say: () => 'The request is too large' },
+  'body-invalid': {
+    kind: 'invalid',
+    status: 400,
+    say: () => 'The request body is not valid JSON. Correct its syntax',
+  },
+  'body-too-large': {
+    kind: 'invalid',
+    status: 413,
+    say: () => 'The request body is too large. Send a smaller alarm or query',
+  },
   'route-missing': { kind: 'missing', status: 404, say: () => 'Not Found' },
   'method-not-allowed': { kind: 'invalid', status: 405, say: () => 'Method Not Allowed' },
   'over-quota': {

@@ -6,34 +6,34 @@ export const alarmSettings = declareSettings({
     default: 1_000,
     min: -1,
     max: 1_000_000,
-    about: 'Alarms that a project may have unless its quota says otherwise; -1 is no limit.',
+    about: 'Default quota of alarms per project; -1 is unlimited.',
   },
   limitMax: {
     type: 'integer',
     default: 1_000,
     min: 1,
     max: 10_000,
-    about: 'Alarms or changes of alarms in one answer at most.',
+    about: 'Maximum page size for alarms and alarm history.',
   },
   delayMs: {
     type: 'integer',
     default: 2_000,
     min: 0,
     max: 3_600_000,
-    about: 'How long after a period has ended its measures are looked at, so that late ones count.',
+    about: 'Delay between the end of a period and its evaluation, so that late measures count.',
   },
   actionHosts: {
     type: 'text',
     default: '',
     about:
-      'Hosts with private addresses that actions of alarms may call, separated by commas. Public ones need no entry.',
+      'Comma-separated hosts with private addresses that alarm webhooks may call. Public hosts need no entry.',
   },
   historyDays: {
     type: 'integer',
     default: 365,
     min: 1,
     max: 36_500,
-    about: 'Days for which changes of alarms are kept.',
+    about: 'Retention of alarm history, in days.',
   },
 });
 

@@ -22,7 +22,7 @@ export type AlarmRow = {
   readonly evaluated_at_us: number;
   /** When its newest window closes; null while nobody has to look. */
   readonly next_at_us: number | null;
-  /** What actions that need a token act by; sealed by the identity service. */
+  /** What actions that need a token act by; encrypted by the identity service. */
   readonly delegation: string | null;
 };
 

@@ -62,7 +62,7 @@ export class AuditTrail {
   record(record: AuditRecord): void {
     const { settings, clock, log } = this.options;
     if (this.waiting.length >= settings.auditWaitingMax) {
-      log.warn(record, 'audit, not in the trail');
+      log.warn(record, 'audit record not stored in the database');
       return;
     }
     this.waiting.push(this.rowOf(record));
@@ -87,9 +87,13 @@ export class AuditTrail {
         reportSuccess(this.options.log, { name: 'audit trail' });
       } catch (error) {
         reportFailure(this.options.log, { name: 'audit trail' }, error);
-        this.options.log.error({ err: error, records: group.length }, 'audit could not be written');
+        this.options.log.error(
+          { err: error, records: group.length },
+          'failed to write audit records',
+        );
         if (isFailure(error, 'closed')) return;
-        for (const row of group) this.options.log.warn(row, 'audit, not in the trail');
+        for (const row of group)
+          this.options.log.warn(row, 'audit record not stored in the database');
       }
     }
   }

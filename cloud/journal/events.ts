@@ -57,9 +57,14 @@ export class Events {
   async emit(transaction: AnyTransaction, event: NewEvent): Promise<void> {
     const payload = JSON.stringify(event.payload ?? {});
     if (payload.length > payloadCharactersMax)
-      throw new Failure('bug', 'event-too-large', 'An event says too much', {
-        facts: { type: event.type },
-      });
+      throw new Failure(
+        'bug',
+        'event-too-large',
+        'The event payload exceeds the size limit. Report this as a bug',
+        {
+          facts: { type: event.type },
+        },
+      );
     await insertRows(roomOf<{ event: Omit<EventRow, 'seq'> }>(transaction), 'event', {
       xid: this.final === undefined ? 0 : currentXid,
       id: randomUuid(this.random),
@@ -107,7 +112,11 @@ export class Events {
 function parseCursor(text: string): { xid: number; seq: number } {
   const [, xid, seq] = /^(\d{1,15})\.(\d{1,15})$/.exec(text) ?? [];
   if (xid === undefined || seq === undefined)
-    throw new Failure('invalid', 'bad-cursor', 'This is no cursor of the feed');
+    throw new Failure(
+      'invalid',
+      'bad-cursor',
+      'Invalid event marker. Use the cursor of an event from an earlier response',
+    );
   return { xid: Number(xid), seq: Number(seq) };
 }
 

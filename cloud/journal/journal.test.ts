@@ -78,7 +78,7 @@ describe.each(engines)('the journal on %s', (engine) => {
     expect(await types({ type: 'image.' })).toEqual(['image.create', 'image.delete']);
     expect(await types({ projectId: 'q' })).toEqual(['image.delete']);
     expect(await types({ after: await events.end() })).toEqual([]);
-    await expect(events.list({ after: 'x', limit: 1 })).rejects.toThrow('no cursor');
+    await expect(events.list({ after: 'x', limit: 1 })).rejects.toThrow('Invalid event marker');
   });
 
   it('lets no follower miss an event, however many write at once', async () => {

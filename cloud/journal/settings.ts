@@ -7,28 +7,28 @@ export const journalSettings = declareSettings({
     default: 14,
     min: 1,
     max: 3_650,
-    about: 'How long events can be read.',
+    about: 'Retention of events, in days.',
   },
   auditKeepDays: {
     type: 'integer',
     default: 365,
     min: 1,
     max: 36_500,
-    about: 'How long the audit trail is kept.',
+    about: 'Retention of audit records, in days.',
   },
   auditFlushMs: {
     type: 'integer',
     default: 100,
     min: 1,
     max: 60_000,
-    about: 'How often waiting audit records are written; a crash may lose those that wait.',
+    about: 'Interval between writes of queued audit records. A crash can lose the queued records.',
   },
   auditWaitingMax: {
     type: 'integer',
     default: 10_000,
     min: 100,
     max: 1_000_000,
-    about: 'Audit records that may wait for the database; more go to the log only.',
+    about: 'Maximum number of queued audit records. Further records go only to the log.',
   },
 });
 

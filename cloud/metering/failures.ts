@@ -23,13 +23,18 @@ export const meteringFailures = {
     say: (facts) => `Invalid input: ${facts.detail}`,
   },
   'body-invalid': { kind: 'invalid', status: 400, say: () => 'Unable to decode body' },
-  'body-too-large': { kind: 'invalid', status: 413, say: () => 'The request is too large' },
+  'body-too-large': {
+    kind: 'invalid',
+    status: 413,
+    say: () => 'The request body is too large. Send the measures in smaller batches',
+  },
   'media-type-unsupported': { kind: 'invalid', status: 415, say: () => 'Unsupported Media Type' },
   'write-protocol-unsupported': { kind: 'invalid', status: 415, say: (facts) => `${facts.why}` },
   'precondition-failed': {
     kind: 'invalid',
     status: 412,
-    say: () => 'The resource is not as the request expects it.',
+    say: () =>
+      'The resource does not match the precondition of the request. Read it again and use its current ETag.',
   },
 } as const satisfies FailureTable;
 

@@ -47,7 +47,7 @@ export interface MetricOfResource {
 
 type Found = Pick<ReadOptions, 'place' | 'wanted'>;
 
-/** Where a metric lies, and that the project may read it, is looked up anew after so long. */
+/** Where a metric is stored, and that the project may read it, is looked up again after so long. */
 const knownMs = 300_000;
 const knownMax = 100_000;
 

@@ -8,7 +8,7 @@ export const meteringSettings = declareSettings({
     min: 0,
     max: 3_600,
     about:
-      'Seconds between two looks at what servers do; 0 for none. The rest of the cloud is looked at five times as seldom.',
+      'Polling interval for server metrics, in seconds; 0 disables polling. Other resources are polled at five times this interval.',
   },
   remoteWriteUrl: {
     type: 'text',
@@ -16,12 +16,12 @@ export const meteringSettings = declareSettings({
     pattern: /^(https?:\/\/\S+)?$/,
     example: 'https://user:password@prometheus.example/api/v1/write',
     about:
-      'Where the cloud sends what it measures as well, by the remote write of Prometheus; with a name and password for basic authentication. Empty: nowhere.',
+      'Prometheus remote write URL that also receives the built-in metrics. It may include a user and password for basic authentication. Empty disables it.',
   },
   remoteWriteToken: {
     type: 'text',
     default: '',
-    about: 'A bearer token for `remoteWriteUrl`, in place of a name and password.',
+    about: 'Bearer token for `remoteWriteUrl`, used instead of basic authentication.',
   },
   remoteWriteWaitingMax: {
     type: 'integer',
@@ -29,28 +29,28 @@ export const meteringSettings = declareSettings({
     min: 1_000,
     max: 10_000_000,
     about:
-      'Values that wait while `remoteWriteUrl` does not answer; then the oldest go. Each takes about 200 bytes of memory.',
+      'Maximum number of samples queued for `remoteWriteUrl`; beyond it the oldest are dropped. Each takes about 200 bytes of memory.',
   },
   limitMax: {
     type: 'integer',
     default: 1_000,
     min: 1,
     max: 10_000,
-    about: 'Resources or metrics of a page at most, and when the client does not say.',
+    about: 'Default and maximum page size for resources and metrics.',
   },
   pointsMax: {
     type: 'integer',
     default: 500_000,
     min: 1_000,
     max: 10_000_000,
-    about: 'Values in one answer; a question for more is refused.',
+    about: 'Maximum number of values in one response.',
   },
   metricsPerAnswerMax: {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 100_000,
-    about: 'Metrics that one answer is computed from.',
+    about: 'Maximum number of metrics that one query reads.',
   },
   requestValuesMax: {
     type: 'integer',
@@ -65,7 +65,7 @@ export const meteringSettings = declareSettings({
     default: 128 * 2 ** 20,
     min: 2 ** 20,
     max: 192 * 2 ** 20,
-    about: 'Points, labels and answer text that one query or remote write may hold.',
+    about: 'Memory limit of one query or remote write, for points, labels and response text.',
   },
   requestProcessorMs: {
     type: 'integer',
@@ -80,7 +80,7 @@ export const meteringSettings = declareSettings({
     default: 100_000,
     min: -1,
     max: Number.MAX_SAFE_INTEGER,
-    about: 'Metrics that a project may make; -1 is without limit.',
+    about: 'Maximum number of metrics per project; -1 is unlimited.',
   },
 });
 

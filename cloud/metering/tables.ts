@@ -1,4 +1,4 @@
-/** The metering service's tables; measures themselves lie in the cluster's rows. Times are microseconds since 1970. */
+/** The metering service's tables; measures themselves are stored in the cluster's rows. Times are microseconds since 1970. */
 
 export type ArchivePolicyRow = {
   readonly name: string;
@@ -49,7 +49,7 @@ export type MetricRow = {
   readonly name: string | null;
   readonly unit: string | null;
   readonly archive_policy_name: string;
-  /** Where its measures lie: series that are written together share a group. */
+  /** Where its measures are stored: series that are written together share a group. */
   readonly series_group: string;
   readonly series: number;
   readonly created_at_us: number;

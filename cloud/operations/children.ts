@@ -46,7 +46,11 @@ export function childStarter(
           lease_epoch: parent.lease_epoch,
         });
         if (held.undoing === 1)
-          throw new Failure('closed', 'operation-undoing', 'The parent is being undone');
+          throw new Failure(
+            'closed',
+            'operation-undoing',
+            'The parent operation is rolling back and cannot start a child. Repeat the request when it has ended',
+          );
         await tx
           .insertInto('operation')
           .values(row)

@@ -147,7 +147,7 @@ export class Executor {
       reportSuccess(this.log, { name: 'operation scheduling' });
     } catch (error) {
       reportFailure(this.log, { name: 'operation scheduling' }, error);
-      if (!this.closed) this.log.error({ err: error }, 'operations cannot be looked after');
+      if (!this.closed) this.log.error({ err: error }, 'failed to schedule operations');
     }
   }
 
@@ -208,7 +208,7 @@ export class Executor {
       dueMs = await runner.run();
     } catch (error) {
       if (!isFailure(error) || error.code !== 'lease-lost') {
-        this.log.error({ err: error, operation: id }, 'an operation stopped outside its steps');
+        this.log.error({ err: error, operation: id }, 'operation failed outside of a step');
         runner.reportStuck(error);
         await this.guard(async () => {
           await runner.giveBack();

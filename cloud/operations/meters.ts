@@ -5,7 +5,7 @@ import type { OperationStore } from './store.ts';
 export function operationMeters(metrics: Metrics, store: OperationStore) {
   new Gauge({
     name: 'pileus_operations_active',
-    help: 'Operations that have not ended, by state.',
+    help: 'Unfinished operations, by state.',
     labelNames: ['state'],
     registers: [metrics],
     async collect() {
@@ -16,13 +16,13 @@ export function operationMeters(metrics: Metrics, store: OperationStore) {
   });
   const steps = new Counter({
     name: 'pileus_operation_steps_total',
-    help: 'Steps of operations by outcome.',
+    help: 'Operation steps, by outcome.',
     labelNames: ['workflow', 'step', 'outcome'],
     registers: [metrics],
   });
   const seconds = new Histogram({
     name: 'pileus_operation_step_seconds',
-    help: 'Duration of steps of operations.',
+    help: 'Duration of operation steps.',
     labelNames: ['workflow', 'step'],
     buckets: durationBuckets,
     registers: [metrics],

@@ -45,7 +45,10 @@ export class Progress {
       });
     } catch (error) {
       // Only what people see is late; a lost lease is noticed where it matters.
-      log.debug({ operation: this.lease.id }, `progress was not written: ${messageOf(error)}`);
+      log.debug(
+        { operation: this.lease.id },
+        `failed to store operation progress: ${messageOf(error)}`,
+      );
     }
   }
 }

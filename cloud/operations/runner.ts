@@ -140,7 +140,12 @@ export class Runner {
       const facts = { starts: this.row.starts };
       return this.failed(
         step,
-        new Failure('bug', 'step-crashes', 'The process ended in this step', { facts }),
+        new Failure(
+          'bug',
+          'step-crashes',
+          'The controller repeatedly exited during this step. Check its log, then repeat the request',
+          { facts },
+        ),
       );
     }
     await this.begin(step);
@@ -259,7 +264,7 @@ export class Runner {
     throw new Failure(
       'corrupt',
       'operation-input',
-      'The operation was written by another version',
+      'The operation was started by another version of Pileus. Finish the upgrade on all controllers',
       {
         facts: { operation: this.row.id },
       },
@@ -300,9 +305,14 @@ export class Runner {
     if (result.remember === undefined) return this.row.memory;
     const text = JSON.stringify({ ...operationOf(this.row).memory, ...result.remember });
     if (text.length > memoryCharactersMax)
-      throw new Failure('bug', 'operation-memory-full', 'Steps remember too much', {
-        facts: { operation: this.row.id, characters: text.length },
-      });
+      throw new Failure(
+        'bug',
+        'operation-memory-full',
+        'The saved state of the operation exceeds 64 KiB. Report this as a bug',
+        {
+          facts: { operation: this.row.id, characters: text.length },
+        },
+      );
     return text;
   }
 
@@ -375,7 +385,7 @@ export class Runner {
       if (this.isEndOfLease(error)) return undefined;
       this.parts.log.error(
         { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
-        'an operation cannot be undone yet',
+        'operation rollback failed and will be retried',
       );
       this.reportStuck(error);
       const { attempts } = this.row;
@@ -442,7 +452,11 @@ export class Runner {
 }
 
 function stopFailure(signal: AbortSignal): Failure {
-  return new Failure('busy', 'step-stopped', `The step did not end in time: ${signal.reason}`);
+  return new Failure(
+    'busy',
+    'step-stopped',
+    `The operation step did not end in time (${signal.reason}). Check pileus status for a stalled service`,
+  );
 }
 
 /** What waiting may cure: others are busy or out of reach. A library's plain error may be either, so it is tried again too. */

@@ -8,21 +8,21 @@ export const operationSettings = declareSettings({
     min: 1,
     max: 1_000,
     about:
-      'Operations that this process works on at once, besides alarm actions and image imports. One project can use three quarters.',
+      'Concurrent operations per process, excluding alarm actions and image imports. One project can use three quarters.',
   },
   callsInFlightMax: {
     type: 'integer',
     default: 128,
     min: 1,
     max: 1_000,
-    about: 'Alarm actions that this process calls at once. One project can use three quarters.',
+    about: 'Concurrent alarm actions per process. One project can use three quarters.',
   },
   importsInFlightMax: {
     type: 'integer',
     default: 24,
     min: 1,
     max: 1_000,
-    about: 'Image imports that this process works on at once. One project can use three quarters.',
+    about: 'Concurrent image imports per process. One project can use three quarters.',
   },
   activeMax: {
     type: 'integer',
@@ -30,7 +30,7 @@ export const operationSettings = declareSettings({
     min: 1,
     max: 10_000_000,
     about:
-      'Unfinished operations in the whole cloud; one more is answered 503. One project can use three quarters.',
+      'Maximum number of unfinished operations in the cloud; further requests get 503. One project can use three quarters.',
   },
   callsActiveMax: {
     type: 'integer',
@@ -45,41 +45,42 @@ export const operationSettings = declareSettings({
     default: 15_000,
     min: 200,
     max: 600_000,
-    about: 'How long an operation belongs to a controller that gives no sign of life.',
+    about:
+      "Length of a controller's lease on an operation. Another controller takes over when it expires.",
   },
   pollMs: {
     type: 'integer',
     default: 1_000,
     min: 10,
     max: 60_000,
-    about: 'How often a controller looks for operations that are due, unless it is woken earlier.',
+    about: 'Interval at which a controller polls for due operations.',
   },
   retryMs: {
     type: 'integer',
     default: 500,
     min: 1,
     max: 600_000,
-    about: 'Wait before the first further try of a step; doubles with each.',
+    about: 'Delay before the first retry of a step; it doubles with each retry.',
   },
   retryMsMax: {
     type: 'integer',
     default: 60_000,
     min: 1,
     max: 3_600_000,
-    about: 'The longest wait between two tries of a step.',
+    about: 'Maximum backoff between retries of a step.',
   },
   keepDays: {
     type: 'integer',
     default: 30,
     min: 1,
     max: 3_650,
-    about: 'How long operations that have ended can be looked up.',
+    about: 'Retention of finished operations, in days.',
   },
   redisUrl: {
     type: 'text',
     default: '',
     about:
-      'A redis:// address through which several controllers wake each other; empty: each looks every `pollMs`.',
+      'A redis:// URL through which controllers notify each other of new operations. If empty, each polls every `pollMs`.',
   },
 });
 

@@ -158,9 +158,14 @@ export class OperationStore {
       .returningAll()
       .executeTakeFirst();
     if (row === undefined)
-      throw new Failure('closed', 'lease-lost', 'Another controller works on this operation', {
-        facts: { operation: lease.id },
-      });
+      throw new Failure(
+        'closed',
+        'lease-lost',
+        'Another controller has taken over this operation. If this happens often, raise operations.leaseMs',
+        {
+          facts: { operation: lease.id },
+        },
+      );
     return row;
   }
 

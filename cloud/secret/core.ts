@@ -15,7 +15,7 @@ export type Tx = Transaction<SecretTables>;
 export interface SecretCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
-  /** What seals payloads. */
+  /** What encrypts payloads. */
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;

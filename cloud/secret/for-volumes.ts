@@ -103,9 +103,14 @@ async function ensureKey(core: SecretCore, wanted: WantedKey): Promise<void> {
   // An operation that runs again after a restore must get the key that its first run used.
   const lost = await findLostKey(core, wanted.id);
   if (present !== undefined || (lost !== undefined && lost.projectId !== wanted.projectId))
-    throw new Failure('denied', 'key-of-others', 'The key is of another project', {
-      facts: { id: wanted.id },
-    });
+    throw new Failure(
+      'denied',
+      'key-of-others',
+      "The encryption key belongs to another project. Use a key of the volume's project",
+      {
+        facts: { id: wanted.id },
+      },
+    );
   await insertKey(core, wanted, lost?.key ?? core.random.bytes(keyBits / 8));
 }
 

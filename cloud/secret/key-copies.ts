@@ -43,9 +43,14 @@ export async function openKey(core: SecretCore, row: SecretRow): Promise<Buffer 
   if (!payload || !sealed_key) return undefined;
   const key = await core.sealing.open(id, { payload, sealed_key });
   if (key.length * 8 === keyBits) return key;
-  throw new Failure('invalid', 'bad-volume-key', 'A volume key has 256 bits', {
-    facts: { id, bits: key.length * 8 },
-  });
+  throw new Failure(
+    'invalid',
+    'bad-volume-key',
+    'The secret is not a valid volume key. Use a 256-bit key',
+    {
+      facts: { id, bits: key.length * 8 },
+    },
+  );
 }
 
 export async function copyKey(core: SecretCore, row: SecretRow): Promise<void> {
@@ -67,7 +72,10 @@ export async function tryUpdateCopy(core: SecretCore, id: string): Promise<void>
     await updateCopy(core, id);
   } catch (error) {
     if (!isFailure(error)) throw error;
-    core.log.warn({ err: error, secret: id }, 'the copy of a key will be updated later');
+    core.log.warn(
+      { err: error, secret: id },
+      'failed to update the stored copy of a key; will retry',
+    );
   }
 }
 

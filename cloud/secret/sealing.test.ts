@@ -18,10 +18,10 @@ test('payloads of version 1 are written and read as they ever were', () => {
 test('a payload opens under its own name and key only, and unchanged', () => {
   const stored = fs.readFileSync(golden);
   const other = '00000000-0000-4000-8000-000000000002';
-  expect(() => openBytes(key, other, stored)).toThrow('does not open');
-  expect(() => openBytes(Buffer.alloc(32, 8), id, stored)).toThrow('does not open');
-  expect(() => openBytes(key, id, stored.subarray(0, 20))).toThrow('does not open');
+  expect(() => openBytes(key, other, stored)).toThrow('cannot be decrypted');
+  expect(() => openBytes(Buffer.alloc(32, 8), id, stored)).toThrow('cannot be decrypted');
+  expect(() => openBytes(key, id, stored.subarray(0, 20))).toThrow('cannot be decrypted');
   const changed = Buffer.from(stored);
   changed[changed.length - 1] = (changed.at(-1) ?? 0) ^ 1;
-  expect(() => openBytes(key, id, changed)).toThrow('does not open');
+  expect(() => openBytes(key, id, changed)).toThrow('cannot be decrypted');
 });

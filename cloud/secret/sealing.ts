@@ -1,11 +1,11 @@
 /**
- * How payloads lie in the database: each under a key of its own, which the cloud's key store seals with its newest master key.
+ * How payloads are stored in the database: each under a key of its own, which the cloud's key store encrypts with its newest master key.
  * The secret's id is authenticated with the text, so that no row opens under another's name. `docs/formats/secret-payload.md`.
  */
 import { Buffer } from 'node:buffer';
 import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, gcmTagBytes, type Random } from '#common';
 
-/** Master keys in versions; what was sealed by an older one still opens. */
+/** Master keys in versions; what was encrypted by an older one still opens. */
 export interface MasterKeys {
   makeKey(name: string): Promise<{ readonly key: Buffer; readonly sealed: string }>;
   openKey(name: string, sealed: string): Promise<Buffer>;
@@ -55,5 +55,10 @@ export function openBytes(key: Buffer, secretId: string, bytes: Buffer): Buffer 
 }
 
 function corrupt(code: string, facts: Record<string, string | number>): Failure {
-  return new Failure('corrupt', code, 'A stored payload does not open', { facts });
+  return new Failure(
+    'corrupt',
+    code,
+    'The payload of the secret cannot be decrypted. Restore the control plane from a backup, or store the secret again',
+    { facts },
+  );
 }

@@ -7,7 +7,7 @@ const limit = (default_: number, about: string) =>
     default: default_,
     min: -1,
     max: Number.MAX_SAFE_INTEGER,
-    about: `${about}; -1 is without limit.`,
+    about: `${about}; -1 is unlimited.`,
   }) as const;
 
 export const payloadBytesLimit = 65_536;
@@ -18,47 +18,47 @@ export const secretSettings = declareSettings({
     default: 20_000,
     min: 1,
     max: payloadBytesLimit,
-    about: 'The largest payload of one secret.',
+    about: 'Maximum payload size of a secret.',
   },
   limitDefault: {
     type: 'integer',
     default: 10,
     min: 1,
     max: 1_000,
-    about: 'Secrets, containers, orders of a page when the client does not say.',
+    about: 'Default page size for secrets, containers and orders.',
   },
   limitMax: {
     type: 'integer',
     default: 100,
     min: 1,
     max: 1_000,
-    about: 'Secrets, containers, orders of a page at most.',
+    about: 'Maximum page size for secrets, containers and orders.',
   },
   usersMax: {
     type: 'integer',
     default: 256,
     min: 1,
     max: 10_000,
-    about: 'Users that one access list names.',
+    about: 'Maximum number of users in an ACL.',
   },
   membersMax: {
     type: 'integer',
     default: 100,
     min: 1,
     max: 1_000,
-    about: 'Secrets in one container.',
+    about: 'Maximum number of secrets in a container.',
   },
   metadataMax: {
     type: 'integer',
     default: 128,
     min: 0,
     max: 10_000,
-    about: 'Metadata items of one secret.',
+    about: 'Maximum number of metadata items per secret.',
   },
-  secretsPerProject: limit(100_000, 'Secrets of a project'),
-  ordersPerProject: limit(100_000, 'Orders of a project'),
-  containersPerProject: limit(100_000, 'Containers of a project'),
-  consumersPerProject: limit(100_000, 'Consumers of a project'),
+  secretsPerProject: limit(100_000, 'Default quota of secrets per project'),
+  ordersPerProject: limit(100_000, 'Default quota of orders per project'),
+  containersPerProject: limit(100_000, 'Default quota of secret containers per project'),
+  consumersPerProject: limit(100_000, 'Default quota of secret consumers per project'),
 });
 
 export type SecretSettings = SettingsOf<typeof secretSettings>;

@@ -1,4 +1,4 @@
-/** Writing secrets: the row, its quota and its sealed payload in one transaction. */
+/** Writing secrets: the row, its quota and its encrypted payload in one transaction. */
 import type { SecretCore, Tx } from './core.ts';
 import { markCopyStale } from './key-copies.ts';
 import type { Payload } from './payloads.ts';

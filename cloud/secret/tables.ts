@@ -11,9 +11,9 @@ export type SecretRow = {
   readonly mode: string | null;
   /** Normalized; null as long as there is no payload. */
   readonly content_type: string | null;
-  /** Sealed (`sealing.ts`), as base64. */
+  /** Encrypted (`sealing.ts`), as base64. */
   readonly payload: string | null;
-  /** The payload's key, sealed by the cloud's key store. */
+  /** The payload's key, encrypted by the cloud's key store. */
   readonly sealed_key: string | null;
   readonly expires_at_us: number | null;
   readonly created_at_us: number;

@@ -12,7 +12,11 @@ export class CommitListeners {
   add(transaction: AnyTransaction, run: () => void): void {
     const runs = this.waiting.get(transaction.getExecutor());
     if (runs === undefined)
-      throw new Failure('bug', 'foreign-transaction', 'Transactions are begun by the state');
+      throw new Failure(
+        'bug',
+        'foreign-transaction',
+        'The transaction was not started by State.transaction(). Report this as a bug',
+      );
     runs.push(run);
   }
 

@@ -3,7 +3,7 @@ import type { Kysely, Transaction } from 'kysely';
 
 export interface Engine {
   readonly db: Kysely<unknown>;
-  /** Serializable; begun anew when another transaction was in the way. `lock` names those that take turns instead. */
+  /** Serializable; retried when another transaction was in the way. `lock` names those that take turns instead. */
   transaction<T>(
     work: (transaction: Transaction<unknown>) => Promise<T>,
     lock: string | undefined,

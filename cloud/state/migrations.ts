@@ -1,9 +1,9 @@
-/** Migrations: numbered steps per room, forward only, each in a transaction of its own together with its record. */
+/** Migrations: numbered steps per module, forward only, each in a transaction of its own together with its record. */
 import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure } from '#common';
 
 export interface Migration {
-  /** 1, 2, 3 … without gaps inside a room. Invariant: a published step never changes. */
+  /** 1, 2, 3 … without gaps inside a module. Invariant: a published step never changes. */
   readonly number: number;
   readonly name: string;
   apply(transaction: Transaction<unknown>): Promise<void>;
@@ -56,12 +56,17 @@ function checkNumbers(room: RoomMigrations): void {
   room.steps.forEach((step, index) => {
     if (step.number !== index + 1) {
       const facts = { room: room.room, number: step.number, expected: index + 1 };
-      throw new Failure('bug', 'bad-migrations', 'Migrations are numbered 1, 2, 3 …', { facts });
+      throw new Failure(
+        'bug',
+        'bad-migrations',
+        'Database migrations must be numbered from 1 without gaps. Report this as a bug',
+        { facts },
+      );
     }
   });
 }
 
-/** The number of each room's last applied step. */
+/** The number of each module's last applied step. */
 async function appliedSteps(db: Kysely<unknown>): Promise<Map<string, number>> {
   const tables = db.$extendTables<MigrationTables>();
   const applied = await tables
@@ -79,7 +84,7 @@ function refuseNewer(applied: ReadonlyMap<string, number>, rooms: readonly RoomM
       throw new Failure(
         'invalid',
         'state-newer',
-        'The state was written by a newer version of this program; start that version, or restore an older copy',
+        'The database was written by a newer version of Pileus. Start that version, or restore an older backup',
         { facts: { room, found: newest, known } },
       );
     }

@@ -8,14 +8,14 @@ export const stateSettings = declareSettings({
     pattern: /^$|^postgres(ql)?:\/\//,
     example: 'postgresql://pileus@db.example/pileus',
     about:
-      'Where the control plane keeps its state: empty for SQLite in the data folder, or a postgresql:// address (keep its password in ~/.pgpass).',
+      'The control plane database: empty for SQLite in the data folder, or a postgresql:// URL (keep its password in ~/.pgpass).',
   },
   connectionsMax: {
     type: 'integer',
     default: 10,
     min: 1,
     max: 500,
-    about: 'Connections to PostgreSQL of one process.',
+    about: 'Maximum number of PostgreSQL connections per process.',
   },
   transactionRetriesMax: {
     type: 'integer',
@@ -23,28 +23,28 @@ export const stateSettings = declareSettings({
     min: 0,
     max: 1_000,
     about:
-      'How often PostgreSQL may find another transaction in the way before a request is answered busy.',
+      'Retries of a PostgreSQL transaction after a serialization failure or deadlock, before the request gets 503.',
   },
   waitingMax: {
     type: 'integer',
     default: 20_000,
     min: 1,
     max: 1_000_000,
-    about: 'Statements that may wait for the database; one more is answered busy.',
+    about: 'Maximum number of statements queued for the database; further requests get 503.',
   },
   busyTimeoutMs: {
     type: 'integer',
     default: 5_000,
     min: 0,
     max: 60_000,
-    about: 'How long a statement waits for another process that holds the SQLite file.',
+    about: 'How long a statement waits for another process to unlock the SQLite file.',
   },
   transactionTimeoutMs: {
     type: 'integer',
     default: 30_000,
     min: 100,
     max: 600_000,
-    about: 'A transaction that is not finished by then is rolled back.',
+    about: 'Time limit of a transaction. The timeouts of PostgreSQL connections derive from it.',
   },
 });
 

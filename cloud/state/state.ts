@@ -35,12 +35,16 @@ export interface AnyTransaction {
   getExecutor(): object;
 }
 
-/** A room's own tables in a transaction that somebody else began. */
+/** A module's own tables in a transaction that somebody else began. */
 export function roomOf<Tables extends Record<string, Record<string, unknown>>>(
   transaction: AnyTransaction,
 ): Transaction<Tables> {
   if (transaction instanceof Transaction) return transaction.$extendTables<Tables>();
-  throw new Failure('bug', 'foreign-transaction', 'Transactions are begun by the state');
+  throw new Failure(
+    'bug',
+    'foreign-transaction',
+    'The transaction was not started by State.transaction(). Report this as a bug',
+  );
 }
 
 /** Whether this is PostgreSQL, for the few statements that cannot be the same everywhere. */
@@ -49,7 +53,7 @@ export function isPostgres(db: Kysely<unknown>): boolean {
 }
 
 export interface State {
-  /** Untyped on purpose: a room sees its own tables by `state.db.$extendTables<ItsTables>()`. */
+  /** Untyped on purpose: a module sees its own tables by `state.db.$extendTables<ItsTables>()`. */
   readonly db: Kysely<unknown>;
   /**
    * Runs `work` so that all of it happens or none. Inside it, statements must go through the transaction they are handed:
@@ -74,7 +78,7 @@ export async function openState(options: StateOptions): Promise<State> {
     await engine.close();
     throw error;
   }
-  options.log.debug('state open');
+  options.log.debug('opened the database');
   const commits = new CommitListeners();
   return {
     db: engine.db,

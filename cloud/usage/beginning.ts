@@ -16,7 +16,7 @@ export interface UsedNow {
 export type PageOfUsed = (db: Kysely<unknown>, afterId: string) => Promise<readonly UsedNow[]>;
 
 /**
- * Interrupted, it begins anew at the next start, and what has its span keeps it. Call it before anything changes in this process.
+ * Interrupted, it restarts at the next start, and what has its span keeps it. Call it before anything changes in this process.
  */
 export async function beginUsage(
   state: State,

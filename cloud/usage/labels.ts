@@ -1,5 +1,5 @@
 /**
- * What people have labelled things with: names with values, as a thing has them or had them last. Nothing is charged by them, so they are apart from the spans;
+ * What people have labelled resources with: names with values, as a resource has them or had them last. Nothing is charged by them, so they are apart from the spans;
  * costs and usage are told apart by them.
  */
 import type { Kysely, Transaction } from 'kysely';
@@ -10,7 +10,7 @@ import type { UsedResource } from './spans.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Of a thing that is new. */
+/** Of a resource that is new. */
 export async function labelUsage(
   transaction: AnyTransaction,
   { kind, id, projectId }: UsedResource,

@@ -84,7 +84,7 @@ async function close(
   await tx
     .insertInto('usage_span')
     .values({ ...span, to_us: nowUs })
-    // The same thing came back while the clock was set back: it was there already.
+    // The same resource came back while the clock was set back: it was there already.
     .onConflict((conflict) => conflict.columns(['kind', 'resource_id', 'from_us']).doNothing())
     .execute();
   return nowUs;

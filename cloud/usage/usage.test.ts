@@ -77,7 +77,7 @@ describe.each(engines)('usage on %s', (engine) => {
             await written.promise;
           });
         await Promise.all(all.map(one));
-        // One that met another would have begun anew.
+        // One that met another would have retried.
         return begun;
       };
       const has = (size_gib: number) =>

@@ -117,7 +117,7 @@ async function* unusedKeys(parts: CompareParts, projects: readonly string[]): Di
       resource: 'key',
       id,
       kind: 'unknown',
-      detail: 'is in the store, but no secret, volume or known backup has it',
+      detail: 'is in the store, but no secret, volume or known backup uses it',
       delete: () => keys.destroyLost(id).then(() => 'destroyed'),
     };
 }

@@ -77,14 +77,19 @@ export class ControlRecords<S extends TSchema> {
       throw new Failure(
         'corrupt',
         'control-record-version',
-        'A control record has an unknown format: a newer version may have written it',
+        'A control record in the store has an unknown format. Start the newer version of Pileus that wrote it',
         { facts },
       );
     const value: unknown = JSON.parse(body?.toString('utf8') ?? 'null');
     if (Value.Check(this.schema, value)) return value;
-    throw new Failure('corrupt', 'control-record-damaged', 'A control record is damaged', {
-      facts,
-    });
+    throw new Failure(
+      'corrupt',
+      'control-record-damaged',
+      'A control record in the store is damaged. Check the devices with pileus doctor',
+      {
+        facts,
+      },
+    );
   }
 }
 

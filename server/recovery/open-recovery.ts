@@ -73,7 +73,7 @@ export async function openRecovery(
     if (isChanged) await advance();
     if (needsRepair)
       for (const { ok, ...line } of await recovery.repair(signal))
-        log[ok ? 'info' : 'warn'](line, ok ? 'repaired' : 'a repair failed');
+        log[ok ? 'info' : 'warn'](line, ok ? 'repaired' : 'a recovery repair failed');
     needsRepair = false;
     await projects.write();
     if (!areFilesCopied) await parts.gateway.keys.copyFiles();

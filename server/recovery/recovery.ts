@@ -137,7 +137,11 @@ export class Recovery {
   async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceLine[]> {
     const { restore } = this.parts.operations;
     if ((await restore.recovery()) === undefined)
-      throw new Failure('conflict', 'no-recovery', 'No recovery is open');
+      throw new Failure(
+        'conflict',
+        'no-recovery',
+        'No recovery is open, so there is nothing to finish',
+      );
     // Resources whose operations have ended since the start are repaired only now.
     await this.repair();
     const { differences } = this;

@@ -32,7 +32,8 @@ export class StoredKeys implements KeyCopies {
     if (record === undefined) return undefined;
     const key = decryptGcm(this.root, Buffer.from(record.sealed, 'base64'), this.nameOf(id));
     if (key !== undefined) return { key, projectId: record.projectId };
-    const message = "A stored volume key cannot be decrypted with this cluster's secret";
+    const message =
+      "A stored volume key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
     throw new Failure('corrupt', 'stored-key-unreadable', message, { facts: { id } });
   }
 

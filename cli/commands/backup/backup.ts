@@ -8,7 +8,7 @@ import { self } from '#server/command-name';
 import { readPassword } from '../../password-input.ts';
 import { type DataOptions, dataOption, folderOf, print } from '../options.ts';
 
-const place = 'a file, or s3://BUCKET/NAME with the endpoint and keys of the AWS_ variables';
+const place = 'a file, or s3://BUCKET/NAME (endpoint and keys come from the AWS_* variables)';
 
 export function backupCommand(): Command {
   return new Command('backup')
@@ -82,7 +82,7 @@ export function restoreCommand(): Command {
         );
       print(`Restored. Start the cloud: ${self} up --data ${folder.root}`);
       print(
-        `It will hold automatic deletions until you have reviewed: ${self} recovery list --data ${folder.root}`,
+        `Automatic deletions are paused until you review the recovery: ${self} recovery list --data ${folder.root}`,
       );
     });
 }

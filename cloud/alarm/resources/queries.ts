@@ -111,7 +111,9 @@ export function conditionIn(fields: Fields, text: string): Condition {
   const one = (given: unknown, depth: number): Condition => {
     const [operator, operand] = only(given, 'Filter');
     if (++parts > partsMax || depth > depthMax)
-      throw invalid('Filter expression not valid: too long');
+      throw invalid(
+        'Filter expression not valid: too long. Use fewer or less deeply nested conditions',
+      );
     const op = operator.toLowerCase();
     if (op === 'not') return sql<boolean>`not (${one(operand, depth + 1)})`;
     if (op === 'and' || op === 'or') {
@@ -131,7 +133,10 @@ export function conditionIn(fields: Fields, text: string): Condition {
       const [column, kind] = fieldOf(fields, field);
       return sql<boolean>`${sql.ref(column)} in (${sql.join(value.map((item) => typed(kind, field, item)))})`;
     }
-    if (op === '=~') throw notImplemented('Filters by regular expressions are not there yet.');
+    if (op === '=~')
+      throw notImplemented(
+        'Filters with regular expressions are not implemented. Use a comparison or "in".',
+      );
     return compared(fields, { field, op, value });
   };
   return one(parsed(text, 'Filter'), 1);
@@ -189,7 +194,7 @@ export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Page
 export function orderOf({ orderby, limit }: ComplexQuery): URLSearchParams {
   const query = new URLSearchParams(typeof limit === 'number' ? { limit: String(limit) } : {});
   const order = typeof orderby === 'string' ? parsed(orderby, 'Order-by') : [];
-  if (!Array.isArray(order)) throw invalid('Order-by expression not valid: a list is wanted');
+  if (!Array.isArray(order)) throw invalid('Order-by expression not valid: expected a list');
   for (const one of order) {
     const [name, direction] = only(one, 'Order-by');
     query.append('sort', `${name}:${String(direction).toLowerCase()}`);

@@ -70,7 +70,10 @@ const absent: Readonly<Record<string, string>> = {
 
 export function checkType(type: string): void {
   const what = Object.hasOwn(absent, type) ? absent[type] : undefined;
-  if (what !== undefined) throw notImplemented(`${what} are not there yet.`);
+  if (what !== undefined)
+    throw notImplemented(
+      `${what} are not implemented. Use a Gnocchi threshold alarm or an event alarm.`,
+    );
   if (!alarmTypes.includes(type))
     throw invalid(
       `Invalid input for field/attribute type. Value: '${type.slice(0, 64)}'. Value should be one of: ${alarmTypes.join(', ')}`,
@@ -110,9 +113,11 @@ function compositeOf(given: unknown, methods: ReadonlySet<string>): CompositeRul
   let parts = 0;
   const one = (rule: unknown, depth: number): CompositeRule => {
     if (++parts > partsMax || depth > depthMax)
-      throw invalid(`A composite rule has ${partsMax} parts and ${depthMax} levels at most`);
+      throw invalid(
+        `The composite rule exceeds ${partsMax} parts or ${depthMax} levels. Split it into several alarms`,
+      );
     if (typeof rule !== 'object' || rule === null || Array.isArray(rule))
-      throw invalid('A composite rule is an object with "and" or "or", or a threshold rule');
+      throw invalid('A composite rule must be an object with "and" or "or", or a threshold rule');
     const [[key = '', value] = [], ...more] = Object.entries(rule);
     if (more.length === 0) {
       if ((key !== 'and' && key !== 'or') || !Array.isArray(value) || value.length === 0)
@@ -136,7 +141,7 @@ export function checked<S extends TSchema>(schema: S, given: unknown, name: stri
   const sent = withoutNulls(given);
   const value = Value.Default(schema, Value.Convert(schema, structuredClone(sent)));
   const misread = misreadNumber(sent, value, '');
-  if (misread !== undefined) throw refuse(misread, 'not a valid number here');
+  if (misread !== undefined) throw refuse(misread, 'not a number in the allowed range');
   if (Value.Check(schema, value)) return value;
   const [problem] = Value.Errors(schema, value);
   const why =

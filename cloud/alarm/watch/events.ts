@@ -17,7 +17,7 @@ export const feedLock = 'alarm-feed';
 
 export function eventWatch(core: AlarmCore): BackgroundWork {
   return {
-    name: 'alarms on events',
+    name: 'event alarms',
     step: async () => {
       const row = await core.db.selectFrom('alarm_feed').select('cursor').executeTakeFirst();
       if (row === undefined) return 'idle';
@@ -110,7 +110,7 @@ class EventPass {
     return goesOn;
   }
 
-  /** Calls past a project's share are dropped: waiting for room would stop the feed for every project. */
+  /** Calls past a project's share are dropped: waiting for space would stop the feed for every project. */
   private async raise(tx: Tx, { alarm, event }: Hit): Promise<void> {
     const { query } = JSON.parse(alarm.rule) as EventRule;
     try {

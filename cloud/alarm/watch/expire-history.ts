@@ -7,7 +7,7 @@ const dayUs = 86_400_000_000;
 export function historyExpiry(core: AlarmCore): BackgroundWork {
   const steadyUs = steadyTime(core.clock);
   return {
-    name: 'former changes of alarms',
+    name: 'alarm history expiry',
     step: async () => {
       const before = steadyUs() - core.settings.historyDays * dayUs;
       await core.change((tx) =>

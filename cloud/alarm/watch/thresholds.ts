@@ -23,7 +23,7 @@ const skewUsMax = 600_000_000;
 
 export function thresholdWatch(core: AlarmCore): BackgroundWork {
   return {
-    name: 'alarms on measures',
+    name: 'threshold alarms',
     step: async (signal) => {
       const due = await claimed(core);
       for (let at = 0; at < due.length && !signal.aborted; at += readsAtOnce)
@@ -99,7 +99,7 @@ async function tryLook(core: AlarmCore, alarm: AlarmRow): Promise<void> {
   try {
     await look(core, alarm);
   } catch (error) {
-    core.log.warn({ err: error, alarm: alarm.id }, `alarm not looked at: ${messageOf(error)}`);
+    core.log.warn({ err: error, alarm: alarm.id }, `alarm evaluation failed: ${messageOf(error)}`);
   }
 }
 

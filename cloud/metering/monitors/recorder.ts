@@ -1,7 +1,7 @@
 /**
- * Keeps what monitors tell: the resource, its metrics, and their measures, which lie together.
+ * Keeps what monitors tell: the resource, its metrics, and their measures, which are stored together.
  *
- * What is known of a resource is cached, so a sweep of the same things writes one row for each. `refresh` notices deletions.
+ * What is known of a resource is cached, so a sweep of the same resources writes one row for each. `refresh` notices deletions.
  */
 import { LRUCache } from 'lru-cache';
 import { insertRows } from '#cloud/state';
@@ -182,7 +182,7 @@ export class Recorder {
     const movedTo = await setAside(tx, row, claim);
     this.core.log.warn(
       { resource: id, movedTo, creatorProject: row.creator_project_id },
-      'moved a resource that held the id of a measured one',
+      'moved a user resource whose ID the cloud needs for its own metrics',
     );
     return undefined;
   }

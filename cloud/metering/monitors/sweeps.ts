@@ -101,7 +101,14 @@ export async function sweep(
 async function unlessStopped(work: Promise<void>, signal: AbortSignal): Promise<void> {
   let stop = () => {};
   const stopped = new Promise<never>((_, reject) => {
-    stop = () => reject(new Failure('closed', 'monitor-stopped', 'The monitor is stopped'));
+    stop = () =>
+      reject(
+        new Failure(
+          'closed',
+          'monitor-stopped',
+          'The monitor was stopped because the cloud is shutting down',
+        ),
+      );
   });
   signal.addEventListener('abort', stop);
   try {

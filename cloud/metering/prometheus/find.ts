@@ -146,7 +146,7 @@ export class Finder {
     });
   }
 
-  /** Pays for a statement, and returns one more row than the budget then has room for. */
+  /** Pays for a statement, and returns one more row than the budget then has space for. */
   private affordable(rowCost: number): number {
     this.budget.charge(costs.statement);
     return Math.floor(this.budget.valuesLeft / rowCost) + 1;
@@ -167,7 +167,7 @@ export class Finder {
     }
   }
 
-  /** Series that lie together are read together. */
+  /** Series that are stored together are read together. */
   private async seriesOf(
     group: readonly LabelledMetric[],
     { fromMs, toMs }: Parameters<Find>[1],
@@ -200,7 +200,9 @@ export class Finder {
   }
 
   private tooMany() {
-    return invalid(`More than ${this.scope.seriesMax} series: ask for fewer`);
+    return invalid(
+      `The query selects more than ${this.scope.seriesMax} series. Add label matchers`,
+    );
   }
 }
 

@@ -41,7 +41,7 @@ const lookEveryMs = 1_000;
 
 export class RemoteWriter {
   readonly name = 'remote-write';
-  readonly remedy = 'bring back the receiver, or correct metering.remoteWriteUrl and its token';
+  readonly remedy = 'check the receiver, metering.remoteWriteUrl and metering.remoteWriteToken';
   lastError: Error | undefined;
   private readonly parts: RemoteWriterParts;
   private waiting: WrittenSeries[] = [];
@@ -73,7 +73,7 @@ export class RemoteWriter {
     // Some more than must, so that it is not done for each one.
     const dropped = this.waiting.length - most + Math.ceil(most / 20);
     this.waiting = this.waiting.slice(dropped);
-    this.parts.log.warn({ dropped }, 'measures were not sent on: too many wait');
+    this.parts.log.warn({ dropped }, 'remote write queue is full; dropped the oldest samples');
   }
 
   start(): RunningWorker {
@@ -91,7 +91,7 @@ export class RemoteWriter {
     this.lastError = refusal && new Error(refusal.why);
     if (refusal === undefined || refusal.isFinal) {
       if (refusal !== undefined)
-        log.warn({ dropped: some.length }, `measures were refused: ${refusal.why}`);
+        log.warn({ dropped: some.length }, `remote write samples were rejected: ${refusal.why}`);
       // Others may have come or gone meanwhile.
       const sent = new Set(some);
       this.waiting = this.waiting.filter((one) => !sent.has(one));
@@ -103,7 +103,10 @@ export class RemoteWriter {
     const restMs = Math.max(backOffMs, refusal.retryAfterMs ?? 0);
     this.failures++;
     this.notBeforeMs = clock.monotonicMs() + restMs;
-    log.warn({ waiting: this.waiting.length, restMs }, `measures wait: ${refusal.why}`);
+    log.warn(
+      { waiting: this.waiting.length, restMs },
+      `remote write failed and will be retried: ${refusal.why}`,
+    );
     return 'idle';
   }
 

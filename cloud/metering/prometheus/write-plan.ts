@@ -82,5 +82,7 @@ function check(series: WrittenSeries): Checked {
 function limitProblem(name: string, key: string): string | undefined {
   if (name === '' || name.includes('/') || name.includes('\0'))
     return `it needs a label ${nameLabel} without "/" or NUL`;
-  return key.length > labelsMax ? `labels have ${labelsMax} characters at most` : undefined;
+  return key.length > labelsMax
+    ? `its labels exceed ${labelsMax} characters; shorten or drop some`
+    : undefined;
 }

@@ -31,7 +31,10 @@ export function writtenIn(packed: Buffer, budget: Budget): readonly WrittenSerie
   const length = Math.min(varintAt(packed, 0).value, unpackedMax);
   budget.charge(packed.length / 4 + length / 8, length);
   const bytes = unpackSnappy(packed, unpackedMax);
-  if (bytes === undefined) throw invalid('The body is not packed by snappy, or too large');
+  if (bytes === undefined)
+    throw invalid(
+      'The remote write body is not valid snappy, or exceeds 32 MiB uncompressed. Send smaller batches in the block format',
+    );
   const fields = fieldsIn(bytes, budget);
   if (fields.some(({ number }) => number === symbolsOfVersion2))
     throw invalid('The body is a request of remote write 2.0; send prometheus.WriteRequest (1.0)');
@@ -62,7 +65,7 @@ function seriesIn(fields: readonly Field[], budget: Budget): WrittenSeries {
     const text = name.toString();
     if (!isUtf8(name) || !isUtf8(value)) labelProblem = `label ${text} is not UTF-8`;
     else if (text === '') labelProblem = 'a label has no name';
-    else if (labels.has(text)) labelProblem = `label ${text} is there twice`;
+    else if (labels.has(text)) labelProblem = `label ${text} appears twice`;
     labels.set(text, value.toString());
   }
   const samples = only(fields, 2, delimited).map((sample) => {
@@ -91,7 +94,8 @@ interface Field {
 const [varint, fixed64, delimited] = [0, 1, 2];
 const symbolsOfVersion2 = 4;
 
-const malformed = () => invalid('The body is no write request of Prometheus');
+const malformed = () =>
+  invalid('The remote write body is not valid protobuf. Send a prometheus.WriteRequest');
 
 function only(fields: readonly Field[], number: number, kind: number): readonly Field[] {
   const found = fields.filter((one) => one.number === number);

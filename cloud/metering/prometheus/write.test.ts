@@ -96,7 +96,7 @@ it('what cannot be stored is refused by name, and the rest of the request is sto
   for (const [value, [wrong, why]] of (
     [
       [{ ...plain, samples: [], histograms: [Buffer.alloc(0)] }, 'native histograms'],
-      [{ ...plain, labels: [...plain.labels, { name: 'pod', value: 'y' }] }, 'pod is there twice'],
+      [{ ...plain, labels: [...plain.labels, { name: 'pod', value: 'y' }] }, 'pod appears twice'],
       [{ ...plain, labels: plain.labels.slice(1) }, '__name__'],
       [series('wrong', 'x', [-now - 1, 1]), 'out of bounds'],
       [series('wrong', 'x', [now * 1_000_000, 1]), 'out of bounds'],

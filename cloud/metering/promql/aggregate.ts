@@ -49,7 +49,10 @@ export function aggregated(
         results.push({ labels: sets.intern(one.labels), value: one.value });
     else {
       const reduce = Object.hasOwn(together, op) ? together[op] : undefined;
-      if (reduce === undefined) throw invalid(`${op} is not there yet`);
+      if (reduce === undefined)
+        throw invalid(
+          `The PromQL aggregation ${op} is not implemented. Rewrite the query without it`,
+        );
       results.push({
         labels,
         value: reduce(

@@ -40,7 +40,8 @@ export function called(given: readonly Result[], calling: Calling): Result {
     }));
   }
   const whole = Object.hasOwn(wholes, name) ? wholes[name] : undefined;
-  if (whole === undefined) throw invalid(`The function ${name} is not there yet`);
+  if (whole === undefined)
+    throw invalid(`The PromQL function ${name} is not implemented. Rewrite the query without it`);
   return whole(given, calling);
 }
 

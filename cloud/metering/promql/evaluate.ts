@@ -294,7 +294,10 @@ class Evaluation {
       return isAbsent ? absence(call, this.sets) : [];
     }
     const compute = Object.hasOwn(overTime, name) ? overTime[name] : undefined;
-    if (compute === undefined) throw invalid(`The function ${name} takes no range`);
+    if (compute === undefined)
+      throw invalid(
+        `The PromQL function ${name} does not accept a range vector. Pass an instant vector`,
+      );
     const other = of.find((one) => one !== range);
     const parameter = other === undefined ? Number.NaN : scalar(name, this.at(other, atMs));
     const [pointCost, isNamed] = [pointCostOf(name), keepsName.has(name)];

@@ -60,7 +60,8 @@ export function operated(node: Binary, left: Side, right: Side, sets: LabelSets)
 
 function computed(op: string): Compute {
   const compute = arithmetic[op];
-  if (compute === undefined) throw invalid(`The operator ${op} is not there yet`);
+  if (compute === undefined)
+    throw invalid(`The PromQL operator ${op} is not implemented. Rewrite the query without it`);
   return compute;
 }
 

@@ -20,7 +20,7 @@ const queryMax = 16_384;
 const depthMax = 100;
 
 export function parseQuery(text: string, budget: Budget): Node {
-  if (text.length > queryMax) throw invalid(`A query has ${queryMax} characters at most`);
+  if (text.length > queryMax) throw invalid(`The query exceeds ${queryMax} characters. Shorten it`);
   budget.charge(text.length * costs.queryCharacter);
   const tree = parser.parse(text);
   tree.iterate({
@@ -66,7 +66,7 @@ class Reader {
   }
 
   node(node: SyntaxNode, depth: number): Node {
-    if (depth > depthMax) throw invalid('The query is too deep');
+    if (depth > depthMax) throw invalid('The query is too deeply nested. Simplify it');
     const inner = (one: SyntaxNode | null): Node => {
       if (one === null) throw wrong(this.text, node.from);
       return this.node(one, depth + 1);
@@ -102,7 +102,9 @@ class Reader {
       case 'BinaryExpr':
         return this.binary(node, inner);
       default:
-        throw invalid(`${node.name} is not there yet: ${this.of(node).slice(0, 100)}`);
+        throw invalid(
+          `The PromQL construct ${node.name} is not implemented. Rewrite the query without ${this.of(node).slice(0, 100)}`,
+        );
     }
   }
 
@@ -129,7 +131,8 @@ class Reader {
         const code = hex ?? short ?? long;
         if (code !== undefined) {
           const point = Number.parseInt(code, 16);
-          if (point > 0x10ffff) throw invalid(`parse error: \\U${code} is no Unicode character`);
+          if (point > 0x10ffff)
+            throw invalid(`parse error: \\U${code} is not a valid Unicode code point`);
           return String.fromCodePoint(point);
         }
         if (octal !== undefined) return String.fromCodePoint(Number.parseInt(octal, 8));
@@ -178,7 +181,9 @@ class Reader {
   private duration(node: SyntaxNode): number {
     const ms = durationMs(this.of(node).trim());
     if (ms === undefined)
-      throw invalid(`Durations that are computed are not there yet: ${this.of(node).slice(0, 50)}`);
+      throw invalid(
+        `Duration expressions are not implemented. Replace ${this.of(node).slice(0, 50)} with a literal such as 5m`,
+      );
     return ms;
   }
 
@@ -244,7 +249,8 @@ class Reader {
   private binary(node: SyntaxNode, inner: (one: SyntaxNode) => Node): Node {
     const [left, right] = expressions(node);
     if (left === undefined || right === undefined) throw wrong(this.text, node.from);
-    if (node.getChild('FillModifier') !== null) throw invalid('fill modifiers are not there yet');
+    if (node.getChild('FillModifier') !== null)
+      throw invalid('PromQL fill modifiers are not implemented. Use "or" to supply missing series');
     const clause = node.getChild('MatchingModifierClause');
     const lists = clause?.getChildren('GroupingLabels') ?? [];
     const namesIn = (list: SyntaxNode | undefined): readonly string[] =>

@@ -10,7 +10,8 @@ const patternMax = 1_000;
 const expands = /\{|\(\?[a-zA-OQ-Z]|\\[pP]/;
 
 export function patternOf(text: string, budget: Budget): RE2JS {
-  if (text.length > patternMax) throw invalid(`A pattern has ${patternMax} characters at most`);
+  if (text.length > patternMax)
+    throw invalid(`The regular expression exceeds ${patternMax} characters. Shorten it`);
   // Such a pattern is compiled in a thread, which can be stopped.
   const isCostly = expands.test(text);
   budget.charge((text.length + 10) * costs.patternCharacter + (isCostly ? inlineMax.values : 0));

@@ -62,7 +62,7 @@ it('computes what Prometheus does', async () => {
     ['sent{host="a", disk!="y"}', { '__name__=sent host=a disk=x': 90 }],
     ['sent{host=~"a|c", disk="x"} offset 3m', { '__name__=sent host=a disk=x': 120 }],
     ['sent{host="b"} @ 60', { '__name__=sent host=b disk=x': 6 }],
-    // A counter that begins anew goes on from there.
+    // A counter that restarts goes on from there.
     ['increase(sent{host="a", disk="x"}[5m])', { 'host=a disk=x': 262.5 }],
     ['rate(sent{host="b"}[2m])', { 'host=b disk=x': 0.1 }],
     ['irate(sent{host="a", disk="x"}[2m])', { 'host=a disk=x': 1 }],
@@ -117,7 +117,7 @@ it('refuses what says nothing clear, and what would take too long', async () => 
     ['foreach(sent)', 'parse error'],
     ['sent{host=~"("}', 'parse error'],
     ['avg_over_time(sum(sent)[1d:1s])', 'limit of 100,000 values'],
-    ['"\\UFFFFFFFF"', 'no Unicode character'],
+    ['"\\UFFFFFFFF"', 'not a valid Unicode'],
   ] as const)
     await expect(ask(query), query).rejects.toThrow(why);
   // Where JavaScript's own patterns would go on for ever.

@@ -35,7 +35,8 @@ const signatures: ReadonlyMap<string, string> = new Map([
 /** For a function or an aggregation. */
 export function checkArguments(name: string, given: readonly Node[]): void {
   const signature = signatures.get(name);
-  if (signature === undefined) throw invalid(`The function ${name} is not there yet`);
+  if (signature === undefined)
+    throw invalid(`The PromQL function ${name} is not implemented. Rewrite the query without it`);
   const types = [...signature.replace(/[?*]$/, '')] as Type[];
   const least = types.length - (signature.length - types.length);
   const most = signature.endsWith('*') ? Number.POSITIVE_INFINITY : types.length;

@@ -34,7 +34,7 @@ export function variance(values: readonly number[]): number {
   return squares / values.length;
 }
 
-/** Of a counter, which begins anew from zero. */
+/** Of a counter, which restarts from zero. */
 function growth({ values }: Series, isCounter: boolean): number {
   let resets = 0;
   if (isCounter)

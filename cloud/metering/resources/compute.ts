@@ -51,7 +51,9 @@ export async function computed(
   const asked = granularitiesOf(request);
   const computations = all.map(({ references, operations }) => {
     if (references.length > metricsPerAnswerMax)
-      throw invalid(`More than ${metricsPerAnswerMax} metrics in one question`);
+      throw invalid(
+        `The query refers to more than ${metricsPerAnswerMax} metrics. Split it into several queries`,
+      );
     work.budget.charge(references.length * (asked?.length ?? 0) * 50);
     const wanted = periodsOf(policies, asked, references, flat);
     const sources = references.map(({ ref, metric, resource }, at) => ({

@@ -152,7 +152,7 @@ export interface WantedMetric {
   /** Without one a rule says it. */
   readonly policy: string | undefined;
   readonly resourceId: string | null;
-  /** Its measures lie with those of other metrics of the resource; `series` tells them apart. */
+  /** Its measures are stored with those of other metrics of the resource; `series` tells them apart. */
   readonly shared?: { readonly group: string; readonly series: number };
 }
 

@@ -69,7 +69,7 @@ export function resourceTarget(row: ResourceRow): PolicyTarget {
   };
 }
 
-/** What rules see of a thing that is not there: one's own, so that the answer is 404. */
+/** What rules see of a resource that is not there: one's own, so that the answer is 404. */
 export function ownTarget(request: Asking): PolicyTarget {
   const creator = creatorOf(request);
   return { creator: creatorText(creator), created_by_project_id: creator.projectId };

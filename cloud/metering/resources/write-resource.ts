@@ -48,7 +48,8 @@ function changed(
   const time = (name: 'started_at' | 'ended_at', present: number | null): number | null => {
     if (given[name] === undefined) return present;
     const us = timeOf(given[name], nowUs);
-    if (us === undefined || us < 0 || us >= year10000Us) throw invalidInput('no time', name);
+    if (us === undefined || us < 0 || us >= year10000Us)
+      throw invalidInput('expected a timestamp', name);
     return us;
   };
   const attributes: Record<string, KeptValue> = { ...JSON.parse(before.attributes) };

@@ -51,7 +51,8 @@ export function filterOf(tree: unknown, context: FilterContext): Condition {
   let count = 0;
   let listed = 0;
   const build = (node: unknown, ...below: string[]): Condition => {
-    if (++count > conditionsMax) throw invalid(`At most ${conditionsMax} conditions`);
+    if (++count > conditionsMax)
+      throw invalid(`The filter has more than ${conditionsMax} conditions. Split the search`);
     const [entry, ...others] = Object.entries(objectOf(node, ...below));
     if (entry === undefined) return sql<boolean>`1 = 1`;
     if (others.length > 0) throw invalidInput('length of value must be at most 1');
@@ -59,7 +60,10 @@ export function filterOf(tree: unknown, context: FilterContext): Condition {
     const operator = Object.hasOwn(names, given) ? names[given] : undefined;
     if (operator === undefined) throw invalidInput('extra keys not allowed', given);
     if (operator === 'in') listed += Object.values(objectOf(operand, given)).flat().length;
-    if (listed > listedMax) throw invalid(`At most ${listedMax} values in all lists of a filter`);
+    if (listed > listedMax)
+      throw invalid(
+        `The lists of the filter have more than ${listedMax} values in total. Split the search`,
+      );
     if (operator === 'not') return sql<boolean>`(not coalesce(${build(operand, given)}, false))`;
     if (operator !== 'and' && operator !== 'or')
       return comparison(given, operator, operand, context);
@@ -100,7 +104,8 @@ function comparison(
   if (operator === 'in') {
     if (!Array.isArray(value)) throw invalidInput('expected a list', given, name);
     if (value.length === 0) throw invalidInput('length of value must be at least 1', given, name);
-    if (value.length > conditionsMax) throw invalid(`At most ${conditionsMax} values of a list`);
+    if (value.length > conditionsMax)
+      throw invalid(`A list in the filter has more than ${conditionsMax} values. Split the search`);
     return sql<boolean>`${reference} in (${sql.join(value.map(kept))})`;
   }
   if (value === null) {

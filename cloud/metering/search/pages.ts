@@ -22,7 +22,8 @@ export function pagingOf(request: Pick<Request, 'query'>, rules: PagingRules) {
     throw invalid('Argument value error: limit must be a whole number, at least 1');
   const limit = Math.min(asked === null ? rules.limitMax : Number(asked), rules.limitMax);
   const given = request.query.getAll('sort').filter((text) => text !== '');
-  if (given.length > keysMax) throw invalid(`At most ${keysMax} sort keys`);
+  if (given.length > keysMax)
+    throw invalid(`The request has more than ${keysMax} sort keys. Remove some`);
   const sort = given.length === 0 ? rules.usual : given;
   const unique = rules.unique.map((column): Sort => [column, 'asc']);
   const order = [...sort.flatMap((text) => keysOf(text, rules)), ...unique];

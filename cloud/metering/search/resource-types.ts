@@ -20,7 +20,7 @@ export interface ResourceType {
   readonly attributes: Readonly<Record<string, Attribute>>;
 }
 
-/** As it lies in the row: flags are 0 and 1, times microseconds. */
+/** As it is stored in the row: flags are 0 and 1, times microseconds. */
 export type KeptValue = string | number | null;
 
 export async function resourceTypeOf(db: Db | Tx, name: string): Promise<ResourceType> {
@@ -59,7 +59,9 @@ export function keptValue(
   }
   const kept = attribute.type === 'uuid' ? uuidOf(String(value)) : timeOf(value, nowUs);
   if (kept === undefined)
-    throw refuse(attribute.type === 'uuid' ? 'badly formed hexadecimal UUID string' : 'no time');
+    throw refuse(
+      attribute.type === 'uuid' ? 'badly formed hexadecimal UUID string' : 'expected a timestamp',
+    );
   return kept;
 }
 

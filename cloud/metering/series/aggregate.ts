@@ -67,7 +67,7 @@ function reducerOf(method: string): Reduce {
 /** Of one value that a method takes. Quantiles sort. */
 export const costOf = (method: string): number => (/median$|pct$/.test(method) ? 4 : 1);
 
-/** The beginning of the period that a time lies in. */
+/** The beginning of the period that a time falls in. */
 export type Periods = (timeUs: number) => number;
 
 export const every =

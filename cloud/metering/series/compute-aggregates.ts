@@ -85,7 +85,8 @@ async function periodsOf(
         period.sources.push({ ref, times, values });
         count += times.length;
       }
-    if (count > pointsMax) throw invalid(`More than ${pointsMax} values: ask for a shorter time`);
+    if (count > pointsMax)
+      throw invalid(`The result has more than ${pointsMax} values. Request a shorter time range`);
   }
   return periods;
 }

@@ -52,7 +52,7 @@ export function parseOperations(given: unknown): Node {
     return operation(value, one);
   };
   const root = one(tree);
-  if (root.kind === 'number') throw refused('operations are a list');
+  if (root.kind === 'number') throw refused('operations must be a list');
   return root;
 }
 
@@ -68,7 +68,7 @@ const unreadable = (why: string) =>
 function number(value: unknown): Node {
   const found = typeof value === 'number' || typeof value === 'string' ? Number(value) : Number.NaN;
   if (value === '' || Number.isNaN(found))
-    throw refused(`'${String(value).slice(0, 64)}' is no number`);
+    throw refused(`'${String(value).slice(0, 64)}' is not a number`);
   return { kind: 'number', value: found };
 }
 
@@ -91,7 +91,7 @@ function operation(list: readonly unknown[], one: (value: unknown) => Node): Nod
   if (name === 'rolling' && operands.length === 3 && acrossMethods.has(method)) {
     const window = Number(operands[1]);
     if (!Number.isInteger(window) || window < 1 || window > windowMax)
-      throw refused('a rolling window is a whole number, at least 1');
+      throw refused('a rolling window must be a positive integer');
     return { kind: 'rolling', method, window, of: one(of) };
   }
   if (name === 'resample' && operands.length === 3 && methods.has(method)) {
@@ -109,7 +109,7 @@ function refsOf(operands: readonly unknown[]): MetricRef[] {
   return pairs.map((pair): MetricRef => {
     const [name, method, ...more] = Array.isArray(pair) ? (pair as unknown[]) : [];
     if (typeof name !== 'string' || typeof method !== 'string' || more.length > 0)
-      throw refused('a metric has a name and a method');
+      throw refused('a metric reference needs a name and an aggregation method');
     return [name, method];
   });
 }
@@ -120,19 +120,19 @@ function listsOf(text: string): unknown {
   const open: unknown[][] = [];
   let whole: unknown;
   for (const word of text.match(/[()]|[^\s()]+/g) ?? []) {
-    if (whole !== undefined) throw unreadable('something follows the end');
+    if (whole !== undefined) throw unreadable('unexpected text after the closing parenthesis');
     if (word === '(') {
-      if (open.length >= depthMax) throw unreadable('it is nested too deeply');
+      if (open.length >= depthMax) throw unreadable('the expression is nested too deeply');
       open.push([]);
     } else if (word === ')') {
       const done = open.pop();
-      if (done === undefined) throw unreadable('a parenthesis is not opened');
+      if (done === undefined) throw unreadable('unmatched closing parenthesis');
       if (open.length === 0) whole = done;
       else open.at(-1)?.push(done);
-    } else if (open.length === 0) throw unreadable('it begins with a parenthesis');
+    } else if (open.length === 0) throw unreadable('the expression must begin with a parenthesis');
     else open.at(-1)?.push(word.replace(/^(["'])(.*)\1$/, '$2'));
   }
-  if (whole === undefined) throw unreadable('a parenthesis is not closed');
+  if (whole === undefined) throw unreadable('missing closing parenthesis');
   return whole;
 }
 

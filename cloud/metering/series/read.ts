@@ -139,7 +139,7 @@ function refuseMany(parts: readonly Part[], pointsMax: number): void {
   const count = parts.reduce((sum, { aggregator }) => sum + aggregator.times.length, 0);
   if (count > pointsMax)
     throw invalid(
-      `More than ${pointsMax} values: ask for a shorter time (start, stop) or a coarser granularity`,
+      `The result has more than ${pointsMax} values. Request a shorter time range (start, stop) or a coarser granularity`,
     );
 }
 

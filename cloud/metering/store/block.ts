@@ -52,10 +52,10 @@ const nothing = Buffer.alloc(0);
 export const emptyBlock: Block = { full: false, packed: nothing, loose: nothing };
 
 export function blockOf({ meta, body = nothing }: Pick<StoredRow, 'meta' | 'body'>): Block {
-  if (meta.length !== headBytes || meta[0] !== magic) throw damaged('this is no block');
-  if (meta[1] !== version) throw damaged(`version ${meta[1]} is not known`);
+  if (meta.length !== headBytes || meta[0] !== magic) throw damaged('invalid block header');
+  if (meta[1] !== version) throw damaged(`unknown block version ${meta[1]}`);
   const packedBytes = meta.readUInt32BE(4);
-  if (packedBytes > body.length) throw damaged('the packed part is cut off');
+  if (packedBytes > body.length) throw damaged('truncated compressed data');
   return {
     full: meta[2] === fullFlag,
     packed: body.subarray(0, packedBytes),
@@ -150,7 +150,7 @@ function unpacked(
   try {
     plain = zstdDecompressSync(packed, { maxOutputLength: unpackedBytesMax });
   } catch (error) {
-    throw damaged(error instanceof Error ? error.message : 'it does not unpack');
+    throw damaged(error instanceof Error ? error.message : 'decompression failed');
   }
   budget?.charge(plain.length / 8);
   const from = new ByteReader(plain);

@@ -66,7 +66,7 @@ export function writeValues(out: ByteWriter, values: readonly Value[]): void {
 export function readValues(from: ByteReader, count: number): Value[] {
   const digits = from.whole();
   if (digits === asTheyAre) return valuesOf(from.take(count * 8), count);
-  if (digits > digitsMax) throw damaged('values of a kind that is not known');
+  if (digits > digitsMax) throw damaged('unknown value encoding');
   const scale = 10 ** digits;
   const values: number[] = [];
   let scaled = 0;

@@ -86,11 +86,11 @@ describe('blocks', () => {
 
   it('that are damaged say so', () => {
     const bytes = whole(rowOf(packedBlock(loose, originUs)));
-    expect(() => opened(Buffer.from('no block at all'))).toThrow('do not open');
-    expect(() => opened(bytes.subarray(0, bytes.length - 1))).toThrow('do not open');
+    expect(() => opened(Buffer.from('no block at all'))).toThrow('cannot be decoded');
+    expect(() => opened(bytes.subarray(0, bytes.length - 1))).toThrow('cannot be decoded');
     const changed = Buffer.from(bytes);
     changed[10] = 0xff;
-    expect(() => pointsIn(opened(changed), originUs)).toThrow('do not open');
+    expect(() => pointsIn(opened(changed), originUs)).toThrow('cannot be decoded');
   });
 
   it('take at most two bytes a measure of a server, packed', () => {

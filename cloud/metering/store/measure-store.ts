@@ -48,7 +48,7 @@ export class MeasureStore {
     },
     readPart: async (partition, sort) => {
       const row = await this.tables.get({ table, partition, sort }, { body: true });
-      // Copies: a view would take the whole buffer that it lies in to another thread.
+      // Copies: a view would take the whole buffer that it is stored in to another thread.
       return row && { meta: new Uint8Array(row.meta), body: new Uint8Array(row.body ?? []) };
     },
   };

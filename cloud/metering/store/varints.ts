@@ -81,19 +81,19 @@ export class ByteReader {
     let scale = 1;
     for (let length = 0; length < 8; length++) {
       const byte = this.bytes[this.at++];
-      if (byte === undefined) throw damaged('a number is cut off');
+      if (byte === undefined) throw damaged('truncated varint');
       value += (byte % 128) * scale;
       if (byte < 128) return value;
       scale *= 128;
     }
-    throw damaged('a number is too long');
+    throw damaged('varint too long');
   }
 
   /** Signed numbers too. */
   skipWholes(count: number): void {
     for (let left = count; left > 0; ) {
       const byte = this.bytes[this.at++];
-      if (byte === undefined) throw damaged('a number is cut off');
+      if (byte === undefined) throw damaged('truncated varint');
       if (byte < 128) left--;
     }
   }
@@ -104,21 +104,26 @@ export class ByteReader {
   }
 
   double(): Value {
-    if (this.at + 8 > this.bytes.length) throw damaged('a value is cut off');
+    if (this.at + 8 > this.bytes.length) throw damaged('truncated value');
     const value = readValue(this.bytes, this.at);
     this.at += 8;
     return value;
   }
 
   take(length: number): Buffer {
-    if (this.at + length > this.bytes.length) throw damaged('a column is cut off');
+    if (this.at + length > this.bytes.length) throw damaged('truncated column');
     this.at += length;
     return this.bytes.subarray(this.at - length, this.at);
   }
 }
 
 export function damaged(why: string): Failure {
-  return new Failure('corrupt', 'measures-damaged', 'Stored measures do not open', {
-    facts: { why },
-  });
+  return new Failure(
+    'corrupt',
+    'measures-damaged',
+    'A stored block of measures cannot be decoded. Check that all machines run the same version, or query another time range',
+    {
+      facts: { why },
+    },
+  );
 }

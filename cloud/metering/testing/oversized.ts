@@ -243,7 +243,7 @@ const aggregates: Readonly<Record<string, OversizedMeasures>> = {
       const list = { in: { user_id: times(500, () => 1) } };
       return posted('/v1/search/resource/generic', { or: times(100, () => list) });
     },
-    refusal: /At most 10000 values/,
+    refusal: /more than 10000 values/,
   },
   'many-metric-ids': {
     request: () =>

@@ -17,7 +17,7 @@ export class Buffers {
     const units = Math.floor(bytes / unitBytes);
     if (units === 0) return () => {};
     if (this.shares.tryTake(tenant, units)) return () => this.shares.release(tenant, units);
-    const why = 'The project has too many large requests or unread answers. Retry later.';
+    const why = 'The project has too many large requests or unread responses. Retry later.';
     throw new Failure('busy', 'overloaded', why, { facts: { why }, worded: true });
   }
 

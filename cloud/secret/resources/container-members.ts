@@ -114,7 +114,9 @@ async function addMember(core: SecretCore, request: Request, given: Given): Prom
         'Conflict. A secret with that name and ID is already stored in this container. The same secret can exist in a container as long as the name is unique.',
       );
     if (members.length >= core.settings.membersMax)
-      throw invalid(`A container may hold ${core.settings.membersMax} secrets.`);
+      throw invalid(
+        `A container can hold at most ${core.settings.membersMax} secrets. Remove one, or use another container.`,
+      );
     await insertRows(tx, 'secret_container_member', {
       container_id: container.id,
       secret_id: secret.id,

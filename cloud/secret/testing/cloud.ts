@@ -17,7 +17,7 @@ export { type Answer, projects } from '../../api/testing/service-cloud.ts';
 export interface SecretCloud {
   readonly forVolumes: KeysForVolumes;
   readonly copying: BackgroundWork;
-  /** As another room does that changes keys and rows of its own in one. */
+  /** As another module does that changes keys and rows of its own in one. */
   change(work: (transaction: AnyTransaction) => Promise<void>): Promise<void>;
   rows(): Promise<readonly SecretTables['secret'][]>;
   /** `system` is an administrator without a project; the path is behind `/v1`. */

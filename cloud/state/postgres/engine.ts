@@ -1,7 +1,7 @@
 /**
  * State on any engine that speaks PostgreSQL's protocol.
  *
- * Transactions are serializable, as SQLite's are by having one writer; those that meet are begun anew. Ones that are known to
+ * Transactions are serializable, as SQLite's are by having one writer; those that meet are retried. Ones that are known to
  * meet name a lock: they queue in this process, and hold an advisory lock of their session towards other processes. (A lock
  * taken inside the transaction would come too late: waiting for it already fixes what the transaction sees.)
  */
@@ -88,7 +88,7 @@ class PostgresEngine implements Engine {
     const failure = new Failure(
       'bug',
       'second-connection',
-      'A transaction asks for another connection: its statements must go through itself',
+      'A transaction requested a second database connection. Report this as a bug',
     );
     if (this.options.strict === true) throw failure;
     this.options.log.warn({ err: failure }, 'a transaction waits for a second connection');
@@ -112,7 +112,7 @@ class PostgresEngine implements Engine {
       });
   }
 
-  /** Begins anew what another transaction was in the way of, with growing and uneven waits. */
+  /** Retries after a conflict, with exponential backoff and jitter. */
   private async persist<T>(attempt: () => Promise<T>): Promise<T> {
     const { clock, random, settings } = this.options;
     for (let tries = 0; ; tries++) {
@@ -149,9 +149,14 @@ const isDiscarded = (error: unknown): boolean =>
 /** What `work` threw is its own; only what the database said is translated. */
 function translated(error: unknown): Failure {
   if (error instanceof Error && error.name === 'AbortedTransactionError')
-    return new Failure('bug', 'bad-statement', 'A transaction went on after a failed statement', {
-      cause: error,
-    });
+    return new Failure(
+      'bug',
+      'bad-statement',
+      'A transaction continued after a failed statement. Report this as a bug',
+      {
+        cause: error,
+      },
+    );
   if (isDiscarded(error)) return connectionFailure(error);
   throw error;
 }

@@ -73,7 +73,12 @@ export class SqliteClient {
     if (this.pending.size >= this.waitingMax) {
       const facts = { waiting: this.pending.size };
       return Promise.reject(
-        new Failure('busy', 'too-many-waiting', 'Too much waits for the state', { facts }),
+        new Failure(
+          'busy',
+          'too-many-waiting',
+          'Too many statements are queued for the database. Retry later, or raise state.waitingMax',
+          { facts },
+        ),
       );
     }
     return this.send((id) => ({ id, connection, sql, parameters }));
@@ -125,7 +130,12 @@ export class SqliteClient {
   }
 }
 
-const closed = () => new Failure('closed', 'state-closed', 'The state is closed');
+const closed = () =>
+  new Failure(
+    'closed',
+    'state-closed',
+    'The database is closed. Retry when the control plane has restarted',
+  );
 
 const threadFailure = (error: unknown) =>
   sqliteFailure({ message: error instanceof Error ? error.message : String(error), sqliteCode: 0 });

@@ -63,7 +63,11 @@ export class SqliteThreadDriver implements Driver {
 
 function ours(connection: DatabaseConnection): ThreadConnection {
   if (connection instanceof ThreadConnection) return connection;
-  throw new Failure('bug', 'foreign-connection', 'This connection belongs to another driver');
+  throw new Failure(
+    'bug',
+    'foreign-connection',
+    'The SQLite connection belongs to another driver. Report this as a bug',
+  );
 }
 
 class ThreadConnection implements DatabaseConnection {
@@ -86,7 +90,11 @@ class ThreadConnection implements DatabaseConnection {
   }
 
   streamQuery<R>(): AsyncIterableIterator<QueryResult<R>> {
-    throw new Failure('bug', 'no-streaming', 'Read pages instead of streaming a whole table');
+    throw new Failure(
+      'bug',
+      'no-streaming',
+      'The SQLite driver does not stream results. Read them in pages',
+    );
   }
 
   async begin(): Promise<void> {
@@ -150,7 +158,11 @@ const isSelect = ({ query, sql }: CompiledQuery): boolean =>
   SelectQueryNode.is(query) || (RawNode.is(query) && /^\s*select\b/i.test(sql));
 
 function expiredFailure(): Failure {
-  return new Failure('busy', 'transaction-expired', 'The transaction took too long');
+  return new Failure(
+    'busy',
+    'transaction-expired',
+    'The database transaction timed out. Retry, or raise state.transactionTimeoutMs',
+  );
 }
 
 function sqlValueOf(value: unknown): SqlValue {
@@ -159,7 +171,12 @@ function sqlValueOf(value: unknown): SqlValue {
   if (typeof value === 'string' || typeof value === 'bigint') return value;
   if (typeof value === 'number' && Number.isFinite(value)) return value;
   if (value instanceof Uint8Array) return value;
-  throw new Failure('bug', 'bad-parameter', 'This value cannot be stored', {
-    facts: { type: typeof value },
-  });
+  throw new Failure(
+    'bug',
+    'bad-parameter',
+    'SQLite cannot store a value of this type. Report this as a bug',
+    {
+      facts: { type: typeof value },
+    },
+  );
 }

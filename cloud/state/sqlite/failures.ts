@@ -9,25 +9,65 @@ export function sqliteFailure(error: StatementError): Failure {
   switch (error.sqliteCode) {
     case 2067: // SQLITE_CONSTRAINT_UNIQUE
     case 1555: // SQLITE_CONSTRAINT_PRIMARYKEY
-      return new Failure('conflict', 'unique-violation', 'There is such a row already', options);
+      return new Failure(
+        'conflict',
+        'unique-violation',
+        'A database record with this key already exists. Use another name or ID',
+        options,
+      );
     case 787: // SQLITE_CONSTRAINT_FOREIGNKEY
-      return new Failure('conflict', 'foreign-key-violation', 'Another row is needed', options);
+      return new Failure(
+        'conflict',
+        'foreign-key-violation',
+        'A related database record is missing or still in use. Check the related resources and retry',
+        options,
+      );
   }
   switch (primaryOf(error.sqliteCode)) {
     case 5: // SQLITE_BUSY
     case 6: // SQLITE_LOCKED
-      return new Failure('busy', 'state-locked', 'Another process holds the state', options);
+      return new Failure(
+        'busy',
+        'state-locked',
+        'Another process has locked the SQLite database. Stop that process, or retry later',
+        options,
+      );
     case 13: // SQLITE_FULL
-      return new Failure('busy', 'disk-full', 'The disk that holds the state is full', options);
+      return new Failure(
+        'busy',
+        'disk-full',
+        'The disk that holds the SQLite database is full. Free space in the data folder',
+        options,
+      );
     case 8: // SQLITE_READONLY
-      return new Failure('denied', 'state-read-only', 'The state may not be written', options);
+      return new Failure(
+        'denied',
+        'state-read-only',
+        'The SQLite database is read-only. Check the permissions and mount options of the data folder',
+        options,
+      );
     case 10: // SQLITE_IOERR
     case 14: // SQLITE_CANTOPEN
-      return new Failure('unreachable', 'disk-error', 'The state file cannot be used', options);
+      return new Failure(
+        'unreachable',
+        'disk-error',
+        'The SQLite database cannot be opened or read. Check the disk and the permissions of the data folder',
+        options,
+      );
     case 11: // SQLITE_CORRUPT
     case 26: // SQLITE_NOTADB
-      return new Failure('corrupt', 'state-corrupt', 'The state file is damaged', options);
+      return new Failure(
+        'corrupt',
+        'state-corrupt',
+        'The SQLite database is damaged. Restore a backup with pileus restore',
+        options,
+      );
     default:
-      return new Failure('bug', 'bad-statement', 'A statement was refused', options);
+      return new Failure(
+        'bug',
+        'bad-statement',
+        'SQLite rejected a statement. Report this as a bug',
+        options,
+      );
   }
 }

@@ -29,7 +29,12 @@ export class WriteTurns {
     if (waiting >= this.waitingMax) {
       const facts = { gate: 'state', waiting };
       return Promise.reject(
-        new Failure('busy', 'too-many-waiting', 'Too much is waiting already', { facts }),
+        new Failure(
+          'busy',
+          'too-many-waiting',
+          'Too many transactions are queued for the database. Retry later, or raise state.waitingMax',
+          { facts },
+        ),
       );
     }
     return new Promise((resolve) => {

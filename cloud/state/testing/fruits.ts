@@ -1,4 +1,4 @@
-/** A small room of its own, for tests of the state. */
+/** A small module of its own, for tests of the state. */
 import type { RoomMigrations } from '../index.ts';
 
 export type Tables = {

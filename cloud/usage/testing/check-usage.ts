@@ -1,4 +1,4 @@
-/** Whether what is written down of a kind is what is there: asked at the end of each test of the room that writes it. */
+/** Whether what is written down of a kind is what is there: asked at the end of each test of the module that writes it. */
 import type { State } from '#cloud/state';
 import { listUsage, type PageOfUsed, type UsageKind } from '../index.ts';
 

@@ -68,7 +68,7 @@ describe('places of backups', () => {
     for (const name of ['nowhere:ship', ':ship', 'constructor:ship'])
       expect(() => findPlace(targets, name)).toThrow(/no backup target/);
     for (const bucket of ['', '..', 'a..b', '../x', 'UPPER', 'a/b', 'a?acl', '-a-', 'x'.repeat(64)])
-      expect(() => findPlace(targets, `offsite:${bucket}`)).toThrow(/no name of a bucket/);
+      expect(() => findPlace(targets, `offsite:${bucket}`)).toThrow(/not a valid bucket name/);
   });
 
   it('are for the projects and of the buckets that the target names', () => {

@@ -52,8 +52,12 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
   const name = container.slice(0, cut);
   const target = Object.hasOwn(targets, name) ? targets[name] : undefined;
   const bucket = container.slice(cut + 1);
-  if (target === undefined) throw noPlace(`there is no backup target ${name}`);
-  if (!bucketName.test(bucket)) throw noPlace(`${bucket} is no name of a bucket`);
+  if (target === undefined)
+    throw noPlace(`there is no backup target ${name}; ask the operator for the configured targets`);
+  if (!bucketName.test(bucket))
+    throw noPlace(
+      `${bucket} is not a valid bucket name; use 3 to 63 lower-case letters, digits, dots and hyphens`,
+    );
   return { target, bucket };
 }
 
@@ -64,11 +68,16 @@ export function checkPlace(targets: BackupTargets, project: string, container: s
   const { projects, buckets } = place.target;
   // The same words as for a target that is not there: whom it serves is the operator's affair.
   if (!projects.includes(anyone) && !projects.includes(project))
-    throw noPlace(`there is no backup target ${container.slice(0, container.indexOf(':'))}`);
+    throw noPlace(
+      `there is no backup target ${container.slice(0, container.indexOf(':'))}; ask the operator for the configured targets`,
+    );
   const allowed = buckets.some(
     (bucket) => bucket === anyone || bucket.replaceAll(projectWord, project) === place.bucket,
   );
-  if (!allowed) throw noPlace(`this project may not use bucket ${place.bucket} of that target`);
+  if (!allowed)
+    throw noPlace(
+      `this project may not use bucket ${place.bucket} of that target; ask the operator for the allowed buckets`,
+    );
 }
 
 function noPlace(why: string): Failure {

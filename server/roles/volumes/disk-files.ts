@@ -18,7 +18,7 @@ export function refuseCompressed(mark: Buffer): void {
   const found = compressed.find((one) => mark.toString('hex').startsWith(one.mark));
   if (found === undefined) return;
   const { name, unpack } = found;
-  const message = `This is compressed (${name}) and no disk yet: unpack it first, with ${unpack}`;
+  const message = `The disk image is compressed (${name}): unpack it first, with ${unpack}`;
   throw new Failure('invalid', 'disk-compressed', message);
 }
 
@@ -30,7 +30,12 @@ export async function refuseNoDisk(path: string): Promise<void> {
     const stat = await file.stat();
     if (!stat.isFile()) return;
     if (stat.size === 0)
-      throw new Failure('invalid', 'disk-empty', 'The file is empty', { facts: { path } });
+      throw new Failure(
+        'invalid',
+        'disk-empty',
+        'The file is empty. Check the path of the disk image',
+        { facts: { path } },
+      );
     const { buffer, bytesRead } = await file.read(Buffer.alloc(markBytes), 0, markBytes, 0);
     refuseCompressed(buffer.subarray(0, bytesRead));
   } finally {

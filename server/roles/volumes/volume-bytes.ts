@@ -9,7 +9,7 @@ const readBytes = 1024 * 1024;
 const sectorBytes = 512;
 
 export interface ReadPart {
-  /** The volume itself when left out: it must be sealed. */
+  /** The volume itself when left out: it must be read-only. */
   readonly snapshot?: string;
   readonly offset: number;
   readonly length: number;
@@ -51,9 +51,14 @@ export async function snapshotBytes(
 ): Promise<StoredBytes> {
   const found = await volumes.findSnapshot(id, snapshot);
   if (found === undefined)
-    throw new Failure('missing', 'snapshot-missing', 'There is no such snapshot', {
-      facts: { volumeId: id, snapshot },
-    });
+    throw new Failure(
+      'missing',
+      'snapshot-missing',
+      'There is no such snapshot of this volume. Check the snapshot name',
+      {
+        facts: { volumeId: id, snapshot },
+      },
+    );
   const { sizeBytes } = found;
   return {
     sizeBytes,

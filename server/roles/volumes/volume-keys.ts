@@ -1,6 +1,6 @@
 /**
  * The key store of encrypted volumes. A volume's key is a secret of its project, kept by the key manager; keys that operators name are
- * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is sealed by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
+ * files of the folder `secrets`. Both kinds have an encrypted copy in the store. A data key is encrypted by AES-256-GCM: nonce (12 bytes), tag (16), text, as base64.
  */
 import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
@@ -43,7 +43,11 @@ export function volumeKeys(
   const hasFile = (keyId: string) => fs.existsSync(folder.path('secrets', nameOf(keyId)));
   const ensure = async (keyId: string): Promise<void> => {
     if (!idPattern.test(keyId))
-      throw new Failure('invalid', 'bad-key-id', 'A key id has letters, digits, - and _');
+      throw new Failure(
+        'invalid',
+        'bad-key-id',
+        'Invalid volume key ID. Use only letters, digits, - and _',
+      );
     const copy = await copies.find(keyId);
     const make = () => copy?.key.toString('hex') ?? randomSecret(random, keyBytes);
     const key = Buffer.from(ensureSecret(folder, nameOf(keyId), make), 'hex');
@@ -59,9 +63,14 @@ export function volumeKeys(
       const secret = await secrets.find(keyId);
       if (secret !== undefined) return secret;
     }
-    throw new Failure('missing', 'key-missing', 'The key store has no such key', {
-      facts: { keyId },
-    });
+    throw new Failure(
+      'missing',
+      'key-missing',
+      'The volume key is not in the key store. Check the key ID, or restore a backup that contains it',
+      {
+        facts: { keyId },
+      },
+    );
   };
   return {
     ensure,
@@ -79,7 +88,7 @@ export function volumeKeys(
           id,
           kind: 'unknown',
           detail: `is in the store but secrets/${nameOf(id)} does not exist`,
-          repair: () => ensure(id).then(() => 'the file was written again'),
+          repair: () => ensure(id).then(() => 'restored the key file'),
           delete: () => copies.delete(id).then(() => 'destroyed'),
         };
       }
@@ -92,7 +101,12 @@ export function volumeKeys(
       const dataKey = decryptGcm(await keyOf(keyId), Buffer.from(wrapped, 'base64'));
       if (dataKey !== undefined) return dataKey;
       const facts = { keyId };
-      throw new Failure('denied', 'wrong-key', 'The key does not open this volume', { facts });
+      throw new Failure(
+        'denied',
+        'wrong-key',
+        'The key does not decrypt this volume. Restore the key that the volume was encrypted with',
+        { facts },
+      );
     },
   };
 }

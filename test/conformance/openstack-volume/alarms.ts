@@ -178,7 +178,7 @@ export function alarmVerbs(of: Of): void {
       '-t loadbalancer_member_health --stack-id s --pool-id p --autoscaling-group-id g';
     const odd = 'alarm create --name odd';
     expect(await admin.refused(`${odd} ${former}`)).toContain('should be one of');
-    expect(await admin.refused(`${odd} ${health}`)).toContain('not there yet');
+    expect(await admin.refused(`${odd} ${health}`)).toContain('not implemented');
     // The client itself knows no way from one type to these.
     expect(await admin.refused(`alarm update any ${former}`)).toContain('threshold_rule');
     expect(await admin.refused(`alarm update any ${health}`)).not.toBe('');
