@@ -7,9 +7,9 @@ import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from '#membership/data-folder';
 import { packFolder, unpackInto } from './contents.ts';
+import { decrypt, encrypt } from './encrypted-stream.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
 import { replaceWith } from './replace.ts';
-import { seal, unseal } from './sealed-stream.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-backup-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -28,17 +28,17 @@ async function all(bytes: AsyncIterable<Buffer>): Promise<Buffer> {
 
 test('what was sealed is read again, however it comes in', async () => {
   const plain = random.bytes(2_500_000);
-  const sealed = await all(seal(of(plain), { passphrase, random }));
+  const sealed = await all(encrypt(of(plain), { passphrase, random }));
   const pieces = [sealed.subarray(0, 3), sealed.subarray(3, 1_200_000), sealed.subarray(1_200_000)];
-  expect((await all(unseal(of(...pieces), passphrase))).equals(plain)).toBe(true);
+  expect((await all(decrypt(of(...pieces), passphrase))).equals(plain)).toBe(true);
   expect(sealed.includes(plain.subarray(0, 32))).toBe(false);
-  expect((await all(unseal(seal(of(), { passphrase, random }), passphrase))).length).toBe(0);
+  expect((await all(decrypt(encrypt(of(), { passphrase, random }), passphrase))).length).toBe(0);
 });
 
 test('another passphrase, one wrong byte, a missing end and other files are refused', async () => {
-  const sealed = await all(seal(of(random.bytes(1_500_000)), { passphrase, random }));
+  const sealed = await all(encrypt(of(random.bytes(1_500_000)), { passphrase, random }));
   const refused = (bytes: Buffer, code: string, words = passphrase) =>
-    expect(all(unseal(of(bytes), words))).rejects.toMatchObject({ code });
+    expect(all(decrypt(of(bytes), words))).rejects.toMatchObject({ code });
   await refused(sealed, 'wrong-passphrase', 'grune Wiese');
   const rotten = Buffer.from(sealed);
   rotten.writeUInt8(rotten.readUInt8(1_300_000) ^ 1, 1_300_000);

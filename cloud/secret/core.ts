@@ -3,9 +3,9 @@ import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
+import { type MasterKeys, PayloadCipher } from './encryption.ts';
 import type { KeyCopies } from './key-copies.ts';
 import { quotaDeclarations } from './quotas.ts';
-import { type MasterKeys, Sealing } from './sealing.ts';
 import type { SecretSettings } from './settings.ts';
 import type { SecretTables } from './tables.ts';
 
@@ -24,7 +24,7 @@ export interface SecretCoreOptions extends ServiceParts {
 export class SecretCore extends ServiceCore<SecretTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
-  readonly sealing: Sealing;
+  readonly sealing: PayloadCipher;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
 
@@ -33,7 +33,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
-    this.sealing = new Sealing(options.masterKeys, options.random);
+    this.sealing = new PayloadCipher(options.masterKeys, options.random);
     this.keyCopies = options.keyCopies;
     this.settings = options.settings;
   }

@@ -19,13 +19,13 @@ export interface NewSecretRow {
 }
 
 export async function insertSecret(core: SecretCore, wanted: NewSecretRow): Promise<SecretRow> {
-  const row = await sealedRow(core, wanted);
+  const row = await encryptedRow(core, wanted);
   await core.changeOf(wanted.projectId, (tx) => insertRow(core, tx, row));
   return row;
 }
 
-/** Sealing asks the key store, so it is done before a transaction begins. */
-export async function sealedRow(core: SecretCore, wanted: NewSecretRow): Promise<SecretRow> {
+/** Encryption asks the key store, so it is done before a transaction begins. */
+export async function encryptedRow(core: SecretCore, wanted: NewSecretRow): Promise<SecretRow> {
   const { id, payload } = wanted;
   const now = core.nowUs();
   const sealed =

@@ -11,7 +11,7 @@ export type SecretRow = {
   readonly mode: string | null;
   /** Normalized; null as long as there is no payload. */
   readonly content_type: string | null;
-  /** Encrypted (`sealing.ts`), as base64. */
+  /** Encrypted (`encryption.ts`), as base64. */
   readonly payload: string | null;
   /** The payload's key, encrypted by the cloud's key store. */
   readonly sealed_key: string | null;

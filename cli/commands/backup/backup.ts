@@ -24,13 +24,13 @@ export function backupCommand(): Command {
         { findCluster },
         { packFolder },
         { backupPlace, endpointFrom },
-        { seal },
+        { encrypt },
       ] = await Promise.all([
         import('#common'),
         import('#server/cluster-file'),
         import('../../backup/contents.ts'),
         import('../../backup/places.ts'),
-        import('../../backup/sealed-stream.ts'),
+        import('../../backup/encrypted-stream.ts'),
       ]);
       const cluster = findCluster(folder);
       if (cluster === undefined) throw noCloud(folder);
@@ -41,7 +41,7 @@ export function backupCommand(): Command {
       }
       const passphrase = await readPassword(process.stdin, process.stderr, { twice: true });
       await withScratch(folder, (scratch) =>
-        to.write(seal(packFolder(folder, scratch), { passphrase, random: systemRandom })),
+        to.write(encrypt(packFolder(folder, scratch), { passphrase, random: systemRandom })),
       );
       print(
         `Saved to ${address}. The backup does not contain objects or volumes. They stay on the devices, and cannot be read without its keys.`,
@@ -64,16 +64,16 @@ export function restoreCommand(): Command {
           'cloud-runs',
           `Cannot restore while the cloud is running: stop it first with ${self} down --data ${folder.root}`,
         );
-      const [{ unpackInto }, { backupPlace }, { unseal }, { replaceWith }] = await Promise.all([
+      const [{ unpackInto }, { backupPlace }, { decrypt }, { replaceWith }] = await Promise.all([
         import('../../backup/contents.ts'),
         import('../../backup/places.ts'),
-        import('../../backup/sealed-stream.ts'),
+        import('../../backup/encrypted-stream.ts'),
         import('../../backup/replace.ts'),
       ]);
       const from = backupPlace(address);
       const passphrase = await readPassword(process.stdin, process.stderr, { asBefore: true });
       const aside = await withScratch(folder, async (scratch) => {
-        await unpackInto(scratch, unseal(from.read(), passphrase));
+        await unpackInto(scratch, decrypt(from.read(), passphrase));
         return replaceWith(folder, dataFolder(scratch));
       });
       if (aside !== undefined)

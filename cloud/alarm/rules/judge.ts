@@ -24,7 +24,7 @@ export interface Sight {
   readonly lack?: string;
 }
 
-export const lacking = (lack: string, values: readonly number[] = []): Sight => ({
+export const insufficientData = (lack: string, values: readonly number[] = []): Sight => ({
   state: unknown,
   isClear: true,
   values,
@@ -35,7 +35,7 @@ export const lacking = (lack: string, values: readonly number[] = []): Sight => 
 export function see(rule: ThresholdRule, all: readonly number[]): Sight {
   const values = all.slice(-rule.evaluation_periods);
   if (values.length < rule.evaluation_periods)
-    return lacking(`${rule.evaluation_periods} datapoints are unknown`, values);
+    return insufficientData(`${rule.evaluation_periods} datapoints are unknown`, values);
   const isOutside = values.map((value) => compare[rule.comparison_operator](value, rule.threshold));
   const outside = isOutside.filter(Boolean).length;
   return {

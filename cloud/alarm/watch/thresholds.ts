@@ -2,7 +2,7 @@
 import { type ExpressionBuilder, sql } from 'kysely';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { AlarmCore } from '../core.ts';
-import { judged, judgedTogether, lacking, type Sight, see } from '../rules/judge.ts';
+import { insufficientData, judged, judgedTogether, type Sight, see } from '../rules/judge.ts';
 import { nextLookUs, windowsOf } from '../rules/question.ts';
 import {
   type CompositeRule,
@@ -132,7 +132,8 @@ async function sightOf(core: AlarmCore, projectId: string, rule: ThresholdRule):
       granularitySeconds: rule.granularity,
       ...windowsOf(rule, nowUs),
     });
-    if (values.length === 0) return lacking(`No datapoint for granularity ${rule.granularity}`);
+    if (values.length === 0)
+      return insufficientData(`No datapoint for granularity ${rule.granularity}`);
     return see(
       rule,
       values.map(({ value }) => value),
@@ -140,7 +141,7 @@ async function sightOf(core: AlarmCore, projectId: string, rule: ThresholdRule):
   } catch (error) {
     // What is watched may have gone, or not be there yet: that is a state, and says why.
     if (isFailure(error, 'missing') || isFailure(error, 'invalid') || isFailure(error, 'denied'))
-      return lacking(messageOf(error));
+      return insufficientData(messageOf(error));
     throw error;
   }
 }

@@ -5,7 +5,7 @@ import { findRow, insertRows, roomOf, updateRows } from '#cloud/state';
 import type { SecretCore, Tx } from '../core.ts';
 import { hold } from '../quotas.ts';
 import { expirationOf } from '../resources/times.ts';
-import { insertRow, sealedRow } from '../store.ts';
+import { encryptedRow, insertRow } from '../store.ts';
 import type { OrderRow, SecretRow, SecretTables } from '../tables.ts';
 import { makeAsymmetric, makeSymmetric } from './make-keys.ts';
 
@@ -96,7 +96,7 @@ async function rowOf(
   },
 ): Promise<SecretRow> {
   const meta = metaOf(order);
-  return await sealedRow(core, {
+  return await encryptedRow(core, {
     id: core.newId(),
     projectId: order.project_id,
     creatorId: order.creator_id,

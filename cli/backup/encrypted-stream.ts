@@ -18,7 +18,7 @@ const costLog2Max = 20;
 
 type Bytes = AsyncIterable<Buffer>;
 
-export async function* seal(
+export async function* encrypt(
   plain: Bytes,
   { passphrase, random }: { readonly passphrase: string; readonly random: Random },
 ): AsyncGenerator<Buffer, void, undefined> {
@@ -49,7 +49,7 @@ export async function* seal(
   yield piece(waiting, true);
 }
 
-export async function* unseal(
+export async function* decrypt(
   sealed: Bytes,
   passphrase: string,
 ): AsyncGenerator<Buffer, void, undefined> {

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openBytes, sealBytes } from './sealing.ts';
+import { decryptPayload, encryptPayload } from './encryption.ts';
 
 const key = Buffer.alloc(32, 7);
 const nonce = Buffer.alloc(12, 3);
@@ -11,17 +11,17 @@ const golden = join(import.meta.dirname, 'golden/secret-payload-v1.bin');
 
 test('payloads of version 1 are written and read as they ever were', () => {
   const stored = fs.readFileSync(golden);
-  expect(sealBytes(key, id, Buffer.from('a secret'), nonce)).toEqual(stored);
-  expect(openBytes(key, id, stored).toString()).toBe('a secret');
+  expect(encryptPayload(key, id, Buffer.from('a secret'), nonce)).toEqual(stored);
+  expect(decryptPayload(key, id, stored).toString()).toBe('a secret');
 });
 
 test('a payload opens under its own name and key only, and unchanged', () => {
   const stored = fs.readFileSync(golden);
   const other = '00000000-0000-4000-8000-000000000002';
-  expect(() => openBytes(key, other, stored)).toThrow('cannot be decrypted');
-  expect(() => openBytes(Buffer.alloc(32, 8), id, stored)).toThrow('cannot be decrypted');
-  expect(() => openBytes(key, id, stored.subarray(0, 20))).toThrow('cannot be decrypted');
+  expect(() => decryptPayload(key, other, stored)).toThrow('cannot be decrypted');
+  expect(() => decryptPayload(Buffer.alloc(32, 8), id, stored)).toThrow('cannot be decrypted');
+  expect(() => decryptPayload(key, id, stored.subarray(0, 20))).toThrow('cannot be decrypted');
   const changed = Buffer.from(stored);
   changed[changed.length - 1] = (changed.at(-1) ?? 0) ^ 1;
-  expect(() => openBytes(key, id, changed)).toThrow('cannot be decrypted');
+  expect(() => decryptPayload(key, id, changed)).toThrow('cannot be decrypted');
 });

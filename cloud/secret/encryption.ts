@@ -11,7 +11,7 @@ export interface MasterKeys {
   openKey(name: string, sealed: string): Promise<Buffer>;
 }
 
-export interface SealedPayload {
+export interface EncryptedPayload {
   readonly payload: string;
   readonly sealed_key: string;
 }
@@ -21,7 +21,7 @@ export const masterKeyName = 'secrets';
 const version = 1;
 const headBytes = 1 + gcmNonceBytes + gcmTagBytes;
 
-export class Sealing {
+export class PayloadCipher {
   private readonly keys: MasterKeys;
   private readonly random: Random;
 
@@ -30,23 +30,28 @@ export class Sealing {
     this.random = random;
   }
 
-  async seal(secretId: string, payload: Buffer): Promise<SealedPayload> {
+  async seal(secretId: string, payload: Buffer): Promise<EncryptedPayload> {
     const { key, sealed } = await this.keys.makeKey(masterKeyName);
-    const text = sealBytes(key, secretId, payload, this.random.bytes(gcmNonceBytes));
+    const text = encryptPayload(key, secretId, payload, this.random.bytes(gcmNonceBytes));
     return { payload: text.toString('base64'), sealed_key: sealed };
   }
 
-  async open(secretId: string, sealed: SealedPayload): Promise<Buffer> {
+  async open(secretId: string, sealed: EncryptedPayload): Promise<Buffer> {
     const key = await this.keys.openKey(masterKeyName, sealed.sealed_key);
-    return openBytes(key, secretId, Buffer.from(sealed.payload, 'base64'));
+    return decryptPayload(key, secretId, Buffer.from(sealed.payload, 'base64'));
   }
 }
 
-export function sealBytes(key: Buffer, secretId: string, payload: Buffer, nonce: Buffer): Buffer {
+export function encryptPayload(
+  key: Buffer,
+  secretId: string,
+  payload: Buffer,
+  nonce: Buffer,
+): Buffer {
   return Buffer.concat([Buffer.of(version), encryptGcm(key, payload, { nonce, aad: secretId })]);
 }
 
-export function openBytes(key: Buffer, secretId: string, bytes: Buffer): Buffer {
+export function decryptPayload(key: Buffer, secretId: string, bytes: Buffer): Buffer {
   if (bytes.length < headBytes || bytes[0] !== version)
     throw corrupt('secret-format', { version: bytes[0] ?? -1, length: bytes.length });
   const payload = decryptGcm(key, bytes.subarray(1), secretId);
