@@ -144,9 +144,14 @@ class StoredOperations implements Operations {
   add(workflows: readonly Workflow[]): void {
     for (const workflow of workflows) {
       if (this.workflows.has(workflow.name))
-        throw new Failure('bug', 'workflow-twice', 'Two workflows have one name', {
-          facts: { workflow: workflow.name },
-        });
+        throw new Failure(
+          'bug',
+          'workflow-twice',
+          'Two workflows have the same name. Report this as a bug',
+          {
+            facts: { workflow: workflow.name },
+          },
+        );
       this.workflows.set(workflow.name, workflow);
     }
   }
@@ -185,16 +190,21 @@ class StoredOperations implements Operations {
       throw new Failure(
         'bug',
         'bad-operation',
-        'There is no such workflow, or not with such input',
+        'The workflow is unknown or its input is invalid. Report this as a bug',
         {
           facts: { workflow: start.workflow },
         },
       );
     const input = JSON.stringify(start.input);
     if (input.length > inputCharactersMax)
-      throw new Failure('bug', 'operation-input-full', 'The input of an operation is too large', {
-        facts: { workflow: start.workflow, characters: input.length },
-      });
+      throw new Failure(
+        'bug',
+        'operation-input-full',
+        'The input of the operation exceeds 64 KiB. Send a smaller request',
+        {
+          facts: { workflow: start.workflow, characters: input.length },
+        },
+      );
     const nowUs = this.options.clock.nowUs();
     return {
       id: start.id,
@@ -263,7 +273,7 @@ class StoredOperations implements Operations {
         const { store, workflows } = this;
         // Only the workflow knows how to release the operation's resource.
         if (!workflows.has(found.workflow)) {
-          const why = `Operation ${id} cannot be cancelled while the service of ${found.workflow} is not running`;
+          const why = `Operation ${id} cannot be cancelled while the service of ${found.workflow} is not running. Start that service first`;
           throw new Failure('busy', 'service-not-running', why, { facts: { why }, worded: true });
         }
         const { observe = async () => {} } = this.options;
@@ -272,9 +282,14 @@ class StoredOperations implements Operations {
       const pointOfNoReturn = this.workflows.get(found.workflow)?.pointOfNoReturn;
       const tooLate = pointOfNoReturn !== undefined && found.step >= pointOfNoReturn;
       if (hasEnded(found) || (tooLate && found.undoing === 0))
-        throw new Failure('conflict', 'operation-too-late', 'It is too late to cancel this', {
-          facts: { id, state: found.state },
-        });
+        throw new Failure(
+          'conflict',
+          'operation-too-late',
+          'It is too late to cancel this operation: it has ended or cannot be rolled back. Check its state with pileus operation show',
+          {
+            facts: { id, state: found.state },
+          },
+        );
       await this.store.askCancel(tx, 'id', id, nowUs);
       return { ...found, cancel_asked: 1 };
     });
@@ -288,7 +303,11 @@ class StoredOperations implements Operations {
       const found = await getRow(tx, id);
       if (found.held === holds.held)
         return await releaseHeld(tx, found, this.options.clock.nowUs());
-      throw new Failure('conflict', 'operation-not-held', `Operation ${id} is not held`);
+      throw new Failure(
+        'conflict',
+        'operation-not-held',
+        `Operation ${id} is not held. See pileus recovery list for the held operations`,
+      );
     });
     this.wakeAll();
     return operationOf(row);
@@ -308,9 +327,14 @@ class StoredOperations implements Operations {
     for (;;) {
       const operation = await this.find(id);
       if (operation === undefined)
-        throw new Failure('missing', 'no-such-operation', 'There is no such operation', {
-          facts: { id },
-        });
+        throw new Failure(
+          'missing',
+          'no-such-operation',
+          'There is no such operation. Check the ID with pileus operation list',
+          {
+            facts: { id },
+          },
+        );
       if (hasEnded(operation)) return operation;
       await this.options.clock.sleep(this.options.settings.pollMs / 20, signal);
     }
@@ -337,7 +361,12 @@ class StoredOperations implements Operations {
 async function getRow(tx: Tx, id: string): Promise<OperationRow> {
   const row = await tx.selectFrom('operation').selectAll().where('id', '=', id).executeTakeFirst();
   if (row !== undefined) return row;
-  throw new Failure('missing', 'no-such-operation', 'There is no such operation', {
-    facts: { id },
-  });
+  throw new Failure(
+    'missing',
+    'no-such-operation',
+    'There is no such operation. Check the ID with pileus operation list',
+    {
+      facts: { id },
+    },
+  );
 }

@@ -61,7 +61,7 @@ describe.each(engines)('quotas on %s', (engine) => {
     const quotas = rooms();
     await reserve('p', 'v1', { 'volume.volumes': 1, 'volume.gigabytes': 60 });
     expect(await said(reserve('p', 'v2', { 'volume.volumes': 1, 'volume.gigabytes': 50 }))).toBe(
-      'The quota is used up resource=volume.gigabytes limit=100 used=60 requested=50 scope=p',
+      'Quota exceeded. Delete unused resources, or ask an administrator to raise the quota resource=volume.gigabytes limit=100 used=60 requested=50 scope=p',
     );
     expect(await quotas.usage('p', 'volume')).toEqual({
       'volume.volumes': { limit: 10, used: 1 },
@@ -90,8 +90,8 @@ describe.each(engines)('quotas on %s', (engine) => {
     expect((await quotas.limits('p'))['volume.volumes']).toBe(3);
     // Over the limit already: less is always possible.
     await reserve('p', 'v', { 'volume.volumes': 999 });
-    expect(await said(reserve('p', 'w', { 'volume.volumes': 1 }))).toContain('used up');
-    expect(await said(reserve('p', 'w', { 'volume.snapshots': 1 }))).toContain('no such quota');
+    expect(await said(reserve('p', 'w', { 'volume.volumes': 1 }))).toContain('Quota exceeded');
+    expect(await said(reserve('p', 'w', { 'volume.snapshots': 1 }))).toContain('amount is invalid');
   });
 
   // Each costs eight round trips on PostgreSQL.

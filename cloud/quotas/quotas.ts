@@ -153,7 +153,12 @@ class StoredQuotas implements Quotas {
     const limit = await this.limitOf(tx, scope, resource);
     if (more > 0 && limit !== unlimited && used > limit) {
       const facts = { resource, limit, used: used - more, requested: more, scope };
-      throw new Failure('conflict', 'over-quota', 'The quota is used up', { facts });
+      throw new Failure(
+        'conflict',
+        'over-quota',
+        'Quota exceeded. Delete unused resources, or ask an administrator to raise the quota',
+        { facts },
+      );
     }
   }
 
@@ -187,9 +192,14 @@ class StoredQuotas implements Quotas {
 
   private check(resource: string, amount: number): void {
     if (!this.defaults.has(resource) || !Number.isSafeInteger(amount) || amount < 0)
-      throw new Failure('bug', 'bad-quota', 'There is no such quota, or not of such an amount', {
-        facts: { resource, amount },
-      });
+      throw new Failure(
+        'bug',
+        'bad-quota',
+        'The quota name or amount is invalid. Use a known resource and an integer',
+        {
+          facts: { resource, amount },
+        },
+      );
   }
 
   private async limitOf(tx: Tx, scope: string, resource: string): Promise<number> {

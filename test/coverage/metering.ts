@@ -7,6 +7,8 @@ const notes: Readonly<Record<string, string>> = {
   'POST /v1/archive_policy':
     '`back_window` is stored but not needed: late measures are always accepted',
   'GET /v1/status': 'the backlog is always empty: measures are processed when received',
+  'POST /prometheus/api/v1/write':
+    'native histograms are refused with 400 (the other samples are stored), remote write 2.0 with 415',
 };
 
 const refused = new Set(['POST /v1/search/metric', 'POST /v1/influxdb/write']);

@@ -141,7 +141,7 @@ export function checked<S extends TSchema>(schema: S, given: unknown, name: stri
   const sent = withoutNulls(given);
   const value = Value.Default(schema, Value.Convert(schema, structuredClone(sent)));
   const misread = misreadNumber(sent, value, '');
-  if (misread !== undefined) throw refuse(misread, 'not a number in the allowed range');
+  if (misread !== undefined) throw refuse(misread, 'not a valid number for this field');
   if (Value.Check(schema, value)) return value;
   const [problem] = Value.Errors(schema, value);
   const why =

@@ -1,4 +1,4 @@
-/** Remote write: series of others, kept as metrics of the project. What shares its labels is one resource, whose measures lie together. */
+/** Remote write: series of others, kept as metrics of the project. What shares its labels is one resource, whose measures are stored together. */
 import type { Route } from '#cloud/api';
 import {
   type Creator,

@@ -64,7 +64,9 @@ export function aboutRoutes(): Route<MeteringCaller>[] {
         policy: 'any-token',
         body: 'stream',
         handle: () => {
-          throw meteringFailure('not-implemented', { why: `${what} is not there yet.` });
+          throw meteringFailure('not-implemented', {
+            why: `${what} is not implemented. Use /v1/metric/ID/measures instead.`,
+          });
         },
       }),
     ),

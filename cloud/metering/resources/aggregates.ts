@@ -103,7 +103,7 @@ export async function aggregates(
   if (refs.length === 0) throw invalid("Operations is invalid: At least one 'metric' is required");
   if (flagOf(request, 'use_history'))
     throw meteringFailure('not-implemented', {
-      why: 'Groups by former attributes are not there yet.',
+      why: 'Grouping by historical attributes is not implemented. Omit use_history.',
     });
   const work = new RequestWork(core, request);
   const isDetailed = flagOf(request, 'details');
@@ -257,7 +257,9 @@ async function searchedResources(
     .limit(metricsPerAnswerMax + 1)
     .execute();
   if (rows.length > metricsPerAnswerMax)
-    throw invalid(`More than ${metricsPerAnswerMax} resources: search for fewer`);
+    throw invalid(
+      `The search matches more than ${metricsPerAnswerMax} resources. Narrow the filter`,
+    );
   return rows;
 }
 
@@ -326,7 +328,9 @@ function operationsFor(request: Asking, references: readonly Reference[]): Node 
           ['metric', ...references.map(({ ref }) => ref)],
         ]);
   if (references.length > 1 && !acrossMethods.has(method))
-    throw missing(`Aggregation method '${method.slice(0, 64)}' is not for several metrics`);
+    throw missing(
+      `Aggregation method '${method.slice(0, 64)}' cannot combine several metrics. Use mean, sum, min or max`,
+    );
   return references.length === 1 ? of : { kind: 'aggregate', method, of };
 }
 

@@ -232,7 +232,7 @@ function filtered({ query }: Request): Condition {
   }
   const status = query.get('status') ?? 'active';
   if (status !== 'active' && status !== 'delete')
-    throw invalid(`Invalid input: status is active or delete, not ${status.slice(0, 64)}`);
+    throw invalid(`Invalid input: status must be active or delete, not ${status.slice(0, 64)}`);
   // Deleted ones are gone at once.
   if (status === 'delete') conditions.push(sql<boolean>`1 = 0`);
   return sql<boolean>`(${sql.join(conditions, sql` and `)})`;

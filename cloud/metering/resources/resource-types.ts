@@ -123,7 +123,7 @@ const reserved = new Set(
 
 function attributesOf(given: Readonly<Record<string, GivenAttribute>>): ResourceType['attributes'] {
   if (Object.keys(given).length > attributesMax)
-    throw invalid(`At most ${attributesMax} attributes`);
+    throw invalid(`A resource type can have at most ${attributesMax} attributes. Remove some`);
   return Object.fromEntries(
     Object.entries(given).map(([name, one]) => {
       if (!/^[a-zA-Z0-9][\w-]{0,62}$/.test(name) || reserved.has(name))

@@ -97,7 +97,7 @@ async function writeAcl(
 ): Promise<ApiReply> {
   const { read } = request.body;
   if ((read?.users?.length ?? 0) > core.settings.usersMax)
-    throw invalid(`An access list may name ${core.settings.usersMax} users.`);
+    throw invalid(`An ACL can name at most ${core.settings.usersMax} users. Remove some.`);
   const id = await owner.idOf(request);
   await core.change(async (tx) => {
     const present = await aclOf(tx, id);

@@ -139,5 +139,5 @@ function checkedAll(
 
 function refuseMany(core: SecretCore, count: number): void {
   const most = core.settings.metadataMax;
-  if (count > most) throw invalid(`A secret may have ${most} metadata items.`);
+  if (count > most) throw invalid(`A secret can have at most ${most} metadata items. Remove some.`);
 }

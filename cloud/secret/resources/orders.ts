@@ -68,11 +68,11 @@ export function orderRoutes(core: SecretCore): Route<SecretCaller>[] {
 const refuse = (why: string, property = 'meta') =>
   invalid(`Provided object does not match schema 'Order': ${why}. Invalid property: '${property}'`);
 
-/** What a passphrase would protect lies sealed already, and orders are shown: none is kept in one. */
+/** What a passphrase would protect is encrypted already, and orders are shown: none is kept in one. */
 function checkedMeta(core: SecretCore, type: string, meta: Given['meta']) {
   if (type === 'certificate')
     throw secretFailure('not-implemented', {
-      why: 'There is no certificate authority: certificates cannot be ordered.',
+      why: 'Certificate orders are not implemented. Get the certificate from your CA and store it as a secret.',
     });
   if (type !== 'key' && type !== 'asymmetric')
     throw refuse(
@@ -88,7 +88,7 @@ function checkedMeta(core: SecretCore, type: string, meta: Given['meta']) {
   const mode = meta.mode ?? undefined;
   if (passphrase)
     throw secretFailure('not-implemented', {
-      why: 'Keys are made without a passphrase: they lie sealed as every payload does.',
+      why: 'Keys with a passphrase are not implemented. Omit the passphrase; all payloads are encrypted at rest.',
     });
   const fits = type === 'key' ? fitsSymmetric : fitsAsymmetric;
   if (!fits(algorithm, bitLength, mode))

@@ -52,7 +52,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
       handle: async (request) => {
         const { cas, ...wanted } = request.body.project_quotas;
         if (cas !== undefined && cas >= 0)
-          throw invalid('There are no certificate authorities to limit: cas must be -1.');
+          throw invalid('CA quotas are not implemented. Set cas to -1.');
         // What is not named goes back to the default.
         // As in Barbican, any negative value means unlimited.
         const limits = names.map((name) => [

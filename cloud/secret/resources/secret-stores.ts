@@ -117,7 +117,7 @@ export function transportKeyRoutes(): Route<SecretCaller>[] {
       policy: 'transport_keys:post',
       handle: () => {
         throw secretFailure('not-implemented', {
-          why: 'Secrets travel by TLS: there are no transport keys.',
+          why: 'Transport keys are not implemented. Send secrets over TLS.',
         });
       },
     }),

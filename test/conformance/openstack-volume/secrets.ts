@@ -58,7 +58,7 @@ export function secretVerbs(of: Of): void {
     const request = `--request-type custom --subject-dn CN=x --ca-id a --profile p --request-file ${file}`;
     const certificate = `secret order create certificate ${request} --source-container-ref`;
     const refused = await admin.refused(`${certificate} ${both['Container href']}`);
-    expect(refused).toContain('no certificate authority');
+    expect(refused).toContain('not implemented');
     // Upstream has taken these out as well.
     expect(await admin.refused('ca list --limit 1 --offset 0 --name x')).toContain('Not Found');
     const authority = key.replace('/orders/', '/cas/');
