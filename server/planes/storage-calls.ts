@@ -6,19 +6,13 @@ import type { SparseBytes } from '#common/system/sparse';
 import type { Container, ObjectService } from '#objects';
 import { type Identity, mayReadObject, type ObjectReader } from '#proxy';
 import type { Gateway } from '../roles/gateway.ts';
-import {
-  allocatedBytes,
-  type ReadPart,
-  readVolume,
-  snapshotBytes,
-} from '../roles/volumes/volume-bytes.ts';
+import { type ReadPart, readVolume, snapshotBytes } from '../roles/volumes/volume-bytes.ts';
 
 export type ObjectStore = ReturnType<typeof objectCalls>;
 
 export interface VolumeCalls extends Omit<VolumeService, 'open' | 'openReadOnly' | 'close'> {
   /** Of a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
-  allocatedBytes(id: string): Promise<number>;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
 }
 
@@ -59,7 +53,6 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
       read: (id, part) => readVolume(volumes, id, part),
-      allocatedBytes: (id) => allocatedBytes(volumes, id),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
     },
   };

@@ -145,7 +145,6 @@ test('a disk of 20 GiB takes at most twice as long as one of 1 GiB with the same
         create('/volume/v3/backups', 'backup', { volume_id: volume }, 'available'),
       );
       await timed('upload as qcow2', () => upload(volume, 'qcow2'));
-      if (round === 0) await timed('upload as raw', () => upload(volume, 'raw'));
       await timed('retype to encrypted', () => encrypt(volume));
     }
   console.table(bestMs);
@@ -164,6 +163,11 @@ async function expectBaseContent(image: string, format: string): Promise<void> {
 
 test('a downloaded snapshot has the content of the disk, and the right checksum', async () => {
   await expectBaseContent(await snapshot(await boot(1, baseImage)), 'raw');
+});
+
+test('a volume uploaded as a raw image has its checksum when it becomes active', async () => {
+  const image = await upload(await newVolume(2, baseImage), 'raw');
+  expect((await show(`${images}/${image}`)).checksum).toMatch(/^[0-9a-f]{32}$/);
 });
 
 test('holes and data survive an import, two retypes and an upload', async () => {

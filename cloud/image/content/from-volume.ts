@@ -23,7 +23,7 @@ export interface VolumeSnapshot {
 }
 
 export interface FillOptions {
-  /** Computes the checksums of a raw image before it becomes active, unless the disk is mostly unallocated. */
+  /** Computes the checksums of a raw image before it becomes active. */
   readonly checksums?: boolean;
   progress?(done: number, total: number, unit: string): void;
 }
@@ -61,8 +61,7 @@ export async function fillFromVolume(
   const describe = async (disk: VolumeContent) => {
     const size = disk.sizeBytes;
     if (tool === undefined) {
-      const isHashed = checksums === true && (await isWorthHashing(disk));
-      const hashes = isHashed ? await hashesOf(core, read(disk), renew) : undefined;
+      const hashes = checksums === true ? await hashesOf(core, read(disk), renew) : undefined;
       return {
         size,
         virtualSize: size,
@@ -97,12 +96,6 @@ export async function fillFromVolume(
       await refer(core, tx, imageId, await settleContent(tx, { id, ...content }));
     });
   });
-}
-
-/** Holes may double the work, or add a GiB to it. */
-async function isWorthHashing(disk: VolumeContent): Promise<boolean> {
-  const dataBytes = await disk.allocatedBytes();
-  return disk.sizeBytes - dataBytes <= Math.max(dataBytes, 2 ** 30);
 }
 
 async function hashesOf(

@@ -30,7 +30,6 @@ export interface NewImageVolume {
 export interface VolumeContent extends StoredContent {
   /** The whole volume. */
   readSparse(): SparseBytes;
-  allocatedBytes(): Promise<number>;
 }
 
 /** Volumes that hold what a guest sees of an image. */

@@ -56,7 +56,6 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
       return {
         sizeBytes: bytes.length,
         readSparse: () => Readable.from([bytes]),
-        allocatedBytes: async () => bytes.length,
         read: async function* (offset, length) {
           yield bytes.subarray(offset, offset + length);
         },

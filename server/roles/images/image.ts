@@ -95,7 +95,6 @@ function imageVolumes({ volumes }: GatewayCalls, project: string): ImageVolumes 
         sizeBytes: present.sizeBytes,
         read: (offset, length) => withoutHoles(read(offset, length)),
         readSparse: () => read(0, present.sizeBytes),
-        allocatedBytes: () => volumes.allocatedBytes(present.id),
       };
     },
     delete: async (id) => {
