@@ -33,7 +33,7 @@ beforeAll(async () => {
     if (request.url === '/disk.qcow2')
       fs.createReadStream(join(folder, 'disk.qcow2')).pipe(response);
     else if (request.url === '/inside')
-      response.writeHead(302, { location: 'http://169.254.169.254/x' }).end();
+      response.writeHead(302, { location: `http://127.0.0.2:${port}/x` }).end();
     else response.writeHead(404).end();
   });
   await new Promise<void>((resolve) => web.listen(port, '127.0.0.1', resolve));

@@ -73,8 +73,8 @@ test('this machine is not asked, by no name and by none of its own addresses', a
 test('a redirect is looked at like the first address, each time', async () => {
   const from = (to: string) => `http://127.0.0.1:${port}/to/${encodeURIComponent(to)}`;
   for (const to of [
-    ...['http://169.254.169.254/latest', `http://localhost:${port}/x`, 'file:///etc/passwd'],
-    ...[`http://[::ffff:127.0.0.1]:${port}/x`, 'ftp://example.org/x', 'http://10.0.0.1/'],
+    ...[`http://127.0.0.2:${port}/x`, `http://localhost:${port}/x`, 'file:///etc/passwd'],
+    ...[`http://[::ffff:127.0.0.1]:${port}/x`, 'ftp://example.org/x', `http://0x7f.3:${port}/`],
   ]) {
     await expect(fetched(from(to), '127.0.0.1'), to).rejects.toThrow();
     expect(asked.length, to).toBe(1);
