@@ -4,7 +4,7 @@ import { testGuides } from './run-guides.ts';
 testGuides(
   {
     'user/secrets.md': { prints: [/^correct horse$/m] },
-    'user/metering.md': { prints: [/3600.0 \|\s+11.7/] },
+    'user/metering.md': { prints: [/3600 \|\s+11.7/] },
     'user/prometheus.md': { prints: ['"status":"success"'] },
     'user/alarms.md': {
       before: `echo disk > disk.raw && openstack image create --file disk.raw disk
