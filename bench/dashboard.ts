@@ -119,7 +119,7 @@ async function measure(cloud: TestCloud, page: Page): Promise<string[][]> {
   add(`largest later page (${largest[0]})`, '100 KB', '30 KB', kb(largest[1]));
 
   const [first] = (await client.call<Servers>('GET', '/compute/v2.1/servers/detail')).servers;
-  if (first === undefined) throw new Error('The server that was made is not there');
+  if (first === undefined) throw new Error('The created server is missing from the listing');
   const made = {
     name: 'many',
     imageRef: first.image.id,

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 
 export function benchCommand(): Command {
   return new Command('bench')
-    .description('measure an object store or a volume, and compare several')
+    .description('benchmark object stores, volumes and the OpenStack APIs')
     .helpOption(false)
     .allowUnknownOption()
     .argument('[args...]', 'see pileus bench --help')

@@ -57,7 +57,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   ),
   works(
     'DELETE /v1/{account}/{container}',
-    '409 while anything, older versions included, is in it',
+    '409 while the container has objects or older versions',
   ),
   works(
     'GET, HEAD /v1/{account}/{container}/{object}',
@@ -97,7 +97,7 @@ export const swiftEntries: readonly SwiftEntry[] = [
   ),
   missing(
     'X-Open-Expired',
-    'GET, HEAD, POST of objects whose time has come',
+    'GET, HEAD, POST of expired objects',
     'off by default upstream as well; expired objects are deleted within minutes',
   ),
   works(
@@ -133,24 +133,24 @@ export const swiftEntries: readonly SwiftEntry[] = [
   works('symlink', 'dynamic and static, across accounts, in manifests and listings'),
   works(
     'container_quotas, account_quotas',
-    'bytes and counts, by storage policy; resellers are not held to them',
+    'bytes and counts, by storage policy; reseller administrators are exempt',
   ),
   partly(
     'ratelimit',
     'per account, container (by size) and listing; exempt and blocked accounts',
-    'counted by each process for itself; no rates of single accounts',
+    'counted per process; no per-account overrides',
   ),
-  works('read_only', 'of the cloud and of single accounts; deletes let through'),
+  works('read_only', 'for the cloud or single accounts; deletes can be allowed'),
   works('domain_remap, cname_lookup', 'storage domains, path root, depth'),
   works(
     'container_sync',
     'realms, both ends, deletions, two ways',
-    'deletions by S3 are not carried',
+    'deletions through S3 are not synchronized',
   ),
   partly(
     'encryption',
-    '`swift.encryption`: every object’s bytes and user metadata, under keys that can be renewed',
-    'ETags are stored as they are, and listings show them',
+    '`swift.encryption`: every object’s bytes and user metadata, under keys that can be rotated',
+    'ETags are stored unencrypted, and listings show them',
   ),
   works(
     'tempauth',
@@ -163,16 +163,16 @@ export const swiftEntries: readonly SwiftEntry[] = [
   works(
     'Storage policies',
     'a default, aliases, deprecated ones; counts by policy',
-    'a name that containers carry: bodies lie in copies, or in fragments where `proxy.erasurePolicies` says so',
+    'objects are replicated, or erasure-coded if `proxy.erasurePolicies` lists the policy',
   ),
   works(
     'gatekeeper, catch_errors, proxy_logging',
-    'headers of the inside from outside, X-Trans-Id(-Extra), access log',
+    'removal of internal headers, X-Trans-Id(-Extra), access log',
   ),
   works(
     'etag_quoter',
     'X-Account-Rfc-Compliant-Etags, X-Container-Rfc-Compliant-Etags; `swift.etagsQuoted` by default',
   ),
   works('name_check', 'forbidden characters, length, pattern, where `swift.pipeline` names it'),
-  missing('xprofile', '', 'Node’s own profiler does that: `node --cpu-prof`'),
+  missing('xprofile', '', 'use Node’s profiler: `node --cpu-prof`'),
 ];
