@@ -54,9 +54,6 @@ function crossing(path: string, specifier: string, isTest: boolean): string | un
   if (target === room || ['test', 'bench', 'tools'].includes(room)) return undefined;
   // Nor is what a room gives tests to stand on: its parts in memory, samples, engines of the state.
   if (isTest && to.includes('/testing/')) return undefined;
-  // Within `cloud/`, the machinery's public faces go by path as well.
-  if (to.startsWith('cloud/') && to.endsWith('/index.ts'))
-    return refusal(room, target, { test: isTest });
   return `${specifier} leaves the room: import #${target}`;
 }
 
@@ -65,16 +62,20 @@ describe('packages', () => {
     fs.readFileSync(join(root, 'package.json'), 'utf8'),
   ) as Record<'dependencies' | 'devDependencies', Record<string, string>>;
 
-  test('the product uses each package that it is installed with', () => {
-    const resolved = /import\.meta\.(?:resolve\(|url\)\()'([^']+)'/g;
-    const used = new Set(
-      product
+  function packagesOf(files: typeof all) {
+    const resolved = /import\.meta\.(?:resolve\(|url\)(?:\.resolve)?\()'([^']+)'/g;
+    return new Set(
+      files
         .flatMap((source) => [
           ...importsOf(source),
           ...[...source.text.matchAll(resolved)].map(([, name = '']) => name),
         ])
         .map((specifier) => /^(@[^/]+\/)?[^/]+/.exec(specifier)?.[0]),
     );
+  }
+
+  test('the product uses each package that it is installed with', () => {
+    const used = packagesOf(product);
     expect(Object.keys(dependencies).filter((name) => !used.has(name))).toEqual([]);
   });
 
@@ -86,13 +87,15 @@ describe('packages', () => {
     expect(silent).toEqual([]);
   });
 
-  test('each package for development is used or explained somewhere', () => {
-    const texts = trackedFiles()
-      .filter((path) => /\.(ts|json|md)$/.test(path) && !/^package(-lock)?\.json$/.test(path))
-      .map((path) => fs.readFileSync(join(root, path), 'utf8'))
-      .join('\n');
+  test('each development package is imported, or run by `pileus test`', () => {
+    const used = packagesOf(all);
+    const runner = fs.readFileSync(join(root, 'cli/commands/test.ts'), 'utf8');
+    const isRun = (name: string) => {
+      const manifest = fs.readFileSync(join(root, 'node_modules', name, 'package.json'), 'utf8');
+      return Object.keys(JSON.parse(manifest).bin ?? {}).some((bin) => runner.includes(`'${bin}'`));
+    };
     const unused = Object.keys(devDependencies).filter(
-      (name) => !name.startsWith('@types/') && !texts.includes(name.replace(/^@|\/.*$/g, '')),
+      (name) => !name.startsWith('@types/') && !used.has(name) && !isRun(name),
     );
     expect(unused).toEqual([]);
   });
