@@ -1,6 +1,6 @@
 /** What the core of every service has: its tables, transactions, time, ids and the log. */
 import type { Kysely, Transaction } from 'kysely';
-import { roomOf, type State } from '#cloud/state';
+import { type State, tablesOf } from '#cloud/state';
 import { type Clock, type Logger, type Random, randomUuid } from '#common';
 
 export interface ServiceParts {
@@ -36,6 +36,6 @@ export class ServiceCore<Tables extends Record<string, Record<string, unknown>>>
   /** Runs `work` in a transaction, which may be retried. Transactions with the same `lock` run one at a time. */
   change<T>(work: (transaction: Transaction<Tables>) => Promise<T>, lock?: string): Promise<T> {
     const options = lock === undefined ? {} : { lock };
-    return this.state.transaction((untyped) => work(roomOf<Tables>(untyped)), options);
+    return this.state.transaction((untyped) => work(tablesOf<Tables>(untyped)), options);
   }
 }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Events, NewEvent } from '#cloud/journal';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { labelNames, listOpenUsage, listUsage, type UsageSpan, withLabels } from '#cloud/usage';
 import type { TaskPool } from '#common';
 import { Bill, type Charge, type Period } from './money/charge.ts';
@@ -63,7 +63,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
     work: (transaction: Tx, tell: (event: NewEvent) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     return this.state.transaction((untyped) =>
-      work(roomOf<BillingTables>(untyped), (event) => this.events.emit(untyped, event)),
+      work(tablesOf<BillingTables>(untyped), (event) => this.events.emit(untyped, event)),
     );
   }
 

@@ -6,7 +6,7 @@
  * (transaction, number) and shown only once every earlier transaction has ended, which makes the order final.
  */
 import { type Kysely, type RawBuilder, sql } from 'kysely';
-import { type AnyTransaction, insertRows, isPostgres, roomOf, type State } from '#cloud/state';
+import { type AnyTransaction, insertRows, isPostgres, type State, tablesOf } from '#cloud/state';
 import { type Clock, Failure, type Random, randomUuid } from '#common';
 import type { EventRow, JournalTables } from './migrations.ts';
 import { currentXid, isFinal } from './xid-offset.ts';
@@ -65,7 +65,7 @@ export class Events {
           facts: { type: event.type },
         },
       );
-    await insertRows(roomOf<{ event: Omit<EventRow, 'seq'> }>(transaction), 'event', {
+    await insertRows(tablesOf<{ event: Omit<EventRow, 'seq'> }>(transaction), 'event', {
       xid: this.final === undefined ? 0 : currentXid,
       id: randomUuid(this.random),
       type: event.type,

@@ -1,6 +1,6 @@
 /** The tables of the journal. A published step never changes: later ones alter. */
 import { sql } from 'kysely';
-import { isPostgres, type RoomMigrations } from '#cloud/state';
+import { isPostgres, type ModuleMigrations } from '#cloud/state';
 import { adjustXidOffset } from './xid-offset.ts';
 
 export type EventRow = {
@@ -38,7 +38,7 @@ export type JournalTables = { event: EventRow; audit: AuditRow };
 const eventTexts = ['resource_type', 'resource_id', 'project_id', 'user_id', 'request_id'];
 const auditTexts = ['service', 'action', 'method', 'path', 'address', 'request_id'];
 
-export const journalMigrations: RoomMigrations = {
+export const journalMigrations: ModuleMigrations = {
   room: 'journal',
   steps: [
     {

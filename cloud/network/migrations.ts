@@ -3,7 +3,7 @@
  * A published step never changes: later ones alter.
  */
 import type { Transaction } from 'kysely';
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 
 async function createTables(db: Transaction<unknown>): Promise<void> {
   await db.schema
@@ -50,7 +50,7 @@ async function createTables(db: Transaction<unknown>): Promise<void> {
     .execute();
 }
 
-export const networkMigrations: RoomMigrations = {
+export const networkMigrations: ModuleMigrations = {
   room: 'network',
   steps: [{ number: 1, name: 'network', apply: createTables }],
 };

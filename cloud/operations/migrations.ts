@@ -1,9 +1,9 @@
 /** The tables of operations. A published step never changes: later ones alter. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 
 const text = ['project_id', 'user_id', 'request_id', 'resource_type', 'resource_id', 'parent_id'];
 
-export const operationMigrations: RoomMigrations = {
+export const operationMigrations: ModuleMigrations = {
   room: 'operations',
   steps: [
     {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import Type from 'typebox';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import {
@@ -240,7 +240,7 @@ describe.each(engines)('operations on %s', (engine) => {
     const cancels = async () => ({
       commit: async (tx: AnyTransaction) => {
         const asked = { cancel_asked: 1, due_at_us: 1 };
-        await roomOf<OperationTables>(tx).updateTable('operation').set(asked).execute();
+        await tablesOf<OperationTables>(tx).updateTable('operation').set(asked).execute();
       },
     });
     const waits = async () => ({ againAfterMs: 3_600_000 });

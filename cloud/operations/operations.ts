@@ -1,7 +1,7 @@
 /** Operations as the rest of the program sees them. */
 import { Value } from 'typebox/value';
 import type { Page } from '#cloud/api';
-import { type AnyTransaction, roomOf, type State } from '#cloud/state';
+import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
 import { type Clock, Failure, type Logger, type Metrics, type Random, randomUuid } from '#common';
 import { Backlog } from './backlog.ts';
 import { childStarter } from './children.ts';
@@ -173,7 +173,7 @@ class StoredOperations implements Operations {
   }
 
   private async write(transaction: AnyTransaction, row: OperationRow): Promise<void> {
-    const room = roomOf<OperationTables>(transaction);
+    const room = tablesOf<OperationTables>(transaction);
     // An operation that was admitted must be able to start what it needs to end.
     if (!this.executor.isInOperation) await this.backlog.admit(room, row);
     await room.insertInto('operation').values(row).execute();
@@ -315,7 +315,7 @@ class StoredOperations implements Operations {
 
   async hasten(id: string, transaction: AnyTransaction): Promise<void> {
     const nowUs = this.options.clock.nowUs();
-    await this.store.hasten(roomOf<OperationTables>(transaction), id, nowUs);
+    await this.store.hasten(tablesOf<OperationTables>(transaction), id, nowUs);
     this.options.state.afterCommit(transaction, () => this.wakeAll());
   }
 

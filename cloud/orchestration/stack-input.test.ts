@@ -1,7 +1,7 @@
 /** What requests bring: understood or refused by name, while stacks of an earlier edition keep working. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { roomOf, updateRows } from '#cloud/state';
+import { tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { collectLocalFiles } from './stacks/local-files.ts';
 import type { StackTables } from './tables.ts';
@@ -321,7 +321,7 @@ outputs: {id: {value: {get_resource: c}}, config: {value: {get_attr: [c, config]
   const store = async (template: string) => {
     const [id = ''] = path.split('/').slice(-1);
     await cloud.state.transaction(async (untyped) => {
-      const tx = roomOf<StackTables>(untyped);
+      const tx = tablesOf<StackTables>(untyped);
       const stack = tx.selectFrom('stack').select('wanted').where('id', '=', id);
       const number = Number((await stack.executeTakeFirstOrThrow()).wanted) + 1;
       const content = `stack/${id}/${number}|${JSON.stringify({ template, files: {}, environment: noEnvironment })}`;

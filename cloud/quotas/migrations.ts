@@ -1,5 +1,5 @@
 /** The tables of quotas. A published step never changes: later ones alter. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 
 export type QuotaTables = {
   /** Limits that differ from what the services declare; `scope` '' for everybody without one of their own. */
@@ -9,7 +9,7 @@ export type QuotaTables = {
   quota_reservation: { holder: string; resource: string; scope: string; amount: number };
 };
 
-export const quotaMigrations: RoomMigrations = {
+export const quotaMigrations: ModuleMigrations = {
   room: 'quotas',
   steps: [
     {

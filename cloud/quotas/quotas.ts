@@ -8,9 +8,9 @@ import {
   deleteRows,
   findRow,
   findRows,
-  roomOf,
   type State,
   sortedRows,
+  tablesOf,
 } from '#cloud/state';
 import { Failure } from '#common';
 import type { QuotaTables } from './migrations.ts';
@@ -109,7 +109,7 @@ class StoredQuotas implements Quotas {
     holder: QuotaHolder,
     amounts: QuotaAmounts,
   ): Promise<void> {
-    const tx = roomOf<QuotaTables>(transaction);
+    const tx = tablesOf<QuotaTables>(transaction);
     // In one order everywhere, so that two transactions never wait for each other in a circle.
     for (const resource of Object.keys(amounts).sort())
       await this.reserveOne(tx, holder, resource, amounts[resource] ?? 0);
@@ -120,7 +120,7 @@ class StoredQuotas implements Quotas {
     { scope, holder }: QuotaHolder,
     amounts: QuotaAmounts,
   ): Promise<void> {
-    const tx = roomOf<QuotaTables>(transaction);
+    const tx = tablesOf<QuotaTables>(transaction);
     await this.release(tx, holder);
     for (const resource of Object.keys(amounts).sort()) {
       const amount = amounts[resource] ?? 0;
@@ -163,7 +163,7 @@ class StoredQuotas implements Quotas {
   }
 
   async setAside(transaction: AnyTransaction, holder: string, multiple: number): Promise<void> {
-    const tx = roomOf<QuotaTables>(transaction);
+    const tx = tablesOf<QuotaTables>(transaction);
     const rows = await reservationsOf(tx, holder);
     if (multiple === 0 || rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
     for (const { scope, resource, amount } of rows) {
@@ -178,7 +178,7 @@ class StoredQuotas implements Quotas {
   }
 
   async reinstate(transaction: AnyTransaction, holder: string): Promise<void> {
-    const tx = roomOf<QuotaTables>(transaction);
+    const tx = tablesOf<QuotaTables>(transaction);
     const rows = await reservationsOf(tx, holder);
     if (!rows.some(({ scope }) => scope.startsWith(asidePrefix))) return;
     await this.release(tx, holder);
@@ -214,7 +214,7 @@ class StoredQuotas implements Quotas {
   }
 
   async release(transaction: AnyTransaction, holder: string): Promise<void> {
-    const tx = roomOf<QuotaTables>(transaction);
+    const tx = tablesOf<QuotaTables>(transaction);
     const released = await tx
       .deleteFrom('quota_reservation')
       .where('holder', '=', holder)
@@ -261,7 +261,7 @@ class StoredQuotas implements Quotas {
     service?: string,
     transaction?: AnyTransaction,
   ): Promise<QuotaAmounts> {
-    const db = transaction === undefined ? this.db : roomOf<QuotaTables>(transaction);
+    const db = transaction === undefined ? this.db : tablesOf<QuotaTables>(transaction);
     const rows = await db
       .selectFrom('quota_limit')
       .selectAll()
@@ -279,7 +279,7 @@ class StoredQuotas implements Quotas {
     limits: Readonly<Record<string, number | undefined>>,
   ): Promise<void> {
     await this.state.transaction(async (untyped) => {
-      const tx = roomOf<QuotaTables>(untyped);
+      const tx = tablesOf<QuotaTables>(untyped);
       for (const [resource, amount] of Object.entries(limits)) {
         if (amount === undefined) {
           await deleteRows(tx, 'quota_limit', { scope, resource });

@@ -1,5 +1,5 @@
 /** Keys of encrypted volumes: secrets of the volume's project, held by whatever needs them, gone with the last that does. */
-import { type AnyTransaction, deleteRows, roomOf, updateRows } from '#cloud/state';
+import { type AnyTransaction, deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { SecretCore, Tx } from './core.ts';
 import {
@@ -88,7 +88,7 @@ export function keysForVolumes(core: SecretCore): KeysForVolumes {
     owned: async (id, projectId) => (await findSecret(core, core.db, id))?.project_id === projectId,
     heldByOthers: async (id, holder) =>
       (await consumersOf(core.db, id)).some((one) => !isOf(one, holder)),
-    move: (transaction, id, to) => moveKey(core, roomOf<SecretTables>(transaction), id, to),
+    move: (transaction, id, to) => moveKey(core, tablesOf<SecretTables>(transaction), id, to),
   };
 }
 

@@ -1,6 +1,6 @@
 /** The copies of volume keys in the store. */
 import { afterAll, describe, expect, it } from 'vitest';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import type { KeyCopy } from './key-copies.ts';
@@ -80,7 +80,7 @@ it('follows a transfer', async () => {
 it('an expired secret is hidden, and its row stays', async () => {
   const id = await heldKey();
   await cloud.change(async (transaction) => {
-    await roomOf<SecretTables>(transaction)
+    await tablesOf<SecretTables>(transaction)
       .updateTable('secret')
       .set({ expires_at_us: 1 })
       .where('id', '=', id)

@@ -1,6 +1,6 @@
 /** An order whose process dies at any point: there is what was ordered, once, and nothing that no order names. */
 import { expect, it } from 'vitest';
-import { roomOf, type State } from '#cloud/state';
+import { type State, tablesOf } from '#cloud/state';
 import { defaultsOf, systemClock } from '#common';
 import { startServiceCloud } from '../api/testing/service-cloud.ts';
 import { examineWorkflow } from '../operations/testing/examine.ts';
@@ -43,7 +43,7 @@ it('is filled whole, wherever that was broken off', async () => {
       start: (operations) =>
         state.transaction(async (untyped) => {
           const now = systemClock.nowUs();
-          await roomOf<SecretTables>(untyped)
+          await tablesOf<SecretTables>(untyped)
             .insertInto('secret_order')
             .values({
               id,

@@ -1,14 +1,14 @@
 /** The control plane's database: opened once, handed to every service. */
-export type { Migration, RoomMigrations } from './migrations.ts';
+export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
 export {
   type AnyTransaction,
   isPostgres,
   openState,
-  roomOf,
   type State,
   type StateOptions,
   type TransactionOptions,
+  tablesOf,
 } from './state.ts';
 export { type InsertedRow, unwitnessed, type Witness, witnessed } from './witness.ts';

@@ -9,7 +9,7 @@ export interface Migration {
   apply(transaction: Transaction<unknown>): Promise<void>;
 }
 
-export interface RoomMigrations {
+export interface ModuleMigrations {
   /** `identity`, `image` … */
   readonly room: string;
   readonly steps: readonly Migration[];
@@ -30,7 +30,7 @@ type MigrationTables = {
 /** Brings the database up to the program; refuses one that a newer program has written, before changing anything. */
 export async function migrate(
   db: Kysely<unknown>,
-  rooms: readonly RoomMigrations[],
+  rooms: readonly ModuleMigrations[],
   clock: Clock,
 ): Promise<void> {
   for (const room of rooms) checkNumbers(room);
@@ -52,7 +52,7 @@ export async function migrate(
   }
 }
 
-function checkNumbers(room: RoomMigrations): void {
+function checkNumbers(room: ModuleMigrations): void {
   room.steps.forEach((step, index) => {
     if (step.number !== index + 1) {
       const facts = { room: room.room, number: step.number, expected: index + 1 };
@@ -77,7 +77,10 @@ async function appliedSteps(db: Kysely<unknown>): Promise<Map<string, number>> {
   return new Map(applied.map(({ room, newest }) => [room, newest]));
 }
 
-function refuseNewer(applied: ReadonlyMap<string, number>, rooms: readonly RoomMigrations[]): void {
+function refuseNewer(
+  applied: ReadonlyMap<string, number>,
+  rooms: readonly ModuleMigrations[],
+): void {
   for (const [room, newest] of applied) {
     const known = rooms.find((other) => other.room === room)?.steps.length ?? 0;
     if (newest > known) {

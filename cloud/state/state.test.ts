@@ -1,7 +1,7 @@
 import { sql } from 'kysely';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure } from '#common';
-import { type RoomMigrations, roomOf, type State } from './index.ts';
+import { type ModuleMigrations, type State, tablesOf } from './index.ts';
 import { engines, TestDatabase } from './testing/engines.ts';
 import { fruits, rowOf, type Tables } from './testing/fruits.ts';
 
@@ -118,7 +118,7 @@ describe.each(engines)('state on %s', (engine) => {
   });
 
   it('undoes a migration that fails half way', async () => {
-    const broken: RoomMigrations = {
+    const broken: ModuleMigrations = {
       room: 'fruit',
       steps: [
         ...fruits.steps,
@@ -143,7 +143,7 @@ describe.each(engines)('state on %s', (engine) => {
     const told: string[] = [];
     const work = (outcome: string) =>
       state.transaction(async (transaction) => {
-        const mine = roomOf<Tables>(transaction);
+        const mine = tablesOf<Tables>(transaction);
         await mine.insertInto('fruit').values(rowOf(outcome)).execute();
         state.afterCommit(mine, () => told.push(outcome));
         expect(told).not.toContain(outcome);
@@ -155,7 +155,7 @@ describe.each(engines)('state on %s', (engine) => {
   });
 
   it('is brought up to date once by any number of controllers that start at the same moment', async () => {
-    const slow: RoomMigrations = {
+    const slow: ModuleMigrations = {
       room: 'slow',
       steps: [1, 2, 3].map((number) => ({
         number,
@@ -182,7 +182,7 @@ describe.each(engines)('state on %s', (engine) => {
     await db.insertInto('fruit').values(rowOf('a', 0)).execute();
     const addOne = (state: State, options: { lock?: string }) =>
       state.transaction(async (transaction) => {
-        const tables = roomOf<Tables>(transaction);
+        const tables = tablesOf<Tables>(transaction);
         const row = await tables.selectFrom('fruit').select('amount').executeTakeFirstOrThrow();
         await tables
           .updateTable('fruit')
@@ -246,7 +246,7 @@ describe('a connection that ends in a transaction', () => {
       );
       expect(failure).toBe('unreachable state-away');
       const count = await state.transaction(
-        (transaction) => roomOf<Tables>(transaction).selectFrom('fruit').selectAll().execute(),
+        (transaction) => tablesOf<Tables>(transaction).selectFrom('fruit').selectAll().execute(),
         options,
       );
       expect(count).toEqual([]);

@@ -3,7 +3,7 @@ import { type Kysely, PostgresAdapter, Transaction } from 'kysely';
 import { type Clock, type Disk, Failure, type Logger, type Random, systemRandom } from '#common';
 import { CommitListeners } from './commit-listeners.ts';
 import type { Engine } from './engine.ts';
-import { migrate, type RoomMigrations } from './migrations.ts';
+import { type ModuleMigrations, migrate } from './migrations.ts';
 import type { StateSettings } from './settings.ts';
 import { sqliteEngine } from './sqlite/engine.ts';
 import { witnessing } from './witness.ts';
@@ -12,7 +12,7 @@ export interface StateOptions {
   /** The SQLite file; its folder is made when it is not there. */
   readonly path: string;
   readonly settings: StateSettings;
-  readonly migrations: readonly RoomMigrations[];
+  readonly migrations: readonly ModuleMigrations[];
   readonly disk: Disk;
   readonly clock: Clock;
   /** For uneven waits. */
@@ -36,7 +36,7 @@ export interface AnyTransaction {
 }
 
 /** A module's own tables in a transaction that somebody else began. */
-export function roomOf<Tables extends Record<string, Record<string, unknown>>>(
+export function tablesOf<Tables extends Record<string, Record<string, unknown>>>(
   transaction: AnyTransaction,
 ): Transaction<Tables> {
   if (transaction instanceof Transaction) return transaction.$extendTables<Tables>();

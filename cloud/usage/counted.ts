@@ -2,7 +2,7 @@
  * Things that are counted, not had: how much of them there was on each day of UTC. A day is a span whose facts grow, from its beginning to the last time that
  * something was added. Prices begin on days and months do, so no price needs to know more.
  */
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { UsageTables } from './migrations.ts';
 import { textOf, type UsedResource } from './spans.ts';
 
@@ -19,7 +19,7 @@ export async function countUsage(
   uses: readonly CountedUse[],
   nowUs: number,
 ): Promise<void> {
-  const tx = roomOf<UsageTables>(transaction);
+  const tx = tablesOf<UsageTables>(transaction);
   const from_us = Math.floor(nowUs / dayUs) * dayUs;
   for (const { kind, id, projectId, amounts } of uses) {
     const day = { kind, resource_id: id, from_us };

@@ -3,7 +3,7 @@
  * costs and usage are told apart by them.
  */
 import type { Kysely, Transaction } from 'kysely';
-import { type AnyTransaction, deleteRows, roomOf } from '#cloud/state';
+import { type AnyTransaction, deleteRows, tablesOf } from '#cloud/state';
 import type { UsageTables } from './migrations.ts';
 import type { UsageSpan } from './reading.ts';
 import type { UsedResource } from './spans.ts';
@@ -24,7 +24,7 @@ export async function labelUsage(
     value,
   }));
   if (rows.length === 0) return;
-  await roomOf<UsageTables>(transaction)
+  await tablesOf<UsageTables>(transaction)
     .insertInto('usage_label')
     .values(rows)
     .onConflict((conflict) =>
@@ -42,7 +42,7 @@ export async function relabelUsage(
   resource: UsedResource,
   labels: Labels,
 ): Promise<void> {
-  const tx: Transaction<UsageTables> = roomOf(transaction);
+  const tx: Transaction<UsageTables> = tablesOf(transaction);
   await deleteRows(tx, 'usage_label', { kind: resource.kind, resource_id: resource.id });
   await labelUsage(transaction, resource, labels);
 }

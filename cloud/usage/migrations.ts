@@ -1,5 +1,5 @@
 /** The tables of usage. A published step never changes: later ones alter. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 
 export type OpenSpanRow = {
   kind: string;
@@ -30,7 +30,7 @@ export type UsageTables = {
   usage_label: LabelRow;
 };
 
-export const usageMigrations: RoomMigrations = {
+export const usageMigrations: ModuleMigrations = {
   room: 'usage',
   steps: [
     {

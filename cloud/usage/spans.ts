@@ -4,7 +4,7 @@
  * Invariant: a span begins and ends in the transaction of the change that it tells of, so that it is true after every crash.
  */
 import type { Transaction } from 'kysely';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { OpenSpanRow, UsageTables } from './migrations.ts';
 
 export type UsageKind =
@@ -35,7 +35,7 @@ export async function setUsage(
   facts: UsageFacts,
   nowUs: number,
 ): Promise<void> {
-  const tx = roomOf<UsageTables>(transaction);
+  const tx = tablesOf<UsageTables>(transaction);
   const place = { kind: resource.kind, resource_id: resource.id };
   const present = { project_id: resource.projectId, facts: textOf(facts) };
   // Added without looking first: on PostgreSQL, who reads where others add is in their way.
@@ -65,7 +65,7 @@ export async function endUsage(
   { kind, id }: Pick<UsedResource, 'kind' | 'id'>,
   nowUs: number,
 ): Promise<void> {
-  const tx = roomOf<UsageTables>(transaction);
+  const tx = tablesOf<UsageTables>(transaction);
   const last = await tx
     .deleteFrom('usage_open')
     .where((where) => where.and({ kind, resource_id: id }))

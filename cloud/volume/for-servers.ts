@@ -1,5 +1,5 @@
 /** Volumes as servers use them: reserved, reached, in use, given back. Every call may be repeated with the same attachment id. */
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
 import type { Db, Tx, VolumeCore } from './core.ts';
 import type { ImageSource } from './engine.ts';
@@ -76,7 +76,7 @@ export function volumesForServers(core: VolumeCore): VolumesForServers {
       const [from, to] = is
         ? (['attached', 'detaching'] as const)
         : (['detaching', 'attached'] as const);
-      await roomOf<VolumeTables>(transaction)
+      await tablesOf<VolumeTables>(transaction)
         .updateTable('volume_attachment')
         .set({ stage: to })
         .where('id', '=', attachmentId)

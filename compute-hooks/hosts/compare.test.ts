@@ -1,7 +1,7 @@
 /** Servers and guests after a restore of the database. */
 import { afterAll, expect, test } from 'vitest';
 import type { Difference } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { Failure, systemClock } from '#common';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
@@ -17,7 +17,7 @@ const setBack = (id: string, row: Partial<ServerRow>) =>
   cloud.state.transaction((transaction) =>
     changeServers(
       { clock: systemClock },
-      roomOf<ComputeTables>(transaction),
+      tablesOf<ComputeTables>(transaction),
       (of) => [of('id', '=', id)],
       row,
     ),

@@ -1,5 +1,5 @@
 /** The compute hosts in other processes that may join: their names, their addresses among one another, and the one certificate of each that counts. */
-import { deleteRows, insertRows, roomOf, type State } from '#cloud/state';
+import { deleteRows, insertRows, type State, tablesOf } from '#cloud/state';
 import type { ComputeTables, MemberRow } from '../tables.ts';
 
 export type Member = Omit<MemberRow, 'created_at_us'>;
@@ -26,7 +26,7 @@ export function membersOf(state: State): Members {
         .executeTakeFirst(),
     put: (nowUs, choose) =>
       state.transaction(async (untyped) => {
-        const transaction = roomOf<ComputeTables>(untyped);
+        const transaction = tablesOf<ComputeTables>(untyped);
         const known = await transaction.selectFrom('compute_member').select(columns).execute();
         const member = choose(known);
         await deleteRows(transaction, 'compute_member', { name: member.name });

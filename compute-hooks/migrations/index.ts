@@ -1,5 +1,5 @@
 /** The compute service's migrations in order. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createComputeTables } from './0001-compute.ts';
 import { addGenerations } from './0002-generations.ts';
 import { addMembers } from './0003-members.ts';
@@ -11,7 +11,7 @@ import { addConsoleStanding } from './0008-console-standing.ts';
 import { addDiskImages } from './0009-disk-images.ts';
 import { addRetirement } from './0010-retirement.ts';
 
-export const computeMigrations: RoomMigrations = {
+export const computeMigrations: ModuleMigrations = {
   room: 'compute',
   steps: [
     { number: 1, name: 'compute', apply: createComputeTables },

@@ -10,7 +10,7 @@ import {
   type Operation,
   type Workflow,
 } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { endMove } from '../moves.ts';
@@ -114,7 +114,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
             // Written at the end: a client that sees the new state may ask for the next change at once.
             remember: { row: result?.row ?? {} },
             commit: async (untyped) => {
-              await result?.commit?.(roomOf<ComputeTables>(untyped));
+              await result?.commit?.(tablesOf<ComputeTables>(untyped));
             },
           };
         },
@@ -145,7 +145,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
       },
     ],
     ended: async (untyped, operation, wanted) => {
-      const transaction = roomOf<ComputeTables>(untyped);
+      const transaction = tablesOf<ComputeTables>(untyped);
       core.passwords.delete(wanted.serverId);
       const row = operation.memory.row as Partial<ServerRow> | undefined;
       if (operation.state === 'succeeded' && row !== undefined && Object.keys(row).length > 0)

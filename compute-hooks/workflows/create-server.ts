@@ -1,7 +1,7 @@
 /** Making a server: its disks, its ports, its guest. */
 import Type from 'typebox';
 import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { change, failureOf, finish } from '../operations.ts';
 import { disksOf, findServer } from '../rows.ts';
@@ -61,7 +61,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
           await startGuest(core, server, signal);
           return {
             commit: (transaction) =>
-              change(core, roomOf<ComputeTables>(transaction), server.id, operation, {
+              change(core, tablesOf<ComputeTables>(transaction), server.id, operation, {
                 made: 1,
                 power: 'running',
                 launched_at_us: core.clock.nowUs(),
@@ -76,7 +76,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
       },
     ],
     ended: async (transaction, operation, { serverId }) => {
-      const tx = roomOf<ComputeTables>(transaction);
+      const tx = tablesOf<ComputeTables>(transaction);
       const failed = failureOf(operation) !== null;
       core.passwords.delete(serverId);
       // What was never made takes nothing of a host.

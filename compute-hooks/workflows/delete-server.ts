@@ -1,7 +1,7 @@
 /** Taking a server away, whatever is at work on it: the guest, its ports, its disks, its row. */
 import Type from 'typebox';
 import { askAgain, declareWorkflow, hasEnded, type Workflow } from '#cloud/operations';
-import { findRow, roomOf } from '#cloud/state';
+import { findRow, tablesOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { finish } from '../operations.ts';
 import { attachmentOf, disksOf } from '../rows.ts';
@@ -59,7 +59,7 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
       },
     ],
     ended: async (transaction, operation, { serverId }) => {
-      const tx = roomOf<ComputeTables>(transaction);
+      const tx = tablesOf<ComputeTables>(transaction);
       if (operation.state === 'succeeded') {
         for (const table of ['compute_disk', 'compute_port', 'compute_console'] as const)
           await tx.deleteFrom(table).where('server_id', '=', serverId).execute();

@@ -1,7 +1,7 @@
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createAlarmTables } from './0001-alarms.ts';
 
-export const alarmMigrations: RoomMigrations = {
+export const alarmMigrations: ModuleMigrations = {
   room: 'alarm',
   steps: [{ number: 1, name: 'alarms', apply: createAlarmTables }],
 };

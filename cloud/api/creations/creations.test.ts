@@ -1,7 +1,7 @@
 import { Type } from 'typebox';
 import { request } from 'undici';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { RoomMigrations, State } from '#cloud/state';
+import type { ModuleMigrations, State } from '#cloud/state';
 import { randomUuid, silentLogger, systemClock, systemRandom } from '#common';
 import { engines, TestDatabase } from '../../state/testing/engines.ts';
 import { type Caller, routesFor } from '../routes.ts';
@@ -12,7 +12,7 @@ import { apiMigrations } from './migrations.ts';
 
 type Tables = { thing: { id: string; name: string } };
 
-const thingMigrations: RoomMigrations = {
+const thingMigrations: ModuleMigrations = {
   room: 'things',
   steps: [
     {

@@ -15,8 +15,8 @@ import {
   findRow,
   type InsertedRow,
   insertRows,
-  roomOf,
   type State,
+  tablesOf,
   unwitnessed,
   updateRows,
   type Witness,
@@ -117,7 +117,7 @@ export class Creations {
     const rows = [...inserted];
     const noting: Witness = async (untyped, more) => {
       const now = [...rows, ...more].slice(0, insertedMax);
-      const outcome = await roomOf<CreationTables>(untyped)
+      const outcome = await tablesOf<CreationTables>(untyped)
         .updateTable('api_creation')
         .set({ inserted: JSON.stringify(now.map(withoutSecrets)), until_us: this.leaseEndUs() })
         .where('id', '=', id)
@@ -195,7 +195,7 @@ export class Creations {
   private change<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     // A request may be part of another one that has a key, too.
     return unwitnessed(() =>
-      this.options.state.transaction((untyped) => work(roomOf<CreationTables>(untyped))),
+      this.options.state.transaction((untyped) => work(tablesOf<CreationTables>(untyped))),
     );
   }
 

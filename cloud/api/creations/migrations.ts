@@ -1,5 +1,5 @@
 /** The table of keyed requests. A published step never changes: later ones alter. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 
 export type CreationTables = {
   api_creation: {
@@ -21,7 +21,7 @@ export type CreationTables = {
   };
 };
 
-export const apiMigrations: RoomMigrations = {
+export const apiMigrations: ModuleMigrations = {
   room: 'api',
   steps: [
     {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RoomMigrations, State } from '#cloud/state';
+import type { ModuleMigrations, State } from '#cloud/state';
 import { isFailure } from '#common';
 import { engines, TestDatabase } from '../../state/testing/engines.ts';
 import { invalidPage } from '../failures.ts';
@@ -15,7 +15,7 @@ type Tables = {
     project_id: string;
   };
 };
-const things: RoomMigrations = {
+const things: ModuleMigrations = {
   room: 'thing',
   steps: [
     {

@@ -6,7 +6,7 @@ import {
   operationSettings,
 } from '#cloud/operations';
 import { createQuotas, type Quotas, quotaMigrations } from '#cloud/quotas';
-import type { RoomMigrations, State } from '#cloud/state';
+import type { ModuleMigrations, State } from '#cloud/state';
 import {
   type Clock,
   createMetrics,
@@ -95,7 +95,7 @@ export interface ServiceCloudOptions<S> {
   readonly database?: TestDatabase;
   readonly clock?: Clock;
   /** Beside those of operations and quotas. */
-  readonly migrations: readonly RoomMigrations[];
+  readonly migrations: readonly ModuleMigrations[];
   /** Told where operations could die. */
   readonly reached?: (point: string) => void;
   /** Makes the service before operations begin. */

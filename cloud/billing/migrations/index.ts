@@ -1,8 +1,8 @@
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createBillingTables } from './0001-billing.ts';
 import { addTerms } from './0002-terms.ts';
 
-export const billingMigrations: RoomMigrations = {
+export const billingMigrations: ModuleMigrations = {
   room: 'billing',
   steps: [
     { number: 1, name: 'billing', apply: createBillingTables },

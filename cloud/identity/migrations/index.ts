@@ -1,6 +1,6 @@
 /** Identity's migrations in order. */
 
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createIdentityTables } from './0001-identity.ts';
 import { createDelegationTables } from './0002-delegation-and-federation.ts';
 import { createDirectoryUsers } from './0003-directory-users.ts';
@@ -8,7 +8,7 @@ import { addOrderOfRules } from './0004-order-of-rules.ts';
 import { createChangeLog } from './0005-change-log.ts';
 import { createUserCutoffs } from './0006-user-cutoffs.ts';
 
-export const identityMigrations: RoomMigrations = {
+export const identityMigrations: ModuleMigrations = {
   room: 'identity',
   steps: [
     { number: 1, name: 'identity', apply: createIdentityTables },

@@ -6,7 +6,7 @@
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { findRow, roomOf } from '#cloud/state';
+import { findRow, tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, startsPacked } from '../content/decompress.ts';
@@ -72,7 +72,7 @@ export function importWorkflow(core: ImageCore): Workflow {
       },
     ],
     ended: async (transaction, operation, input) => {
-      const tx = roomOf<ImageTables>(transaction);
+      const tx = tablesOf<ImageTables>(transaction);
       if (operation.state === 'succeeded') await succeed(core, tx, input);
       else await failImport(core, tx, input, operation);
     },

@@ -1,7 +1,7 @@
 /** The operation `image.volume`: makes the volume of a content, once, whoever uploaded it. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { findRow, roomOf } from '#cloud/state';
+import { findRow, tablesOf } from '#cloud/state';
 import { hasObject } from '../content/contents.ts';
 import type { Converter } from '../content/qemu-img.ts';
 import type { ImageCore, Tx } from '../core.ts';
@@ -53,7 +53,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
             if (made === undefined) return undefined;
             return {
               commit: (transaction) =>
-                recordVolume(roomOf<ImageTables>(transaction), input.contentId, made),
+                recordVolume(tablesOf<ImageTables>(transaction), input.contentId, made),
             };
           }),
         undo: async ({ input }) => {
@@ -74,7 +74,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
     // The volume may be the only place of the bytes now.
     pointOfNoReturn: 'release',
     ended: async (transaction, { state, error }, { contentId }) => {
-      const tx = roomOf<ImageTables>(transaction);
+      const tx = tablesOf<ImageTables>(transaction);
       if (state === 'succeeded') return await forgetWish(tx, contentId);
       await tx
         .updateTable('image_content')

@@ -1,10 +1,10 @@
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createMeteringTables } from './0001-metering.ts';
 import { addLabelledType } from './0002-labels.ts';
 import { indexByProject } from './0003-by-project.ts';
 import { indexByGroup } from './0004-by-group.ts';
 
-export const meteringMigrations: RoomMigrations = {
+export const meteringMigrations: ModuleMigrations = {
   room: 'metering',
   steps: [
     { number: 1, name: 'metering', apply: createMeteringTables },

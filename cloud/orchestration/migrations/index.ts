@@ -1,10 +1,10 @@
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createStackTables } from './0001-stacks.ts';
 import { createDeployments } from './0002-deployments.ts';
 import { addCommits } from './0003-commits.ts';
 import { addAuthors } from './0004-authors.ts';
 
-export const orchestrationMigrations: RoomMigrations = {
+export const orchestrationMigrations: ModuleMigrations = {
   room: 'orchestration',
   steps: [
     { number: 1, name: 'stacks', apply: createStackTables },

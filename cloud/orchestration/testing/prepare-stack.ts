@@ -1,6 +1,6 @@
 /** Begins a change of the one stack of a scratch state, as a request would. */
 import type { Operations } from '#cloud/operations';
-import { roomOf, type State } from '#cloud/state';
+import { type State, tablesOf } from '#cloud/state';
 import { createStack, revise } from '../stacks/change.ts';
 import { numbered } from '../stacks/view.ts';
 import type { StackTables } from '../tables.ts';
@@ -21,7 +21,7 @@ export async function prepareStack(
   const core = coreFor(state, operations, services);
   const content = { template, files: {}, environment: readEnvironment({}) };
   const stack = await state.transaction(async (untyped) => {
-    const tx = roomOf<StackTables>(untyped);
+    const tx = tablesOf<StackTables>(untyped);
     if (action === 'CREATE')
       return await createStack(
         core,

@@ -15,7 +15,7 @@ import {
   type StepResult,
   type Workflow,
 } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
 import { withBudget } from '../jobs/compute.ts';
@@ -55,7 +55,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
             if (mayPass || isFailure(error, 'closed')) throw error;
             return {
               commit: (untyped) =>
-                giveUp(core, roomOf<StackTables>(untyped), context.input.stackId, error),
+                giveUp(core, tablesOf<StackTables>(untyped), context.input.stackId, error),
             };
           }
         },
@@ -64,7 +64,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
     // Going back is a revision as any other.
     pointOfNoReturn: 'advance',
     ended: async (untyped, operation, { stackId }) => {
-      const tx = roomOf<StackTables>(untyped);
+      const tx = tablesOf<StackTables>(untyped);
       const row = numbered(
         await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst(),
       );
@@ -92,7 +92,7 @@ async function advance(
   const things = acted.filter(({ gone }) => !gone).map(({ thing }) => thing);
   const decision = await maskedDecision(view, await withBudget(() => decide({ ...view, things })));
   const commit: StepResult['commit'] = (untyped) =>
-    record(view, acted, decision, roomOf<StackTables>(untyped));
+    record(view, acted, decision, tablesOf<StackTables>(untyped));
   // Nobody would find them after that.
   if (decision.settled && stack.action === 'DELETE')
     for (const row of await snapshotsOf(core, stackId))
@@ -107,7 +107,7 @@ async function advance(
 
 async function giveUp(
   core: StackCore,
-  tx: ReturnType<typeof roomOf<StackTables>>,
+  tx: ReturnType<typeof tablesOf<StackTables>>,
   stackId: string,
   error: unknown,
 ): Promise<void> {

@@ -1,8 +1,8 @@
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createSecretTables } from './0001-secret.ts';
 import { createStaleCopies } from './0002-key-copies.ts';
 
-export const secretMigrations: RoomMigrations = {
+export const secretMigrations: ModuleMigrations = {
   room: 'secret',
   steps: [
     { number: 1, name: 'secret', apply: createSecretTables },

@@ -1,7 +1,7 @@
 /** Filling an order: the key, or the pair and its container, and the order's row that names them, all in one transaction. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { findRow, insertRows, roomOf, updateRows } from '#cloud/state';
+import { findRow, insertRows, tablesOf, updateRows } from '#cloud/state';
 import type { SecretCore, Tx } from '../core.ts';
 import { hold } from '../quotas.ts';
 import { expirationOf } from '../resources/times.ts';
@@ -35,13 +35,13 @@ export function orderWorkflow(core: SecretCore): Workflow {
           // Deleted before it was filled: there is nothing to make.
           if (order === undefined) return undefined;
           const fill = order.type === 'key' ? await keyOf(core, order) : await pairOf(core, order);
-          return { commit: (untyped) => fill(roomOf<SecretTables>(untyped)) };
+          return { commit: (untyped) => fill(tablesOf<SecretTables>(untyped)) };
         },
       },
     ],
     ended: async (untyped, operation, { orderId }) => {
       if (operation.state === 'succeeded') return;
-      await roomOf<SecretTables>(untyped)
+      await tablesOf<SecretTables>(untyped)
         .updateTable('secret_order')
         .set({
           failure: operation.error?.message ?? `The order was ${operation.state}.`,

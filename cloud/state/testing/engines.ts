@@ -11,8 +11,8 @@ import {
   systemDisk,
 } from '#common';
 import {
+  type ModuleMigrations,
   openState,
-  type RoomMigrations,
   type State,
   type StateSettings,
   stateSettings,
@@ -53,7 +53,7 @@ export class TestDatabase {
   }
 
   async open(
-    migrations: readonly RoomMigrations[],
+    migrations: readonly ModuleMigrations[],
     options: {
       readonly settings?: Partial<StateSettings>;
       readonly clock?: Clock;

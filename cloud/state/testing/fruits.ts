@@ -1,11 +1,11 @@
 /** A small module of its own, for tests of the state. */
-import type { RoomMigrations } from '../index.ts';
+import type { ModuleMigrations } from '../index.ts';
 
 export type Tables = {
   fruit: { id: string; name: string; amount: number; basket: string | null };
 };
 
-export const fruits: RoomMigrations = {
+export const fruits: ModuleMigrations = {
   room: 'fruit',
   steps: [
     {

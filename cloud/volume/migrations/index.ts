@@ -1,12 +1,12 @@
 /** The volume service's migrations in order. */
-import type { RoomMigrations } from '#cloud/state';
+import type { ModuleMigrations } from '#cloud/state';
 import { createVolumeTables } from './0001-volume.ts';
 import { addBackupKeys } from './0002-backup-keys.ts';
 import { addBackupVolumes } from './0003-backup-volumes.ts';
 import { addSaidStatuses } from './0004-said-statuses.ts';
 import { addBackupPlaces } from './0005-backup-places.ts';
 
-export const volumeMigrations: RoomMigrations = {
+export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
   steps: [
     { number: 1, name: 'volume', apply: createVolumeTables },

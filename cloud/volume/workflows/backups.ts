@@ -4,7 +4,7 @@
  */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { deleteRows, roomOf, updateRows } from '#cloud/state';
+import { deleteRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -86,7 +86,7 @@ function createWorkflow(core: VolumeCore): Workflow {
           await core.backupCatalog?.put(backupId, catalogued(row, record));
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               await setWorked(transaction, 'volume_backup', backupId, { made: 1 }, operation.id);
               await transaction
                 .updateTable('volume_backup')
@@ -101,7 +101,7 @@ function createWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: async (untyped, operation, { backupId, volumeId }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume_backup', backupId, operation);
       await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
     },
@@ -159,7 +159,9 @@ function deleteWorkflow(core: VolumeCore): Workflow {
           } catch (error) {
             if (force !== true || !isFailure(error)) throw error;
             const text = `The objects of backup ${backupId} remain in ${row.container} under ${prefixOf(row)}: ${error.message}`;
-            return { commit: (untyped) => tellOf(core, roomOf(untyped), { row, operation, text }) };
+            return {
+              commit: (untyped) => tellOf(core, tablesOf(untyped), { row, operation, text }),
+            };
           }
         },
       },
@@ -177,7 +179,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
           await releaseKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               await deleteRows(transaction, 'volume_backup', { id: backupId });
               await core.quotas.release(transaction, backupId);
               await follow(core, transaction, 'backup', backupId);
@@ -187,7 +189,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { backupId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume_backup', backupId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume_backup', backupId, operation),
   });
 }
 
@@ -224,7 +226,7 @@ function restoreWorkflow(core: VolumeCore): Workflow {
       },
     ),
     ended: async (untyped, operation, { backupId, volumeId }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume', volumeId, operation);
       await setWorked(transaction, 'volume_backup', backupId, { operation_id: null }, operation.id);
     },

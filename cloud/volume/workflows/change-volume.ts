@@ -1,7 +1,7 @@
 /** Changes of a volume in place: extending it, and reverting it to a snapshot. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { hold, volumeAmounts } from '../quotas.ts';
 import type { Reader } from '../rows.ts';
@@ -31,7 +31,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
           for (const tell of core.onGrown) await tell(volumeId, toGib);
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               await transaction
                 .updateTable('volume')
                 .set({ size_gib: toGib, updated_at_us: core.clock.nowUs() })
@@ -44,7 +44,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: async (untyped, operation, { volumeId, fromGib }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume', volumeId, operation);
       if (operation.state === 'succeeded') return;
       const row = await theRow({ db: transaction }, volumeId);
@@ -70,7 +70,7 @@ function revertWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 

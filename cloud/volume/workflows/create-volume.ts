@@ -1,7 +1,7 @@
 /** Making a volume: one step of the engine, whatever it is made of. */
 import Type, { type Static } from 'typebox';
 import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineTerms } from '../engine.ts';
@@ -64,7 +64,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
           return {
             commit: (transaction) =>
               setWorked(
-                roomOf<VolumeTables>(transaction),
+                tablesOf<VolumeTables>(transaction),
                 'volume',
                 row.id,
                 { made: 1 },
@@ -81,7 +81,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 

@@ -1,7 +1,7 @@
 /** Deleting a volume: at once, or after a time in which it can be restored. */
 import Type, { type Static } from 'typebox';
 import { askAgain, declareWorkflow, type Step, type Workflow } from '#cloud/operations';
-import { deleteRows, findRows, roomOf, updateRows } from '#cloud/state';
+import { deleteRows, findRows, tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
@@ -27,7 +27,7 @@ const removeStep = (core: VolumeCore): Step<Deletion> => ({
   run: async ({ input, operation }) => {
     if (!(await claim(core, input.volumeId, operation.id))) return undefined;
     await removeData(core, input);
-    return { commit: (transaction) => removeRows(core, roomOf(transaction), input.volumeId) };
+    return { commit: (transaction) => removeRows(core, tablesOf(transaction), input.volumeId) };
   },
 });
 
@@ -61,7 +61,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       removeStep(core),
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 
@@ -89,7 +89,7 @@ function discardWorkflow(core: VolumeCore): Workflow {
       removeStep(core),
     ],
     ended: async (untyped, operation, { volumeId }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       if (operation.state !== 'cancelled')
         return finish(core, transaction, 'volume', volumeId, operation);
       // Restored: nothing has failed. A retired volume counts against its quota again, whoever cancelled.

@@ -1,7 +1,7 @@
 /** Groups that go with their volumes, and group snapshots with their snapshots. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { deleteRows, findRows, roomOf } from '#cloud/state';
+import { deleteRows, findRows, tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { setWorked } from '../rows.ts';
 import { failureMessage } from '../status/operation-failure.ts';
@@ -43,7 +43,7 @@ function deleteGroup(core: VolumeCore): Workflow {
           }
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               for (const volumeId of volumeIds) await removeRows(core, transaction, volumeId);
               await deleteRows(transaction, 'volume_group', { id: groupId });
               await core.quotas.release(transaction, groupId);
@@ -53,7 +53,7 @@ function deleteGroup(core: VolumeCore): Workflow {
       },
     ],
     ended: async (untyped, operation, { groupId, volumeIds }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume_group', groupId, operation);
       for (const volumeId of volumeIds)
         await finish(core, transaction, 'volume', volumeId, operation);
@@ -79,7 +79,7 @@ function createGroupSnapshot(core: VolumeCore): Workflow {
           );
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               for (const { id } of snapshots)
                 await setWorked(transaction, 'volume_snapshot', id, { made: 1 }, operation.id);
             },
@@ -93,7 +93,7 @@ function createGroupSnapshot(core: VolumeCore): Workflow {
       },
     ],
     ended: async (untyped, operation, { groupSnapshotId, snapshots }) => {
-      const transaction = roomOf<VolumeTables>(untyped);
+      const transaction = tablesOf<VolumeTables>(untyped);
       await finish(core, transaction, 'volume_group_snapshot', groupSnapshotId, operation);
       const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
       for (const { id } of snapshots)
@@ -129,7 +129,7 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
             await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
           return {
             commit: async (untyped) => {
-              const transaction = roomOf<VolumeTables>(untyped);
+              const transaction = tablesOf<VolumeTables>(untyped);
               for (const { id } of snapshots) {
                 await deleteRows(transaction, 'volume_snapshot', { id });
                 await core.quotas.release(transaction, id);
@@ -144,7 +144,7 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
     ended: (transaction, operation, { groupSnapshotId }) =>
       finish(
         core,
-        roomOf<VolumeTables>(transaction),
+        tablesOf<VolumeTables>(transaction),
         'volume_group_snapshot',
         groupSnapshotId,
         operation,

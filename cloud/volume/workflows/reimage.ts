@@ -1,7 +1,7 @@
 /** A volume's content is replaced by a clone of an image's disk. */
 import Type, { type Static } from 'typebox';
 import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { finish } from '../status/operations.ts';
 import type { VolumeTables } from '../tables.ts';
@@ -38,6 +38,6 @@ export function reimageWorkflow(core: VolumeCore): Workflow {
       },
     ),
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }

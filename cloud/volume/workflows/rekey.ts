@@ -1,7 +1,7 @@
 /** Key rotation: the volume's data key is wrapped by a new key, and the data stays as it is. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { type AnyTransaction, roomOf, updateRows } from '#cloud/state';
+import { type AnyTransaction, tablesOf, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
 import { finish } from '../status/operations.ts';
@@ -54,7 +54,7 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 
@@ -64,7 +64,7 @@ async function setKey(
   volumeId: string,
   keyId: string,
 ): Promise<void> {
-  const transaction = roomOf<VolumeTables>(untyped);
+  const transaction = tablesOf<VolumeTables>(untyped);
   await updateRows(transaction, 'volume', { id: volumeId }, { encryption_key_id: keyId });
   await follow(core, transaction, 'volume', volumeId);
 }

@@ -7,7 +7,7 @@
  * Only `release` is past the point of no return. A failure or a cancellation before it brings the old content back.
  */
 import { askAgain, type Step, type StepContext, unlessMissing } from '#cloud/operations';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineVolume } from '../engine.ts';
@@ -48,7 +48,7 @@ export function replacementSteps<I extends OneVolume>(
       // Its creation had failed, or an earlier release, which deleted the content first, began this operation.
       return {
         commit: (transaction) =>
-          setWorked(roomOf(transaction), 'volume', input.volumeId, { made: 0 }, operation.id),
+          setWorked(tablesOf(transaction), 'volume', input.volumeId, { made: 0 }, operation.id),
       };
     },
   };
@@ -116,7 +116,7 @@ async function recordSwap(
   volumeId: string,
   columns: Partial<VolumeRow>,
 ): Promise<void> {
-  const transaction = roomOf<VolumeTables>(untyped);
+  const transaction = tablesOf<VolumeTables>(untyped);
   await transaction
     .updateTable('volume')
     .set({ ...columns, made: 1, updated_at_us: core.clock.nowUs() })

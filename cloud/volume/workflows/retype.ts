@@ -5,7 +5,7 @@
 
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { type AnyTransaction, roomOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { withProgress } from '#common/system/sparse';
 import type { VolumeCore } from '../core.ts';
 import type { EngineBytes } from '../engine.ts';
@@ -127,7 +127,7 @@ async function setVolume(
   volumeId: string,
   change: Partial<VolumeRow>,
 ): Promise<void> {
-  const transaction = roomOf<VolumeTables>(untyped);
+  const transaction = tablesOf<VolumeTables>(untyped);
   await transaction.updateTable('volume').set(change).where('id', '=', volumeId).execute();
   await follow(core, transaction, 'volume', volumeId);
 }
@@ -143,7 +143,7 @@ export async function settleType(
     toTypeId,
   }: { readonly volumeId: string; readonly fromTypeId: string; readonly toTypeId: string },
 ): Promise<void> {
-  const transaction = roomOf<VolumeTables>(untyped);
+  const transaction = tablesOf<VolumeTables>(untyped);
   await finish(core, transaction, 'volume', volumeId, operation);
   const typeId = operation.state === 'succeeded' ? toTypeId : fromTypeId;
   const row = await theRow({ db: transaction }, volumeId);

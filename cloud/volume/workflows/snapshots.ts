@@ -1,7 +1,7 @@
 /** Snapshots: made and deleted in constant time; in the engine they have the id of their row. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { findRow, setWorked } from '../rows.ts';
 import { finish } from '../status/operations.ts';
@@ -35,7 +35,7 @@ function createWorkflow(core: VolumeCore): Workflow {
           return {
             commit: (transaction) =>
               setWorked(
-                roomOf<VolumeTables>(transaction),
+                tablesOf<VolumeTables>(transaction),
                 'volume_snapshot',
                 snapshotId,
                 { made: 1 },
@@ -50,7 +50,7 @@ function createWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
   });
 }
 
@@ -66,12 +66,12 @@ function deleteWorkflow(core: VolumeCore): Workflow {
         retriesMax: 10,
         run: async ({ input: { snapshotId, volumeId } }) => {
           await missingIsDone(() => core.engine.deleteSnapshot(volumeId, snapshotId));
-          return { commit: (transaction) => removeRow(core, roomOf(transaction), snapshotId) };
+          return { commit: (transaction) => removeRow(core, tablesOf(transaction), snapshotId) };
         },
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
   });
 }
 

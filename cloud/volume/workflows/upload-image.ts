@@ -1,7 +1,7 @@
 /** A volume's content as it is at one instant becomes an image, by reference. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { roomOf } from '#cloud/state';
+import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { holdKey } from '../key-holders.ts';
 import { findRow } from '../rows.ts';
@@ -59,6 +59,6 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, roomOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }

@@ -1,7 +1,7 @@
 /** The same server on a new root disk; and rescue, which starts it from another disk with its own beside it. */
 
 import type { Operation } from '#cloud/operations';
-import { deleteRows, findRow, roomOf } from '#cloud/state';
+import { deleteRows, findRow, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { BootImage } from '../../neighbours.ts';
@@ -92,7 +92,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
         return await begun(core, step);
       await core.volumes?.reimage(String(input.volumeId), image, {
         signal,
-        check: (transaction) => checkAtWork(roomOf(transaction), step),
+        check: (transaction) => checkAtWork(tablesOf(transaction), step),
       });
       // Recorded before the guest starts, so that a repeat does not overwrite what it writes.
       return { again: true, remember: { isReimaged: true } };
