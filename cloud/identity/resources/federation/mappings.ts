@@ -61,9 +61,7 @@ export function mappingRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         return { ...before, rules: JSON.stringify(given.rules) };
       },
     }),
-    route({
-      method: 'PUT',
-      path: `${base}/mappings/:mapping_id`,
+    route.put(`${base}/mappings/:mapping_id`, {
       policy: 'identity:create_mapping',
       body: Type.Object({ mapping: newMapping }),
       handle: async (request) => {
