@@ -61,7 +61,19 @@ class Person {
   }
 }
 
+const readJson = (...path: string[]) => JSON.parse(fs.readFileSync(join(...path), 'utf8'));
+
 async function usesIt(person: Person): Promise<void> {
+  const { packages } = readJson(sources, 'package-lock.json');
+  for (const name of Object.keys(packages[''].dependencies)) {
+    const installed = readJson(
+      person.prefix,
+      'lib/node_modules/pileus/node_modules',
+      name,
+      'package.json',
+    );
+    expect(installed.version, name).toBe(packages[`node_modules/${name}`].version);
+  }
   await runOk('chmod', ['-R', 'a-w', person.prefix]);
   const files = () => runOk('find', [person.prefix, '-printf', '%p %s %T@\n']);
   const before = await files();
