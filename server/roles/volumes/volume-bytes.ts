@@ -66,11 +66,3 @@ export async function snapshotBytes(
     read: () => readVolume(volumes, id, { snapshot, offset: 0, length: sizeBytes }),
   };
 }
-
-/** Of a read-only volume, including the data that it shares with others. */
-export async function allocatedBytes(volumes: Gateway['volumes'], id: string): Promise<number> {
-  const { volume, release } = await volumes.openReadOnly(id, undefined);
-  const { liveBytes } = volume;
-  await release();
-  return liveBytes;
-}
