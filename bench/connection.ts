@@ -116,7 +116,14 @@ export class Connection {
     const answer = error === undefined ? this.#reader.end() : undefined;
     if (answer) this.#answered(answer);
     else
-      this.#fail(error ?? new Failure('unreachable', 'bench-closed', 'closed before the answer'));
+      this.#fail(
+        error ??
+          new Failure(
+            'unreachable',
+            'bench-closed',
+            'The target closed the connection before it answered. Check its log',
+          ),
+      );
   }
 
   #fail(error: unknown): void {

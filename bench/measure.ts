@@ -133,7 +133,12 @@ function openVolume(target: Extract<Target, { kind: 'nbd' }>, options: MeasureOp
 function picked<T>(workloads: readonly T[], at: number): T {
   const found = workloads[at];
   if (found === undefined)
-    throw new Failure('bug', 'bench-order', 'No such workload', { facts: { at } });
+    throw new Failure(
+      'bug',
+      'bench-order',
+      'No such workload. Use the name of one of the preset rows',
+      { facts: { at } },
+    );
   return found;
 }
 

@@ -177,7 +177,12 @@ export function parseJson(content: string, path: string): unknown {
   try {
     return JSON.parse(content);
   } catch (error) {
-    throw new Failure('invalid', 'bench-json', 'Not JSON', { facts: { path }, cause: error });
+    throw new Failure(
+      'invalid',
+      'bench-json',
+      'The target file is not JSON. Correct it, or use the output of up --json',
+      { facts: { path }, cause: error },
+    );
   }
 }
 

@@ -19,9 +19,14 @@ export function blobCorrupt(key: BlobKey, reason: string): Failure {
 }
 
 export function blobMissing(key: BlobKey): Failure {
-  return new Failure('missing', 'blob-missing', 'This device does not hold the blob', {
-    facts: { id: key.id },
-  });
+  return new Failure(
+    'missing',
+    'blob-missing',
+    'This device does not hold the blob. Read another replica',
+    {
+      facts: { id: key.id },
+    },
+  );
 }
 
 export function blobExists(key: BlobKey): Failure {
@@ -59,6 +64,10 @@ export function refusalOf(state: Exclude<DeviceState, 'ok'>): Failure {
         'The device has failed. Check or replace its disk',
       );
     case 'closed':
-      return new Failure('closed', 'device-closed', 'The device was closed');
+      return new Failure(
+        'closed',
+        'device-closed',
+        'The device was closed. Retry after it has reopened',
+      );
   }
 }

@@ -40,7 +40,7 @@ export function claimNetwork(tag: string): Namespaces {
   throw new Failure(
     'busy',
     'no-network',
-    'All networks 10.213.0.0/24 to 10.213.255.0/24 are taken',
+    'All networks 10.213.0.0/24 to 10.213.255.0/24 are taken. Remove a test cluster with pileus cluster down',
   );
 }
 

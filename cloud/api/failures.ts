@@ -193,7 +193,7 @@ export function failureOf<T extends FailureTable>(
     throw new Failure(
       'bug',
       'unknown-code',
-      'The failure code is missing from the failure table of the API',
+      'The failure code is missing from the failure table of the API. Report this as a bug',
       { facts: { code } },
     );
   return new Failure(entry.kind, code, entry.say(facts), { facts, worded: true, cause });

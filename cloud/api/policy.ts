@@ -66,9 +66,14 @@ export class Policy {
   allows(rule: string, credentials: PolicyCredentials, target: PolicyTarget): boolean {
     const check = this.checks.get(rule);
     if (check === undefined) {
-      throw new Failure('bug', 'unknown-rule', 'A route refers to an undefined policy rule', {
-        facts: { rule },
-      });
+      throw new Failure(
+        'bug',
+        'unknown-rule',
+        'A route refers to an undefined policy rule. Report this as a bug',
+        {
+          facts: { rule },
+        },
+      );
     }
     return check(credentials, target);
   }

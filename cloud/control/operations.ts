@@ -48,7 +48,12 @@ export function operationRoutes(operations: Operations): Route<Caller>[] {
     if (operation !== undefined && request.may(rule, target)) return operation;
     // Who may see it, but not do this, is told so.
     if (operation !== undefined && request.may('operation:get', target))
-      throw new Failure('denied', 'forbidden-action', 'Not allowed', { facts: { action: rule } });
+      throw new Failure(
+        'denied',
+        'forbidden-action',
+        'Policy denies access to these operations. Use an admin token',
+        { facts: { action: rule } },
+      );
     throw new Failure('missing', 'no-such-operation', 'There is no such operation. Check its id');
   }
   return [

@@ -55,9 +55,14 @@ function projectIn(request: Parameters<typeof scopeOf>[0]): string | undefined {
   if (named === null || named === request.caller?.projectId)
     return scopeOf(request, 'usage:list_all');
   if (request.may('usage:list_all')) return named;
-  throw new Failure('denied', 'forbidden-action', 'Not allowed', {
-    facts: { action: 'usage:list_all' },
-  });
+  throw new Failure(
+    'denied',
+    'forbidden-action',
+    'Policy denies access to this usage. Use an admin token',
+    {
+      facts: { action: 'usage:list_all' },
+    },
+  );
 }
 
 function kindIn(query: URLSearchParams) {

@@ -27,5 +27,10 @@ export function scopeOf(request: ApiRequest<Caller, unknown>, rule: string): str
   const { projectId } = request.caller ?? {};
   if (!asked && projectId !== undefined) return projectId;
   if (request.may(rule)) return undefined;
-  throw new Failure('denied', 'forbidden-action', 'Not allowed', { facts: { action: rule } });
+  throw new Failure(
+    'denied',
+    'forbidden-action',
+    'Policy denies access to other projects. Use an admin token',
+    { facts: { action: rule } },
+  );
 }

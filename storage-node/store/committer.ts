@@ -112,7 +112,12 @@ export class Committer {
 
   /** Throws when too much waits; to be asked before a change is decided. */
   checkSpace(): void {
-    if (this.closed) throw new Failure('closed', 'device-closed', 'The device was closed');
+    if (this.closed)
+      throw new Failure(
+        'closed',
+        'device-closed',
+        'The device was closed. Retry after it has reopened',
+      );
     if (this.waitingBytes > this.options.waitingBytesMax) {
       const facts = { waitingBytes: this.waitingBytes };
       const message = "The device's write queue is full. Retry later";

@@ -82,7 +82,7 @@ async function answer(
         new Failure(
           'invalid',
           'unexpected-frame',
-          'Only data frames may follow the arguments of an RPC call',
+          'Only data frames may follow the arguments of an RPC call. Check that both nodes run the same version',
         ),
     });
     // Whether anybody listens is the handler's business.

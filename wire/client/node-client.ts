@@ -100,7 +100,12 @@ class Connection implements NodeClient {
 
   private current(): Exchange {
     if (this.exchange?.usable === true) return this.exchange;
-    if (this.closed) throw new Failure('closed', 'connection-closed', 'The connection was closed');
+    if (this.closed)
+      throw new Failure(
+        'closed',
+        'connection-closed',
+        'The connection was closed. Retry after this node has restarted',
+      );
     const message = 'The storage node is unreachable. Check that it is running';
     throw new Failure('unreachable', 'node-unreachable', message, {
       facts: { said: messageOf(this.lastFailure) },

@@ -34,7 +34,7 @@ const alive = Buffer.alloc(lengthBytes);
 const neverSent = new Failure(
   'unreachable',
   'connection-lost',
-  'The connection to the node was closed',
+  'The connection to the node was closed. Retry the request',
 );
 
 export class SocketLink implements Link {

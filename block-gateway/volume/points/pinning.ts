@@ -179,9 +179,14 @@ export class Pinning {
     await queue.durable(border - 1);
     await keeper.change((head) => {
       if (head.state !== 'ready') {
-        throw new Failure('conflict', 'volume-not-ready', 'The volume is being deleted', {
-          facts: { volumeId: head.id },
-        });
+        throw new Failure(
+          'conflict',
+          'volume-not-ready',
+          'The volume is being deleted. Use another volume as the source',
+          {
+            facts: { volumeId: head.id },
+          },
+        );
       }
       const last = head.tail.at(-1);
       if (last === undefined || last.first >= border) return head;

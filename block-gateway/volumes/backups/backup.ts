@@ -136,7 +136,11 @@ async function ship(parts: Shipping): Promise<BackupRecord> {
   const shipment = new Shipment(parts);
   for await (const range of parts.ranges) {
     if (request.signal?.aborted === true)
-      throw new Failure('closed', 'backup-cancelled', 'The backup was cancelled');
+      throw new Failure(
+        'closed',
+        'backup-cancelled',
+        'The backup was cancelled. Start it again if it is still needed',
+      );
     await shipment.add(range);
   }
   await shipment.send();

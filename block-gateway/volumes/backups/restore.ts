@@ -31,7 +31,11 @@ export async function restoreInto(
     restoring.nextBackup();
     for (let number = 1; number <= manifest.objects; number++) {
       if (signal?.aborted === true)
-        throw new Failure('closed', 'restore-cancelled', 'The restore was cancelled');
+        throw new Failure(
+          'closed',
+          'restore-cancelled',
+          'The restore was cancelled. Start it again if it is still needed',
+        );
       const source = await readObject(request.store, objectName(prefixes[index] ?? '', number));
       const object = decodeBackupObject(source, { volume: manifest.volume, number }, cipher);
       checkRanges(object, volume.sizeBytes / sectorBytes);

@@ -29,6 +29,11 @@ export function runJob(
   { budget }: TaskContext,
 ): Attempt<unknown> {
   const job = jobs.find((one) => one.name === name);
-  if (job === undefined) throw new Failure('bug', 'unknown-job', `There is no job ${name}`);
+  if (job === undefined)
+    throw new Failure(
+      'bug',
+      'unknown-job',
+      `The template worker has no job ${name}. Report this as a bug`,
+    );
   return packed(attemptInThread(job, unpacked(input), { budget, isStored }));
 }

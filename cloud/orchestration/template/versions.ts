@@ -105,7 +105,11 @@ export const versions: readonly LanguageVersion[] = steps.map(([date, name], at)
 export const cfnVersion: LanguageVersion = (() => {
   const newest = versions.at(-1);
   if (newest === undefined)
-    throw new Failure('bug', 'no-version', 'The table of template versions is empty');
+    throw new Failure(
+      'bug',
+      'no-version',
+      'The table of template versions is empty. Report this as a bug',
+    );
   const own = Object.entries({
     'Fn::FindInMap': findInMap,
     'Fn::Select': selectOne,
