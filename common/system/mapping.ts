@@ -1,4 +1,4 @@
-/** The four calls of the system that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-kept-memory.md). */
+/** The four calls of the system that mapped memory needs and Node does not offer, through koffi (docs/decisions/0012-shared-memory.md). */
 import { loadKoffi } from './koffi.ts';
 
 export interface Mapping {
