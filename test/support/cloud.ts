@@ -348,7 +348,7 @@ async function patiently(args: readonly string[]): Promise<string> {
   const endMs = performance.now() + startMsMax;
   for (;;) {
     const ran = await run(launcher, args, { timeoutMs: startMsMax });
-    const takesLonger = /goes on starting|has not stopped within/.test(ran.stderr);
+    const takesLonger = /is still starting|has not stopped within/.test(ran.stderr);
     if (!takesLonger || performance.now() > endMs) return printedBy(launcher, args, ran);
   }
 }
