@@ -16,12 +16,14 @@ const webhook = createServer((_, response) => response.end()).unref();
 let cloud: TestCloud;
 let person: Person;
 let s3: S3Client;
+let bucketPages: readonly string[];
 
 beforeAll(async () => {
   await once(webhook.listen(0, '127.0.0.1'), 'listening');
   const settings = `s3: { notificationTargets: "hook=http://127.0.0.1:${(webhook.address() as AddressInfo).port}/" }`;
   cloud = await TestCloud.start('dashboard-storage', settings, ['--only', 'storage']);
   s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
+  bucketPages = await fillBuckets(cloud);
   person = await Person.before(cloud);
   await person.logIn();
 });
@@ -73,7 +75,7 @@ test('has only the storage pages, which are accessible and call no other service
   expect(paths.join(' ')).toBe(
     ' buckets volumes access secrets projects users activity health audit',
   );
-  for (const path of [...paths, 'servers', 'volumes?new', ...(await fillBuckets(cloud))]) {
+  for (const path of [...paths, 'servers', 'volumes?new', ...bucketPages]) {
     await person.show(path);
     expect([
       path,
@@ -392,6 +394,7 @@ test('large: a 2 GiB upload survives a cut connection, and is read by its link a
   const bytes = 2 * 1024 ** 3;
   await bucketWith('films', []);
   const before = await person.memoryBytes();
+  expect(before).toBeGreaterThan(0);
   await Promise.all([
     page.waitForRequest(/partNumber=5$/),
     person.upload(sparseFile('film.bin', bytes)),
