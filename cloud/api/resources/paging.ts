@@ -42,8 +42,6 @@ export interface Page<R> {
 
 const batchRowsMin = 100;
 const batchRowsMax = 2_000;
-/** Bounds the work for a `keep` that matches nothing. */
-const scannedRowsMax = 200_000;
 
 export async function readPage<DB, TB extends keyof DB, R extends object, T extends object = R>(
   listed: SelectQueryBuilder<DB, TB, R>,
@@ -77,13 +75,12 @@ export async function readPage<DB, TB extends keyof DB, R extends object, T exte
     if (counted) count = await countOf(remaining());
   } else {
     let size = Math.min(Math.max(offset + limit + 1, batchRowsMin), batchRowsMax);
-    for (let scanned = 0; scanned < scannedRowsMax && (counted || found.length <= limit); ) {
+    while (counted || found.length <= limit) {
       const batch = (await ordered().select(positions).limit(size).execute()) as R[];
       for (const row of batch) position = takePosition(row, keys);
       for (const row of await keep(batch))
         if (count++ >= offset && found.length <= limit) found.push(row);
       if (batch.length < size) break;
-      scanned += size;
       size = Math.min(4 * size, batchRowsMax);
     }
   }
