@@ -152,7 +152,7 @@ describe('a policy file', () => {
     server = await withRules({ test: { 'things:see': 'user_id:u or role:admin or @' } });
     expect((await get('/ruled', { 'x-auth-token': 'good' })).status).toBe(200);
     await expect(withRules({ test: { 'things:sea': '@' } })).rejects.toThrow('no policy rule');
-    await expect(withRules({ tset: {} })).rejects.toThrow('no service tset');
+    await expect(withRules({ tset: {} })).rejects.toThrow('unknown service tset');
     await expect(withRules({ test: { 'things:see': 'role:' + 'x or' } })).rejects.toThrow(
       'too early',
     );
