@@ -53,7 +53,7 @@ const notThere = (cause?: unknown) =>
   new Failure(
     'missing',
     'source-missing',
-    'The source object does not exist, or you cannot read it. Check its name and permissions',
+    'The source object does not exist or is not readable. Check its name and permissions',
     { cause },
   );
 
