@@ -149,6 +149,21 @@ describe('blobs over three devices', () => {
     expect(world.clock.monotonicMs() - startMs).toBeLessThan(500);
     expect(await world.run(blobs.read(id, 0, 1))).toHaveLength(1);
   });
+
+  it('limits what all streams together hold for a slow device', async () => {
+    const world = new World({ settings: { blobTimeoutMs: 400, blobLagTotalBytesMax: mebibyte } });
+    const { blobs } = world.cluster();
+    world.device(1).faults.hanging = true;
+    const waited = [];
+    for (let stream = 0; stream < 4; stream++) {
+      const startMs = world.clock.monotonicMs();
+      const writer = await world.run(blobs.open());
+      await world.run(writer.append([Buffer.alloc(mebibyte / 2, stream)]));
+      await world.run(writer.commit());
+      waited.push(world.clock.monotonicMs() - startMs > 200);
+    }
+    expect(waited).toEqual([false, false, true, false]);
+  });
 });
 
 describe('fences', () => {

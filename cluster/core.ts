@@ -1,4 +1,5 @@
 /** Shared state of the cluster client: replicas, the version clock, deadlines, settings and counters. */
+
 import { type Clock, Counter, Failure, type Logger, type Metrics, type Random } from '#common';
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
@@ -6,6 +7,7 @@ import { Epochs } from './epochs.ts';
 import type { ReplicaSet } from './gather.ts';
 import type { HybridClock } from './hybrid-clock.ts';
 import type { KeyHasher } from './key-hash.ts';
+import type { StreamLag } from './lanes.ts';
 import type { Placement } from './placement.ts';
 import { Replica } from './replica.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -36,6 +38,7 @@ export class Core {
   readonly settings: ClusterSettings;
   readonly log: Logger;
   readonly counters: Counters;
+  readonly streamLag: StreamLag;
   private readonly replicas = new Map<number, Replica>();
   // One array per set of primaries, as the placement hands them out: no allocation on the hot path.
   private readonly sets = new WeakMap<readonly number[], ReplicaSet>();
@@ -48,6 +51,12 @@ export class Core {
     this.clock = parts.clock;
     this.random = parts.random;
     this.settings = parts.settings;
+    const { blobLagBytesMax, blobLagTotalBytesMax } = this.settings;
+    this.streamLag = {
+      streamBytesMax: blobLagBytesMax,
+      totalBytesMax: blobLagTotalBytesMax,
+      totalBytes: 0,
+    };
     this.log = parts.log;
     this.counters = createCounters(parts.metrics);
     for (const [device, service] of parts.devices) this.addReplica(device, service);

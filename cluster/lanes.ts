@@ -1,5 +1,5 @@
 /**
- * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk and no device lags by more than `lagBytesMax`.
+ * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk and no device lags too far (`StreamLag`).
  * A device that fails or times out is dropped, and the replicator repairs its copy.
  */
 import { Failure, isFailure } from '#common';
@@ -8,26 +8,37 @@ import { deviceSuspended } from './handoff.ts';
 import { quorumFailure, type ReplicaFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
 
+/** What the streams of a process keep in memory for their slowest devices. */
+export interface StreamLag {
+  readonly streamBytesMax: number;
+  /** Above this total, a stream takes its next chunk only when all its devices have caught up. */
+  readonly totalBytesMax: number;
+  totalBytes: number;
+}
+
 export class Lanes {
   readonly all: readonly Lane[];
   private readonly needed: number;
-  private readonly lagBytesMax: number;
+  private readonly lag: StreamLag;
+  /** This stream's part of the total. */
+  private lagBytes = 0;
   private recheck: (() => void) | undefined;
 
-  /** `needed`: so many are enough. */
+  /** `needed` is the quorum. */
   constructor(
     lanes: readonly Omit<LaneParts, 'progress'>[],
-    { needed, lagBytesMax }: { readonly needed: number; readonly lagBytesMax: number },
+    { needed, lag }: { readonly needed: number; readonly lag: StreamLag },
   ) {
     this.needed = needed;
-    this.lagBytesMax = lagBytesMax;
-    const progress = () => this.recheck?.();
+    this.lag = lag;
+    const progress = () => this.update();
     this.all = lanes.map((parts) => new Lane({ ...parts, progress }));
   }
 
   /** Resolves when enough lanes have done all that they were given. */
   caughtUp(): Promise<void> {
-    return this.reached((lane) => lane.lagSteps === 0);
+    const hasMemory = () => this.lagBytes === 0 || this.lag.totalBytes <= this.lag.totalBytesMax;
+    return this.reached((lane) => lane.lagSteps === 0 && hasMemory());
   }
 
   async commit(): Promise<void> {
@@ -49,12 +60,19 @@ export class Lanes {
           return;
         }
         const done = this.all.filter((lane) => lane.failure === undefined && there(lane)).length;
-        if (done < this.needed || this.all.some((lane) => lane.lagBytes > this.lagBytesMax)) return;
+        if (done < this.needed || this.lagBytes > this.lag.streamBytesMax) return;
         this.recheck = undefined;
         resolve();
       };
-      this.recheck();
+      this.update();
     });
+  }
+
+  private update(): void {
+    const lagBytes = this.all.reduce((most, lane) => Math.max(most, lane.lagBytes), 0);
+    this.lag.totalBytes += lagBytes - this.lagBytes;
+    this.lagBytes = lagBytes;
+    this.recheck?.();
   }
 
   private failures(): ReplicaFailure[] {

@@ -83,6 +83,14 @@ export const clusterSettings = declareSettings({
     max: 67_108_864,
     about: 'How far the slowest replica may lag behind a streamed blob before the writer waits.',
   },
+  blobLagTotalBytesMax: {
+    type: 'integer',
+    default: 67_108_864,
+    min: 65_536,
+    max: 4_294_967_296,
+    about:
+      'Memory that all streamed blobs together may hold for their slowest replicas. Above it, writers wait for every replica.',
+  },
   writeAttemptsMax: {
     type: 'integer',
     default: 8,

@@ -34,7 +34,7 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
       primaries.map((replica) => ({ replica, key, options, spare })),
       {
         needed: thresholdsOf(primaries.length).majority,
-        lagBytesMax: core.settings.blobLagBytesMax,
+        lag: core.streamLag,
       },
     );
   }

@@ -52,7 +52,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
       places
         .owners(key)
         .map((replica, index) => ({ replica, key: fragmentKey(key, index), options, spare })),
-      { needed: fragmentsToWrite(key.code), lagBytesMax: core.settings.blobLagBytesMax },
+      { needed: fragmentsToWrite(key.code), lag: core.streamLag },
     );
   }
 

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCloud } from '../support/cloud.ts';
 
 const uploads = 256;
@@ -37,6 +37,7 @@ function upload(port: number, head: string): Socket {
 
 test('256 uploads of 1 GiB', async () => {
   const cloud = await TestCloud.start('uploads');
+  onTestFinished(() => cloud.remove());
   const { url, token } = await cloud.session();
   const headers = { 'x-auth-token': token };
   expect((await fetch(`${url}/big`, { method: 'PUT', headers })).status).toBe(201);
@@ -63,5 +64,4 @@ test('256 uploads of 1 GiB', async () => {
   expect(peak - idle).toBeLessThan(uploads * bytesPerUpload + bytesOverall);
   await sleep(500);
   expect(await (await fetch(`${url}/big`, { headers })).text()).toBe('');
-  await cloud.remove();
 });
