@@ -19,6 +19,8 @@ const isKnownV8 = process.versions.v8.startsWith('13.6.');
 export const dataPlaneFlags = ['--min-semi-space-size=16', '--max-semi-space-size=32'];
 /** Otherwise each 64 MiB of new buffers bring on such a mark (decision 25). */
 if (isKnownV8) dataPlaneFlags.push('--external-memory-accounted-in-global-limit');
+/** Writes outlive a scavenge, after which V8 would allocate every request in the old generation (decision 39). */
+if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
 
 /** By default V8 lets a heap grow to four times its live size between collections: past 1 GiB after some large templates. */
 export const controlPlaneFlags = isKnownV8 ? ['--heap-growing-percent=50'] : [];
