@@ -46,7 +46,7 @@ async function type(
     .replace('ssh other tar xpf - -C /data', `tar xpf - -C ${other}`)
     .replaceAll('/mnt/usb', scratch)
     .replaceAll('/root/passphrase', at('passphrase'))
-    .replace('AUTH_0c3b… photos', `${account} kept`)
+    .replace('AUTH_PROJECT_ID photos', `${account} kept`)
     .replaceAll(/--port-base (\d+)/g, (_, base: string) => `--port-base ${bases.get(base)}`);
   return await runOk('sh', ['-ec', `[ ! -e ${rc} ] || . ${rc}\n${here}`], { input });
 }
