@@ -148,7 +148,7 @@ describe('a start that cannot succeed', () => {
     fs.mkdirSync(data);
     fs.writeFileSync(join(data, 'settings.yaml'), 'cloud:\n  devicess: 3\n  replicas: many\n');
     await refusedStart(
-      ['--data', data],
+      ['--data', data, '--port-base', String(await freePortBase())],
       /devicess: there is no such setting \(did you mean devices\?\)[\s\S]*replicas: expected a whole number/,
     );
   });
