@@ -4,6 +4,7 @@ import type { Clock, KeyedLocks, Logger, Random, Shares } from '#common';
 import type { BlobGarbage } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
+import type { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';
 import type { ObjectSettings } from './settings.ts';
 import type { ShardMaps } from './shards/shard-maps.ts';
@@ -29,7 +30,6 @@ export interface ObjectContext {
   readonly encryption: ObjectEncryption;
   /** Random: tells what this process began from what another did. */
   readonly processId: string;
-  /** No other process writes or reads these rows. */
-  readonly soleCoordinator?: boolean;
+  readonly sole: SoleCoordinator;
   readonly changeSettleMs: number;
 }

@@ -7,6 +7,7 @@ import { CodingPolicies } from './blobs/coding-policies.ts';
 import { changeSettleMs } from './containers/change-container.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { createContainers } from './containers/containers.ts';
+import { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectContext } from './context.ts';
 import { createDuties } from './duties.ts';
 import { KeyStore } from './encryption/key-store.ts';
@@ -62,7 +63,12 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     rowsMax: settings.shardRowsMax,
     withoutShards: given.withoutShards ?? (() => []),
   });
-  const options = { ...given, tables: new SpreadTables(given.tables, shardMaps, shards.noteWrite) };
+  const sole = new SoleCoordinator(given.soleCoordinator === true);
+  const options = {
+    ...given,
+    sole,
+    tables: new SpreadTables(given.tables, shardMaps, shards.noteWrite),
+  };
   const garbage = new BlobGarbage(options);
   const cache = new ContainerCache(options.clock, {
     lifeMs: settings.containerCacheMs,
@@ -102,6 +108,7 @@ export function createObjectService(given: ObjectServiceOptions): ObjectService 
     duties: createDuties(context),
     records: createRecords(context),
     shards,
+    endSoleCoordination: () => sole.end(),
     close: async () => {
       await Promise.all([garbage.close(), unfinished.close()]);
     },

@@ -136,6 +136,7 @@ describe('blobs to delete', () => {
   const clock = new VirtualClock();
   const garbageOf = (changes: Partial<typeof settings> = {}) =>
     new BlobGarbage({
+      sole: { isActive: false },
       tables: cluster.tables,
       blobs: cluster.blobs,
       clock,
@@ -165,7 +166,7 @@ describe('blobs to delete', () => {
       clock,
       log: silentLogger,
       settings: { ...settings, blobDeleteDelayMs: 60_000 },
-      soleCoordinator: true,
+      sole: { isActive: true },
     });
     const [own, writing, shared] = [await store(), await store(), await store()];
     const release = garbage.hold(writing);

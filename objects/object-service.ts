@@ -275,6 +275,8 @@ export interface ObjectService {
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;
   readonly shards: ContainerShards;
+  /** Ends `soleCoordinator` for good. Another API node may start when this has resolved. */
+  endSoleCoordination(): Promise<void>;
   /** Waits (bounded) for background deletions. */
   close(): Promise<void>;
 }

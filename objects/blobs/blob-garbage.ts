@@ -4,6 +4,7 @@
  */
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, type Logger, messageOf } from '#common';
+import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
 import { claimLifeUs, objectTable, uploadOf, versionTable } from '../rows/tables.ts';
@@ -44,7 +45,7 @@ export interface BlobGarbageOptions {
   readonly log: Logger;
   readonly settings: Pick<ObjectSettings, 'blobDeleteDelayMs' | 'blobDeletesMax'>;
   /** No other process writes or reads these rows: then `hold` knows of everybody who uses a blob. */
-  readonly soleCoordinator?: boolean;
+  readonly sole: Pick<SoleCoordinator, 'isActive'>;
 }
 
 /** For a request of this very process that has read the row and not yet begun to read its blobs. */
@@ -89,7 +90,7 @@ export class BlobGarbage {
     options: Origin = {},
   ): void {
     if (blobs.length === 0) return;
-    const isSoon = options.own === true && this.options.soleCoordinator === true;
+    const isSoon = options.own === true && this.options.sole.isActive;
     const rows = refs === undefined ? [] : 'table' in refs ? [refs] : refs;
     const isShared = options.own !== true;
     const { borrower, uploadId } = options;
@@ -146,10 +147,10 @@ export class BlobGarbage {
    * the entry waits once more for it. What a completion left on a single replica is outvoted.
    */
   private async endCompletions(entry: Waiting, upload: FromUpload): Promise<boolean> {
-    const { tables, soleCoordinator } = this.options;
+    const { tables, sole } = this.options;
     if (!upload.hasEnded) {
       if ((await tables.get(upload.row)) !== undefined) return false;
-      if (soleCoordinator !== true) {
+      if (!sole.isActive) {
         this.queue(this.ended, { ...entry, upload: { ...upload, hasEnded: true } });
         return false;
       }

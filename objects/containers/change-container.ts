@@ -40,11 +40,11 @@ export async function changeContainer(
   change: Change,
 ): Promise<Container> {
   const { account, name } = target;
-  let wasPrepared = context.soleCoordinator === true;
+  let wasPrepared = context.sole.isActive;
   for (let steps = 0; steps < stepsMax; steps++) {
     const step = await takeStep(context, target, change, wasPrepared);
     context.cache.forget(account, name);
-    if (step.mustSettle && context.soleCoordinator !== true)
+    if (step.mustSettle && !context.sole.isActive)
       await context.clock.sleep(context.changeSettleMs);
     if (!step.isPrepared) return step.next;
     wasPrepared = true;
@@ -68,7 +68,7 @@ async function takeStep(
       const { setsVersioning = false, ...fields } = change(container);
       const wanted = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
       const [before, after] = [versioningOf(container), versioningOf(wanted)];
-      const isReady = wasPrepared && (context.soleCoordinator === true || isStarting(container));
+      const isReady = wasPrepared && (context.sole.isActive || isStarting(container));
       const isPrepared = before === 'off' && after !== 'off' && !isReady;
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const changed = mustSettle ? withVersioningSince(context, wanted) : wanted;
@@ -88,7 +88,7 @@ async function takeStep(
 /** Not where handoff devices may still hold acknowledged writes from before versioning: settling a head would discard them. */
 function withVersioningSince(context: ObjectContext, next: Container): Container {
   if (next.strictOnly !== true) return next;
-  const settleMs = context.soleCoordinator === true ? 0 : context.changeSettleMs;
+  const settleMs = context.sole.isActive ? 0 : context.changeSettleMs;
   return { ...next, versioningSinceUs: next.modifiedUs + settleMs * 1000 };
 }
 

@@ -35,8 +35,9 @@ export function createContainers(context: ObjectContext): ContainerService {
     usage: (container) => countContainer(context, container),
     create: (request) => createContainer(context, names, request),
     update: (account, name, change, options) =>
-      changeContainer(context, { account, name, ...options }, change),
-    delete: (account, name) => deleteContainer(context, names, account, name),
+      context.sole.within(() => changeContainer(context, { account, name, ...options }, change)),
+    delete: (account, name) =>
+      context.sole.within(() => deleteContainer(context, names, account, name)),
     list: (container, request) => listObjects(context, container, request),
     listVersions: (container, request) => listVersions(context, container, request),
     forget: (account, name) => context.cache.forget(account, name),

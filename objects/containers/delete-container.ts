@@ -37,14 +37,14 @@ export async function deleteContainer(
   if (row === undefined) throw containerMissing(account, name);
   const container = decodeContainer(account, row);
   const remove = async () => {
-    if (context.soleCoordinator === true) await removeAlone(context, container);
+    if (context.sole.isActive) await removeAlone(context, container);
     else await removeBesideOthers(context, container);
     cache.bury(container);
     cache.forget(account, name);
     await names.release(name, account);
   };
   cache.forget(account, name);
-  await (context.soleCoordinator === true ? cache.deleting(container, remove) : remove());
+  await (context.sole.isActive ? cache.deleting(container, remove) : remove());
   await abortUploadsOf(context, container);
   if (container.shards !== 1) await tables.delete(shardMapRef(container.id));
 }

@@ -43,8 +43,7 @@ export async function byPresentContainer<T>(
     try {
       const found = await find(context, container, tries === 1);
       const written = await write(found);
-      if (context.soleCoordinator !== true && !found.isPresent())
-        await find(context, container, false);
+      if (!context.sole.isActive && !found.isPresent()) await find(context, container, false);
       return written;
     } catch (error) {
       if (!(error instanceof ContainerChanged)) throw error;
@@ -95,14 +94,13 @@ function deletedMeanwhile({ name }: Container): Error {
 }
 
 function present(context: ObjectContext, container: Container, asked: Asked): PresentContainer {
-  const { cache, soleCoordinator } = context;
+  const { cache, sole } = context;
   let renewed: PresentContainer | undefined;
   return {
     container,
     isPresent: () =>
       renewed?.isPresent() ??
-      (!cache.hasChanged(container, asked) &&
-        (soleCoordinator === true || cache.ageMs(asked) <= believedMs)),
+      (!cache.hasChanged(container, asked) && (sole.isActive || cache.ageMs(asked) <= believedMs)),
     renew: async () => {
       const now = await find(context, container, false);
       const isSame =

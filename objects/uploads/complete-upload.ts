@@ -129,7 +129,7 @@ const claimUsedMs = 25_000;
 function whileClaimed(context: ObjectContext, { name }: UploadRef): () => void {
   const tookMs = stopwatch(context.clock);
   return () => {
-    if (context.soleCoordinator === true || tookMs() <= claimUsedMs) return;
+    if (context.sole.isActive || tookMs() <= claimUsedMs) return;
     const message = 'Completing the multipart upload timed out. Retry the request';
     throw objectFailure('version-contended', message, { facts: { object: name } });
   };
