@@ -6,6 +6,7 @@ import type { CloudInfo, Only } from '../cloud-types.ts';
 import { findCluster } from '../cluster-file.ts';
 import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
+import type { ControllerMember } from '../members/member-interfaces.ts';
 import { addressOf } from '../ports.ts';
 import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
@@ -35,6 +36,8 @@ export interface ControlPlaneParts {
   readonly pid: number;
   /** The API listens here instead of at its port, when the data plane forwards its requests. */
   readonly apiSocket?: string;
+  /** Set on a cluster of members. */
+  readonly member?: ControllerMember | undefined;
 }
 
 /** Identity works at once; the three steps follow in this order. */

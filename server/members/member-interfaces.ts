@@ -1,0 +1,153 @@
+/** What the roles of a cluster member are given. `member-roles.ts` lists the roles, and `DESIGN.md` explains the parts. */
+import type { Duplex } from 'node:stream';
+import type { Cluster } from '#cluster';
+import type { Undo } from '#common';
+import type { DataFolder } from '#membership/data-folder';
+import type { Membership } from '#membership/membership';
+import type { ObjectService } from '#objects';
+import type { CertificateAndKey, TlsIdentity } from '#wire';
+import type { Only } from '../cloud-types.ts';
+import type { RoleContext } from '../roles/context.ts';
+import type { Gateway } from '../roles/gateway.ts';
+import type { ControlCalls, ControlPlane, ControlStatus } from '../roles/plane-interfaces.ts';
+import type { Place } from '../start-check.ts';
+
+export interface Member {
+  readonly name: string;
+  /** Random. A machine that replaces a removed member of the same name has another. */
+  readonly id: string;
+  /** Its `RoleContext.name`, which names its gateway in volume heads: `pileus` on the first machine, otherwise `name`. */
+  readonly processName: string;
+  readonly host: string;
+  readonly portBase: number;
+  readonly zone: number;
+  readonly region: number;
+}
+
+/** Calls and streams between members, over mutual TLS on the cluster port. A member can also address itself. */
+export interface Peers {
+  readonly self: Member;
+  /** In order of joining, including this one. A joining machine is listed once it has started. */
+  list(): readonly Member[];
+  /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
+  follow(listener: () => void): () => void;
+  /** By heartbeats. Calls and streams to a silent member fail after about 3 s. */
+  isReachable(name: string): boolean;
+  /** `calls` is a plain object of async functions; `planes/link/link.ts` lists what they may take and return. */
+  offer<Calls extends object>(service: string, calls: Calls): void;
+  /** May be kept across reconnections. Calls fail `unreachable`, also while the member does not offer the service yet. */
+  of<Calls extends object>(member: string, service: string): Calls;
+  accept(protocol: string, take: (socket: Duplex, from: Member) => void): void;
+  connect(member: string, protocol: string): Promise<Duplex>;
+}
+
+export interface Controller {
+  readonly name: string;
+  readonly term: number;
+}
+
+export interface LeadOptions {
+  /** Members that are lost for good. They are removed without a majority, so changes that only they stored are lost. */
+  readonly lost?: readonly string[];
+}
+
+export interface Leadership {
+  /** The controller of the newest term that took effect. It may be dead, or have resigned. */
+  current(): Controller | undefined;
+  /** Whether this member leads now. */
+  isLeading(): boolean;
+  /** The highest term that this member has heard of. */
+  highestTerm(): number;
+  follow(listener: () => void): () => void;
+  /**
+   * Makes this member the controller: takes the newest cluster record from a majority, stores it under `term`, runs `prepare`, and starts the control
+   * plane without waiting for it. A member may repeat its own term. Fails `stale-term` or `no-member-quorum`. A controller that hears of a higher term resigns.
+   */
+  lead(term: number, options?: LeadOptions & { prepare?(): Promise<void> }): Promise<void>;
+  /** Kills the control plane and stops leading. */
+  resign(): Promise<void>;
+  /** Stops the control plane, runs `work`, and starts it again. API requests wait meanwhile. */
+  whileStopped(work: () => Promise<void>): Promise<void>;
+  /** By default the member that `current` names resumes its term after a restart. While `isManaged` returns true, only the caller calls `lead`. */
+  manage(isManaged: () => boolean): void;
+  /** Whether this member's control plane answers, and how often in a row it has failed to start. */
+  controlPlane(): { readonly isListening: boolean; readonly failedStarts: number };
+}
+
+/** Small JSON values and files that all members store. A change needs the controller, and is on a majority when it resolves. */
+export interface SharedState {
+  get(key: string): unknown;
+  /** `undefined` deletes the value. */
+  set(key: string, value: unknown): Promise<void>;
+  follow(listener: () => void): () => void;
+  /** Distributes this member's new and changed files now. `shared-paths.ts` lists them. */
+  shareFiles(): Promise<void>;
+}
+
+/** The address or name at which clients reach whichever member is alive. */
+export interface SharedAddress {
+  get(): string | undefined;
+  /** The catalog, the endpoints, `openrc` and the public certificates follow it. `SharedState.follow` reports changes. */
+  set(host: string | undefined): Promise<void>;
+  /** Makes S3, Swift, NBD, the APIs, the dashboard and the admin port accept on `host` too. The address must be bindable. */
+  listen(host: string): Promise<{ close(): void }>;
+}
+
+/** A machine that asks to join. */
+export interface Applicant extends Member {
+  readonly version: string;
+  /** From `join-facts.ts` on that machine. */
+  readonly facts: Readonly<Record<string, string>>;
+}
+
+/** What the control plane of a member gets as `ControlPlaneParts.member`. Roles add optional fields, and fill them with `addToControlPlane`. */
+export interface ControllerMember {
+  readonly self: Member;
+  readonly term: number;
+  members(): Promise<readonly Member[]>;
+  readonly sharedAddress: string | undefined;
+}
+
+export interface MemberContext {
+  readonly folder: DataFolder;
+  readonly place: Place;
+  readonly only: Only;
+  readonly context: RoleContext;
+  readonly salt: Buffer;
+  readonly peers: Peers;
+  readonly leadership: Leadership;
+  readonly shared: SharedState;
+  readonly address: SharedAddress;
+  readonly membership: Membership;
+  readonly cluster: Cluster;
+  readonly objects: ObjectService;
+  readonly gateway: Gateway;
+  /** The controller's control plane, on whichever member it runs. */
+  readonly control: ControlPlane;
+  /** This member's current certificate, for its address, with the common name `ID.member`. Also in `secrets/member.pem` and `member.key`. */
+  readonly tls: TlsIdentity;
+  /** The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common names have no dot. */
+  readonly authority: CertificateAndKey;
+  /** Called after `tls` was renewed. */
+  onRenewal(listener: () => void): void;
+  /** Whether this member can serve objects: what `/health/serving` on the admin port answers. */
+  isServing(): boolean;
+  /** `status` joins the parts of all reachable members and drops repeated lines, so a line about one machine names it. */
+  addStatus(part: () => Promise<Partial<ControlStatus>>): void;
+  /** Operator calls that run on the member where the command is typed. */
+  addCalls(handlers: ControlCalls): void;
+  /** Asked at each start of this member's control plane. The result may cross to another process. */
+  addToControlPlane(part: () => Partial<ControllerMember>): void;
+  /** Runs on the controller before a machine is admitted; a failure refuses it. */
+  onJoin(check: (applicant: Applicant) => Promise<void>): void;
+  /** Runs on the controller before a member is removed; a failure refuses that. */
+  onRemove(check: (member: Member) => Promise<void>): void;
+  /** `pileus join` waits, and shows the text, while one of these returns what this member still lacks. */
+  addJoinStep(pending: () => Promise<string | undefined>): void;
+}
+
+/**
+ * Opens in the data plane, before this member's control plane starts, and must not wait for other members or for `Leadership`. On the first machine
+ * that happens at the first join, with its control plane stopped, while it is the only member and leads term 1.
+ */
+export type MemberRole = (member: MemberContext, opened: Undo) => Promise<void>;

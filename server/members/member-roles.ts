@@ -1,0 +1,4 @@
+/** The roles that a member opens, in this order. Each imports its code when it applies, so that a storage-only member stays small. */
+import type { MemberRole } from './member-interfaces.ts';
+
+export const memberRoles: readonly MemberRole[] = [];

@@ -1,0 +1,14 @@
+/** The files of the data folder that are equal on all members. */
+
+/** Written once: a member whose copy differs or is missing gets the cluster's. */
+export const sharedKeys: readonly RegExp[] = [
+  /^secrets\/(salt|authority\.key|sealing\.key|volume-attachments|acme-account\.key)$/,
+  /^secrets\/(volume-key|shared)-[\w.-]+$/,
+];
+
+/** A change on any member replaces the others' copies. */
+export const sharedDocuments: readonly RegExp[] = [
+  /^(settings|policy|single-sign-on|backup-targets)\.yaml$/,
+  /^secrets\/(admin\.json|authority\.pem|metrics-token)$/,
+  /^monitors\/[\w.-]+$/,
+];
