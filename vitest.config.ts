@@ -79,6 +79,8 @@ const beforeRelease = [
     'volume-storm',
   ].map((name) => `test/cluster/${name}.test.ts`),
   'test/external/*.test.ts',
+  'test/machines/**/*.test.ts',
+  'test/regions/**/*.test.ts',
   'ring/conformance/swift.test.ts',
   'tools/guest-image/*.test.ts',
   'test/install/real-kernel/*.test.ts',

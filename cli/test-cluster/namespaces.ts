@@ -25,7 +25,8 @@ export const addressAt = ({ network }: Namespaces, place: number): string => `${
 export function claimNetwork(tag: string): Namespaces {
   const taken = run(['-o', '-4', 'addr', 'show']).stdout;
   const bridge = bridgeOf({ tag, network: '' });
-  ip('link', 'add', bridge, 'type', 'bridge');
+  // Without an address of its own, a bridge changes it when a machine leaves.
+  ip('link', 'add', bridge, 'address', '02:70:63:00:00:01', 'type', 'bridge');
   for (let third = 0; third < 256; third++) {
     if (taken.includes(` 10.213.${third}.`)) continue;
     const claim = ['link', 'property', 'add', 'dev', bridge, 'altname', `pcn-10-213-${third}`];
@@ -63,14 +64,14 @@ export function removeNamespaces(these: Namespaces, names: readonly string[]): v
   remove('link', 'del', bridgeOf(these));
 }
 
-function ip(...args: string[]): void {
+export function ip(...args: string[]): void {
   const ran = run(args);
   if (ran.status === 0) return;
   throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${ran.stderr.trim()}`);
 }
 
 /** What is not there need not be removed. */
-function remove(...args: string[]): void {
+export function remove(...args: string[]): void {
   const { status, stderr } = run(args);
   if (status === 0 || /No such file|Cannot find device/.test(stderr)) return;
   throw new Failure('denied', 'no-namespaces', `ip ${args.join(' ')}: ${stderr.trim()}`);

@@ -163,7 +163,7 @@ export async function freePortBase(): Promise<number> {
 }
 
 async function allFree(base: number): Promise<boolean> {
-  for (let port = base; port < base + 16; port++) {
+  for (let port = base; port < base + portBases.step - 1; port++) {
     const probe = await listenAt(port);
     if (probe === undefined) return false;
     await new Promise((resolve) => probe.close(resolve));

@@ -1,0 +1,152 @@
+/**
+ * A simulated machine has its own network, host name, `/run` and `/dev/shm`, and loses all four when it is powered off.
+ * Its processes are those of its UTS namespace, which one idle process keeps alive.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Failure, ifThere } from '#common';
+import { startTimeOf } from '#membership/data-folder';
+import { addressAt, ip, type Namespaces, remove } from './namespaces.ts';
+
+export interface MachinePlan {
+  readonly name: string;
+  readonly folder: string;
+  readonly network: Namespaces;
+  /** The last number of its address. */
+  readonly place: number;
+  readonly bridge: string;
+  /** Otherwise it runs until `powerOff`. */
+  readonly endsWithThisProcess?: boolean;
+}
+
+const boot = `hostname "$0"
+  mount -t tmpfs -o mode=1777 shm /dev/shm; mount -t tmpfs -o mode=755 run /run; mount -t sysfs sys /sys
+  ip link set lo up; echo; read -r _
+  ip address add "$1/24" dev eth0; ip link set eth0 up; ip route add default via "$2"
+  echo; exec >/dev/null 2>&1`;
+
+export class SimulatedMachine {
+  readonly name: string;
+  readonly address: string;
+  /** The bridge's end of its network cable. */
+  readonly cable: string;
+  private readonly plan: MachinePlan;
+  private readonly pidFile: string;
+
+  constructor(plan: MachinePlan) {
+    this.plan = plan;
+    this.name = plan.name;
+    this.address = addressAt(plan.network, plan.place);
+    this.cable = `pc${plan.network.tag}${plan.place}`;
+    this.pidFile = join(plan.folder, `${plan.name}.pid`);
+  }
+
+  get isOn(): boolean {
+    return this.findHolder() !== undefined;
+  }
+
+  /** The arguments of `nsenter` that run a command on it. */
+  get enter(): string[] {
+    const pid = this.findHolder();
+    if (pid !== undefined)
+      return [`--target=${pid}`, '--net', '--mount', '--uts', '--ipc', `-W${this.plan.folder}`];
+    const message = `The machine ${this.name} is off. Start it with pileus cluster start`;
+    throw new Failure('closed', 'start-failed', message);
+  }
+
+  async powerOn(): Promise<void> {
+    if (this.isOn) return;
+    const { name, network, place, bridge, endsWithThisProcess = false } = this.plan;
+    const idle = endsWithThisProcess ? 'cat; exec pkill -9 --ns $$ --nslist uts' : 'exec sleep inf';
+    const namespaces = ['--net', '--uts', '--ipc', '--mount', '--propagation', 'slave'];
+    const script = ['sh', '-ec', `${boot}; ${idle}`, name, this.address, addressAt(network, 1)];
+    const holder = spawn('unshare', [...namespaces, ...script], {
+      cwd: '/',
+      detached: true,
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    const ended = once(holder, 'exit').then(() => 'ended');
+    const nextStep = async (): Promise<void> => {
+      if ((await Promise.race([once(holder.stdout, 'data'), ended])) !== 'ended') return;
+      const message = `Cannot create the namespaces of ${name}. Run the command as root`;
+      throw new Failure('denied', 'no-namespaces', message);
+    };
+    await nextStep();
+    const pid = Number(holder.pid);
+    fs.writeFileSync(this.pidFile, `${pid} ${startTimeOf(pid)}`);
+    const mac = `02:70:63:00:00:${place.toString(16).padStart(2, '0')}`;
+    const peer = ['peer', 'name', 'eth0', 'address', mac, 'netns', String(pid)];
+    ip('link', 'add', this.cable, 'type', 'veth', ...peer);
+    ip('link', 'set', this.cable, 'master', bridge, 'up');
+    holder.stdin.write('\n');
+    await nextStep();
+    if (!endsWithThisProcess) holder.stdin.end();
+    holder.unref();
+  }
+
+  /** The cable goes first: peers of a machine without power get no TCP reset. */
+  async powerOff(): Promise<void> {
+    this.signal('SIGSTOP');
+    remove('link', 'del', this.cable);
+    await this.kill();
+    const holder = this.findHolder();
+    if (holder !== undefined) process.kill(-holder, 'SIGKILL');
+    fs.rmSync(this.pidFile, { force: true });
+  }
+
+  /** Kills its processes. Its kernel state stays, so it still answers ARP and refuses connections. */
+  async kill(): Promise<void> {
+    this.signal('SIGSTOP');
+    while (this.signal('SIGKILL') > 0) await sleep(20);
+  }
+
+  /** Also reaches processes that are forked meanwhile. Returns how many there were. */
+  signal(signal: NodeJS.Signals): number {
+    const signalled = new Set<number>();
+    for (;;) {
+      const rest = this.processes().filter((pid) => !signalled.has(pid));
+      if (rest.length === 0) return signalled.size;
+      for (const pid of rest) {
+        signalled.add(pid);
+        unlessGone(() => process.kill(pid, signal));
+      }
+    }
+  }
+
+  processes(): number[] {
+    const holder = this.findHolder();
+    const namespace = holder === undefined ? undefined : namespaceOf(holder);
+    if (namespace === undefined || namespace === namespaceOf(process.pid)) return [];
+    return fs
+      .readdirSync('/proc')
+      .map(Number)
+      .filter((pid) => pid > 0 && namespaceOf(pid) === namespace && groupOf(pid) !== holder);
+  }
+
+  private findHolder(): number | undefined {
+    const [pid, started] = ifThere(() => fs.readFileSync(this.pidFile, 'utf8'))?.split(' ') ?? [];
+    return String(startTimeOf(Number(pid))) === started ? Number(pid) : undefined;
+  }
+}
+
+const namespaceOf = (pid: number): string | undefined =>
+  unlessGone(() => fs.readlinkSync(`/proc/${pid}/ns/uts`));
+
+function groupOf(pid: number): number {
+  const stat = unlessGone(() => fs.readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? '';
+  return Number(stat.slice(stat.lastIndexOf(')')).split(' ')[3]);
+}
+
+/** Undefined when the process has exited, for which `/proc` has three errors. */
+export function unlessGone<T>(act: () => T): T | undefined {
+  try {
+    return act();
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (['ENOENT', 'ESRCH', 'EACCES'].includes(code)) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,158 @@
+/** One simulated machine of a test: its commands, its disks and its faults. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { dataFolder } from '#membership/data-folder';
+import type { CloudStatus } from '#server/cloud-types';
+import { call } from '#server/control/client';
+import {
+  type Disk,
+  kernelNameOf,
+  makeDisk,
+  mountDisk,
+  unmountDisk,
+} from '../../../cli/test-cluster/disks.ts';
+import {
+  type MachinePlan,
+  SimulatedMachine,
+  unlessGone,
+} from '../../../cli/test-cluster/simulated-machine.ts';
+import { type CloudInfo, launcher, type Ran, type RunOptions, run, runOk } from '../cloud.ts';
+
+export interface TestMachinePlan extends MachinePlan {
+  readonly region: number;
+  readonly disks: number;
+  readonly diskMib: number | undefined;
+}
+
+/** `inbound`: it sends, but receives nothing. */
+export type Cut = 'both' | 'inbound' | 'outbound';
+
+export class TestMachine extends SimulatedMachine {
+  readonly region: number;
+  /** The data folder, on its system disk. */
+  readonly data: string;
+  readonly disks: readonly Disk[];
+  /** The launcher that `pileus` runs; another checkout's stands for another release. */
+  program = launcher;
+  private readonly allDisks: readonly Disk[];
+  private readonly diskMib: number | undefined;
+
+  constructor(plan: TestMachinePlan) {
+    super({ ...plan, endsWithThisProcess: true });
+    const disk = (name: string): Disk => ({
+      file: join(plan.folder, `${name}.disk`),
+      place: join(plan.folder, name),
+    });
+    this.region = plan.region;
+    this.diskMib = plan.diskMib;
+    this.data = join(plan.folder, plan.name, 'data');
+    this.disks = Array.from({ length: plan.disks }, (_, at) => disk(`${plan.name}-${at + 1}`));
+    this.allDisks = [disk(plan.name), ...this.disks];
+    this.wipe();
+  }
+
+  get deviceOptions(): string[] {
+    return this.disks.flatMap(({ place }) => ['--device', place]);
+  }
+
+  /** Never fails for the exit code. */
+  run(command: readonly string[], options: RunOptions = {}): Promise<Ran> {
+    return run('nsenter', [...this.enter, ...command], options);
+  }
+
+  sh(script: string, options: RunOptions = {}): Promise<string> {
+    return runOk('nsenter', [...this.enter, 'bash', '-eo', 'pipefail', '-c', script], options);
+  }
+
+  pileus(args: readonly string[], options: RunOptions = {}): Promise<string> {
+    return runOk('nsenter', [...this.enter, this.program, ...args, '--data', this.data], options);
+  }
+
+  writeSettings(settings: object): void {
+    fs.mkdirSync(this.data, { recursive: true });
+    fs.writeFileSync(join(this.data, 'settings.yaml'), stringify(settings));
+  }
+
+  /** By the control socket, which is cheaper than the command. */
+  status(): Promise<CloudStatus> {
+    return call(dataFolder(this.data), 'status');
+  }
+
+  async info(): Promise<CloudInfo> {
+    return (await call(dataFolder(this.data), 'info')) as CloudInfo;
+  }
+
+  override async powerOn(): Promise<void> {
+    if (this.diskMib !== undefined) for (const disk of this.allDisks) mountDisk(disk);
+    await super.powerOn();
+  }
+
+  /** Disks that are file systems of their own lose what was not synced. */
+  override async powerOff(): Promise<void> {
+    const mounted = this.diskMib !== undefined && this.isOn ? this.allDisks : [];
+    await super.powerOff();
+    for (const disk of mounted) makeReadOnly(disk);
+    for (const disk of mounted) await unmountDisk(disk);
+  }
+
+  /** Power returns, and the service manager starts Pileus. */
+  async boot(): Promise<void> {
+    await this.powerOn();
+    await this.pileus(['up']);
+  }
+
+  /** Replaces disks by empty ones while the machine is off; by default all, with the data folder. */
+  wipe(disks: readonly Disk[] = this.allDisks): void {
+    for (const disk of disks) {
+      fs.rmSync(disk.place, { recursive: true, force: true });
+      fs.mkdirSync(disk.place);
+      if (this.diskMib !== undefined) makeDisk(disk, this.diskMib);
+    }
+  }
+
+  freeze(): void {
+    this.signal('SIGSTOP');
+  }
+
+  thaw(): void {
+    this.signal('SIGCONT');
+  }
+
+  /** Drops its IP packets, or only those of some peers. ARP still passes, as behind a wrong firewall rule. */
+  async cut(direction: Cut = 'both', peers: readonly TestMachine[] = []): Promise<void> {
+    const only = (field: string) =>
+      peers.length === 0 ? '' : `ip ${field} { ${peers.map((peer) => peer.address).join(', ')} }`;
+    const inbound = direction === 'outbound' ? '' : `iifname eth0 ${only('saddr')} drop;`;
+    const outbound = direction === 'inbound' ? '' : `oifname eth0 ${only('daddr')} drop;`;
+    const input = `table inet cut {
+      chain in { type filter hook prerouting priority -400; ${inbound} }
+      chain out { type filter hook postrouting priority 400; ${outbound} }
+    }`;
+    await this.sh('nft -f -', { input });
+  }
+
+  async heal(): Promise<void> {
+    await this.sh('nft add table inet cut; nft delete table inet cut');
+  }
+
+  /** Resident and proportional memory, and processor time, of each process. */
+  usage() {
+    return this.processes().map((pid) => {
+      const read = (file: string) =>
+        unlessGone(() => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
+      const [memory, stat] = [read('smaps_rollup'), read('stat')];
+      const megabytes = (field: string) =>
+        Number(new RegExp(`^${field}: +(\\d+)`, 'm').exec(memory)?.[1] ?? 0) / 1024;
+      const ticks = stat.slice(stat.lastIndexOf(')')).split(' ').slice(12, 16);
+      const cpuMs = 10 * ticks.reduce((sum, one) => sum + Number(one), 0);
+      const name = read('comm').trim();
+      return { pid, name, rssMb: megabytes('Rss'), pssMb: megabytes('Pss'), cpuMs };
+    });
+  }
+}
+
+/** An error aborts ext4's journal, and nothing more reaches the disk. */
+export function makeReadOnly(disk: Disk): void {
+  fs.writeFileSync(`/sys/fs/ext4/${kernelNameOf(disk)}/trigger_fs_error`, '1');
+}
