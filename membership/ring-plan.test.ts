@@ -18,9 +18,9 @@ function ringOf(first: number) {
   return { ring: buildRing(spec).ring, nodeOf: (id: number) => `machine ${zones[id]}` };
 }
 
-async function neededOf(first: number) {
+async function neededOf(first: number, remove: string[] = []) {
   const { ring, nodeOf } = ringOf(first);
-  const target = targetOf(ring, { weights: {}, remove: [] });
+  const target = targetOf(ring, { weights: {}, remove });
   const replicator = { measure: async () => new Map<number, number>() };
   const parts = { ring, target, replicator, nodeOf, unwell: new Map() };
   return (await planRing({ ...parts, partitionsMax: 100, bytesPerSecond: 1 })).exposure.needed;
@@ -28,7 +28,8 @@ async function neededOf(first: number) {
 
 test('a plan names the machines that will have most copies of something', async () => {
   expect(await neededOf(2)).toEqual([]);
-  const needed = await neededOf(1);
+  expect(await neededOf(1)).toEqual([]);
+  const needed = await neededOf(1, ['d1']);
   expect(needed.map(({ node }) => node).sort()).toEqual(['machine 2', 'machine 3']);
   for (const { partitions } of needed) expect(partitions).toBeGreaterThan(5);
 });

@@ -3,7 +3,7 @@ import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
 import {
-  buildRing,
+  buildClusterRing,
   countWaves,
   type MovePlan,
   measureRing,
@@ -79,8 +79,8 @@ export interface PlanParts {
   readonly bytesPerSecond: number;
 }
 
-/** The ring that is wanted, with as little moved as that allows. */
-export function targetOf(ring: Ring, wish: RingChangeRequest): Ring {
+/** The ring that is wanted, with as little moved as that allows. `majorityOn`: see `buildClusterRing`. */
+export function targetOf(ring: Ring, wish: RingChangeRequest, majorityOn?: string): Ring {
   const present = ring.devices.filter((device) => device !== undefined);
   for (const name of [...Object.keys(wish.weights), ...wish.remove])
     if (!present.some(({ device }) => device === name)) {
@@ -100,7 +100,8 @@ export function targetOf(ring: Ring, wish: RingChangeRequest): Ring {
   }
   const { partPower } = ring;
   const { overload = 0 } = wish;
-  return buildRing({ partPower, replicas, overload, minPartHours: 0, seed: 0, devices }, ring).ring;
+  const spec = { partPower, replicas, overload, minPartHours: 0, seed: 0, devices };
+  return buildClusterRing(spec, ring, { majorityOn });
 }
 
 export async function planRing(parts: PlanParts): Promise<RingPlan> {

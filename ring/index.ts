@@ -1,7 +1,9 @@
 /** Placement: which devices hold a partition, how that is decided, and the file that tells it. */
 export { type BuildTimes, type BuiltRing, buildRing } from './builder.ts';
+export { buildClusterRing } from './cluster-ring.ts';
 export { parseDevice, type RingDevice } from './device.ts';
 export { JointRing, type RingView } from './joint-ring.ts';
+export { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
 export { measureRing, type RingMeasures } from './measure.ts';
 export {
   type DeviceMoves,

@@ -3,6 +3,7 @@
  * in nothing else. Pure, like the builder: where a change was stopped, the next wave follows from the ring then in force.
  */
 import { Failure } from '#common';
+import { largestGroup, machineOf } from './machines.ts';
 import { Ring } from './placement.ts';
 
 export interface WaveOptions {
@@ -49,10 +50,9 @@ function replaced(current: Ring, target: Ring, options: WaveOptions): Uint16Arra
   let touched = 0;
   for (let partition = 0; partition < current.partitionCount; partition++) {
     if (touched >= options.partitionsMax) break;
-    const { leaving, arriving } = differenceAt(current, target, partition);
-    const from = leaving[0];
-    const to = arriving[0];
-    if (from === undefined || to === undefined) continue;
+    const move = safestMove(current, target, partition);
+    if (move === undefined) continue;
+    const { from, to } = move;
     rows ??= current.rows.map((row) => Uint16Array.from(row));
     // A device that stands twice in a partition (a ring of too few devices) leaves one slot after the other.
     const row = rows.find((one) => one[partition] === from) as Uint16Array;
@@ -60,6 +60,20 @@ function replaced(current: Ring, target: Ring, options: WaveOptions): Uint16Arra
     touched += 1;
   }
   return rows;
+}
+
+/** Where several replicas of a partition have to move: the move that leaves fewest on one machine, and then in one region. */
+function safestMove(current: Ring, target: Ring, partition: number) {
+  const { leaving, arriving } = differenceAt(current, target, partition);
+  const moves = leaving.flatMap((from) => arriving.map((to) => ({ from, to })));
+  if (moves.length < 2) return moves[0];
+  const rated = moves.map(({ from, to }) => {
+    const ids = [...without(slotsAt(current, partition), [from]), to];
+    const devices = ids.map((id) => target.devices[id] ?? current.device(id));
+    const inRegion = largestGroup(devices.map(({ region }) => region));
+    return { from, to, inRegion, onMachine: largestGroup(devices.map(machineOf)) };
+  });
+  return rated.sort((a, b) => a.onMachine - b.onMachine || a.inRegion - b.inRegion)[0];
 }
 
 /** The last row gets longer, or another one begins: partitions in order, as the file wants it. */

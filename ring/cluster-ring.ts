@@ -1,0 +1,134 @@
+/**
+ * Builds the ring of a live cluster, where surviving a machine or a region takes precedence over the weights.
+ *
+ * 1. Split the replicas evenly over the regions, and within each by weight over its machines, up to a limit per machine.
+ * 2. Give those shares to the builder as weights, with each machine as one node in one zone.
+ * 3. Rebalance until nothing moves. The result may differ from `old` in several replicas of a partition; `waves.ts` moves them one at a time.
+ */
+import { buildRing } from './builder.ts';
+import type { RingDevice } from './device.ts';
+import { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
+import { Ring } from './placement.ts';
+import type { RingSpec } from './spec.ts';
+import { shareOut } from './targets.ts';
+
+export interface ClusterRingOptions {
+  /** With exactly two machines: the one (`machineOf`) that holds a majority of every partition. The other is its spare. */
+  readonly majorityOn?: string | undefined;
+}
+
+/** Its devices that have a weight. */
+type Machine = readonly RingDevice[];
+
+export function buildClusterRing(
+  spec: RingSpec,
+  old?: Ring,
+  options: ClusterRingOptions = {},
+): Ring {
+  const weighted = spec.devices.filter(({ weight }) => weight > 0);
+  const machines = [...Map.groupBy(weighted, machineOf).values()];
+  const shares =
+    weighted.length < spec.replicas ? undefined : sharesOf(machines, spec.replicas, options);
+  if (shares === undefined) return buildRing(spec, old).ring;
+  const devices = weightedByShares(spec.devices, shares);
+  const overload = machines.length < redundantDomainsMin ? 0 : spec.overload;
+  let built = rebalance({ ...spec, devices, overload }, old);
+  // The overload disperses over zones, which can crowd a machine that is alone in its zone.
+  if (overload > 0 && mostOnOneMachine(built) > machineLimit(machines, spec.replicas))
+    built = rebalance({ ...spec, devices, overload: 0 }, old);
+  const byId = new Map(spec.devices.map((device) => [device.id, device]));
+  return new Ring({
+    ...built,
+    devices: built.devices.map((_, id) => byId.get(id)),
+    version: (old?.version ?? 0) + 1,
+  });
+}
+
+/** Average replicas of a partition per machine; undefined where the weights alone decide. */
+function sharesOf(
+  machines: readonly Machine[],
+  replicas: number,
+  { majorityOn }: ClusterRingOptions,
+): Map<Machine, number> | undefined {
+  if (machines.length >= redundantDomainsMin) return dispersedShares(machines, replicas);
+  const main = machines.find((machine) => machine.some((one) => machineOf(one) === majorityOn));
+  const spare = machines.find((machine) => machine !== main);
+  if (main === undefined || spare === undefined) return undefined;
+  const majority = Math.min(replicas, Math.floor(replicas / 2) + 1);
+  const share = Math.min(main.length, Math.max(majority, replicas - spare.length));
+  return new Map([
+    [main, share],
+    [spare, replicas - share],
+  ]);
+}
+
+function dispersedShares(machines: readonly Machine[], replicas: number): Map<Machine, number> {
+  const limit = machineLimit(machines, replicas);
+  const roomOf = (machine: Machine) => Math.min(limit, machine.length);
+  const regions = [...Map.groupBy(machines, ([device]) => device?.region).values()];
+  const rooms = regions.map((region) => sumOf(region.map(roomOf)));
+  const regionLimit = lowestLimit(rooms, replicas);
+  const claims = regions.map((region, at) => ({
+    weight: weightOf(region.flat()),
+    least: Math.min(rooms[at] ?? 0, regionLimit - 1),
+    most: Math.min(rooms[at] ?? 0, regionLimit),
+  }));
+  const ofRegions = shareOut(claims, replicas);
+  return new Map(
+    regions.flatMap((region, at) => {
+      const wanted = region.map((one) => ({ weight: weightOf(one), least: 0, most: roomOf(one) }));
+      const shares = shareOut(wanted, ofRegions[at] ?? 0);
+      return region.map((machine, index) => [machine, shares[index] ?? 0] as const);
+    }),
+  );
+}
+
+function machineLimit(machines: readonly Machine[], replicas: number): number {
+  return lowestLimit(
+    machines.map(({ length }) => length),
+    replicas,
+  );
+}
+
+/** The lowest limit per domain at which domains of these sizes hold all replicas. */
+function lowestLimit(rooms: readonly number[], replicas: number): number {
+  let limit = 1;
+  while (sumOf(rooms.map((room) => Math.min(room, limit))) < replicas) limit += 1;
+  return limit;
+}
+
+function weightedByShares(
+  devices: readonly RingDevice[],
+  shares: ReadonlyMap<Machine, number>,
+): RingDevice[] {
+  const adjusted = new Map<number, RingDevice>();
+  for (const [machine, share] of shares) {
+    const [first] = machine;
+    if (first === undefined) continue;
+    const claims = machine.map(({ weight }) => ({ weight, least: 0, most: 1 }));
+    const weights = shareOut(claims, share);
+    // A machine whose devices name several zones becomes a zone of its own.
+    const zone = machine.every((one) => one.zone === first.zone) ? first.zone : -1 - first.id;
+    const place = { region: first.region, zone, ip: machineOf(first) };
+    for (const [at, device] of machine.entries())
+      adjusted.set(device.id, { ...device, ...place, weight: weights[at] ?? 0 });
+  }
+  return devices.map((device) => adjusted.get(device.id) ?? device);
+}
+
+function rebalance(spec: RingSpec, old: Ring | undefined): Ring {
+  let built = buildRing(spec, old);
+  for (let round = 0; round < 2 * spec.replicas && built.replicasMoved > 0; round++)
+    built = buildRing(spec, built.ring);
+  return built.ring;
+}
+
+function mostOnOneMachine(ring: Ring): number {
+  let most = 0;
+  for (let partition = 0; partition < ring.partitionCount; partition++)
+    most = Math.max(most, largestGroup(ring.primaries(partition).map(machineOf)));
+  return most;
+}
+
+const sumOf = (values: readonly number[]): number => values.reduce((sum, one) => sum + one, 0);
+const weightOf = (devices: Machine): number => sumOf(devices.map(({ weight }) => weight));
