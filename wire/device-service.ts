@@ -191,7 +191,19 @@ export interface DeviceStatus {
   readonly notice?: string;
 }
 
+/** What heartbeats show of the node that serves a device. */
+export interface NodeContact {
+  /** False while the node is disconnected or silent. A hint for choosing replicas: a request may still succeed. */
+  readonly isResponsive: boolean;
+  /** When `isResponsive` last changed. */
+  readonly sinceUs: number;
+  /** The shortest recent round trip; undefined before the first. */
+  readonly roundTripMs: number | undefined;
+}
+
 export interface DeviceService {
+  /** Of a device in another process. */
+  readonly contact?: NodeContact | undefined;
   /** Of a device on another machine: how often there has been a connection. What failed over an earlier one says nothing of this one. */
   readonly connections?: number;
   /** The row, tombstones included, or undefined when this device never saw it. `body`: also the inline body. */

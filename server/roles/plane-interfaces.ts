@@ -21,6 +21,7 @@ import type {
 import type { Handlers } from '../control/call-table.ts';
 import type { ControlHandler } from '../control/protocol.ts';
 import type { HostConnection, KnownHost } from '../hosts/protocols.ts';
+import type { MachineReport } from '../machines/machine-types.ts';
 import type { GatewayCalls, ObjectStore } from '../planes/storage-calls.ts';
 import type { ListenersTls } from './public-tls.ts';
 
@@ -86,6 +87,8 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly missingRequirements: readonly MissingRequirement[];
   readonly services: readonly ServiceLine[];
   readonly processes: readonly ProcessLine[];
+  /** Facts about machines, and what losing each would cause. */
+  readonly machines: readonly MachineReport[];
 }
 
 /** Joins the parts that several services report. */
@@ -100,6 +103,7 @@ export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlSta
     datapaths: Object.assign({}, ...parts.map((part) => part.datapaths)),
     missingRequirements: parts.flatMap((part) => part.missingRequirements ?? []),
     services: parts.flatMap((part) => part.services ?? []),
+    machines: parts.flatMap((part) => part.machines ?? []),
     processes: parts.flatMap((part) => part.processes ?? []),
   };
 }

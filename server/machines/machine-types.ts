@@ -1,0 +1,72 @@
+/** The machines of a cloud as `status --json` and the control API show them. */
+
+/** `member` runs every role; the others were added with `node add` or `host add`. */
+export type MachineKind = 'member' | 'storage' | 'compute';
+
+/** One effect of losing a machine, given the present state of the others. */
+export interface Consequence {
+  /** What is affected, such as `storage`, `control plane`, `volumes` or `servers`. */
+  readonly subject: string;
+  /** `degraded`: the cloud continues or recovers by itself. `outage`: something waits for the machine or an operator. `data-loss`: the machine has the only copy. */
+  readonly severity: 'degraded' | 'outage' | 'data-loss';
+  /** A clause in the conditional: "2 servers would restart on other machines". */
+  readonly text: string;
+  readonly remedy?: string;
+}
+
+export interface LossForecast {
+  /** No consequence is worse than `degraded`. */
+  readonly survives: boolean;
+  readonly consequences: readonly Consequence[];
+}
+
+export interface MachineLine {
+  readonly name: string;
+  readonly address: string;
+  /** Null for a machine without devices. */
+  readonly zone: number | null;
+  readonly region: number | null;
+  readonly kind: MachineKind;
+  /** `catching-up`: it responds, and repair has not yet confirmed that it has everything. */
+  readonly state: 'up' | 'catching-up' | 'down';
+  /** When it began or ceased to respond, as far as the reporting process has seen; ISO 8601. */
+  readonly since: string | null;
+  readonly controller: boolean;
+  /** From the reporting machine; null for that one, and while unknown. */
+  readonly roundTripMs: number | null;
+  readonly devices: readonly string[];
+  readonly ifLost: LossForecast;
+}
+
+export interface RegionLine {
+  readonly region: number;
+  readonly machines: readonly string[];
+  readonly ifLost: LossForecast;
+}
+
+/** What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same name are merged. */
+export interface MachineReport {
+  readonly name: string;
+  /** A report with a kind also lists a machine that has no devices. */
+  readonly kind?: MachineKind;
+  readonly address?: string;
+  readonly controller?: boolean;
+  /** Used for a machine without devices. */
+  readonly up?: boolean;
+  readonly ifLost?: readonly Consequence[];
+}
+
+/** Ring partitions by how many of their replicas are usable now. */
+export interface RedundancyLine {
+  readonly partitions: number;
+  /** A replica is on a device that is down, being refilled or catching up. */
+  readonly degraded: number;
+  /** Those of them that have no quorum. */
+  readonly unavailable: number;
+  /** The pass that brings returned or replaced devices up to date; null when there are none. */
+  readonly repair: {
+    readonly devices: readonly string[];
+    readonly done: number;
+    readonly partitions: number;
+  } | null;
+}
