@@ -14,6 +14,7 @@ import { hostCommand } from './commands/host.ts';
 import { imageCommand } from './commands/image.ts';
 import { auditCommand, eventsCommand } from './commands/journal.ts';
 import { keyCommand } from './commands/key.ts';
+import { addressCommand } from './commands/members/address.ts';
 import { networkCommand } from './commands/network.ts';
 import { joinCommand, nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
@@ -51,6 +52,7 @@ export function program(): Command {
     clusterCommand(),
     nodeCommand(),
     joinCommand(),
+    addressCommand(),
     userCommand(),
     containerCommand(),
     keyCommand(),

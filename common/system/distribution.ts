@@ -2,7 +2,14 @@
 import * as fs from 'node:fs';
 import { ifThere } from '../if-there.ts';
 
-export type Feature = 'images' | 'servers' | 'guest' | 'demo' | 'networks' | 'namespaces';
+export type Feature =
+  | 'images'
+  | 'servers'
+  | 'guest'
+  | 'demo'
+  | 'networks'
+  | 'namespaces'
+  | 'address';
 
 export interface Family {
   /** `apt`: Pileus installs missing packages and builds its guest image. `manual`: it only says what to install. */
@@ -29,6 +36,7 @@ const debian: Family = {
     demo: ['python3-openstackclient', 'openssh-client'],
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
     namespaces: ['iproute2'],
+    address: ['keepalived', 'iproute2'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `apt-get install -y --no-install-recommends ${packages.join(' ')}`,
@@ -51,6 +59,7 @@ const fedora: Family = {
     demo: ['python3-openstackclient', 'openssh-clients'],
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
     namespaces: ['iproute'],
+    address: ['keepalived', 'iproute'],
   },
   qemu: 'qemu-system-x86_64',
   install: (packages) => `dnf install -y ${packages.join(' ')}`,
@@ -87,6 +96,7 @@ const unknown: Family = {
     demo: ['openstack', 'ssh'],
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
     namespaces: ['ip'],
+    address: ['keepalived', 'ip'],
   },
   qemu: 'qemu-system-x86_64',
   install: (programs) => `install the packages that provide ${programs.join(', ')}`,

@@ -46,6 +46,13 @@ export interface ImageLine {
 }
 
 /** What both commands print: the versions of a key, the newest last. */
+export interface AddressReport {
+  /** What the catalog names. */
+  readonly address: string | null;
+  readonly virtualIp: string | null;
+  readonly heldBy: readonly string[];
+}
+
 export interface KeyVersion {
   readonly name: string;
   readonly version: number;

@@ -81,6 +81,13 @@ export const callTable = {
   'container-show': takes(container).returns<answers.ContainerState>(),
   'container-split': takes({ ...container, shards }).returns<ShardState>(),
   'container-merge': takes({ ...container, shards }).returns<ShardState>(),
+  'address-set': takes({
+    address: name,
+    name: optional(name),
+    external: flag,
+  }).returns<answers.AddressReport>(),
+  'address-show': takes({}).returns<answers.AddressReport>(),
+  'address-unset': takes({}).returns<void>(),
   'key-show': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 

@@ -1,4 +1,6 @@
 /** The roles that a member opens, in this order. Each imports its code when it applies, so that a storage-only member stays small. */
 import type { MemberRole } from './member-interfaces.ts';
 
-export const memberRoles: readonly MemberRole[] = [];
+export const memberRoles: readonly MemberRole[] = [
+  async (...role) => (await import('../address/address-role.ts')).addressRole(...role),
+];

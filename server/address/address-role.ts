@@ -1,0 +1,140 @@
+/** The cluster's shared address: the calls behind `pileus address …`, and its lines in `status`. */
+import { isIP } from 'node:net';
+import { Failure, isFailure, systemClock } from '#common';
+import type { AddressReport } from '../control/answers.ts';
+import type { CallArguments } from '../control/call-table.ts';
+import type { MemberContext, MemberRole } from '../members/member-interfaces.ts';
+import type { ControlStatus } from '../roles/plane-interfaces.ts';
+import { findOwner } from './address-in-use.ts';
+import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
+import { badAddress } from './vrrp-plan.ts';
+
+interface AddressCalls {
+  prepare(address: string): Promise<unknown>;
+  held(): Promise<string | undefined>;
+}
+
+const service = 'address';
+const electionMsMax = 30_000;
+const hostName = /^(?:[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?\.)*[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/i;
+
+export const addressRole: MemberRole = async (member, opened) => {
+  const virtualIp = new VirtualIp(member);
+  opened.add(() => virtualIp.close());
+  member.peers.offer<AddressCalls>(service, {
+    prepare: (address) => virtualIp.prepare(address),
+    held: async () => virtualIp.held,
+  });
+  member.addStatus(async () => statusOf(member, virtualIp));
+  member.addCalls({
+    'address-show': () => report(member, virtualIp),
+    'address-set': (wanted) => setAddress(member, virtualIp, wanted),
+    'address-unset': async () => {
+      await member.address.set(undefined);
+      await member.shared.set(virtualIpKey, undefined);
+    },
+  });
+};
+
+/** The catalog changes last, when the address answers. */
+async function setAddress(
+  member: MemberContext,
+  virtualIp: VirtualIp,
+  { address, name, external = false }: CallArguments<'address-set'>,
+): Promise<AddressReport> {
+  const isVirtual = isIP(address) !== 0 && !external;
+  for (const host of [address, name ?? address])
+    if (isIP(host) === 0 && !hostName.test(host))
+      throw badAddress(
+        `${host} is neither an IP address nor a host name. Give it without scheme, port or prefix length`,
+      );
+  if (!isVirtual && name !== undefined)
+    throw badAddress(`--name is for a virtual IP. Run \`pileus address set ${name}\` instead`);
+  if (isVirtual) await checkVirtualIp(member, virtualIp, address);
+  await member.shared.set(virtualIpKey, isVirtual ? address : undefined);
+  if (isVirtual) await awaitHolder(member, address);
+  await member.address.set((name ?? address).toLowerCase());
+  return report(member, virtualIp);
+}
+
+async function checkVirtualIp(
+  member: MemberContext,
+  virtualIp: VirtualIp,
+  address: string,
+): Promise<void> {
+  if (isIP(address) === 6)
+    throw badAddress(
+      'A virtual IP must be an IPv4 address. For IPv6, use a host name, or a load balancer with --external',
+    );
+  const plan = await virtualIp.prepare(address);
+  const owner = virtualIp.address === address ? undefined : await findOwner(plan);
+  if (owner !== undefined)
+    throw badAddress(
+      `${address} is in use by the machine with MAC address ${owner}. Choose an unused address, or add --external if that is your load balancer`,
+    );
+  await Promise.all(reachable(member).map(({ calls }) => calls.prepare(address)));
+}
+
+async function awaitHolder(member: MemberContext, address: string): Promise<void> {
+  const endMs = systemClock.monotonicMs() + electionMsMax;
+  for (let holders: string[] = []; holders.length !== 1; ) {
+    if (systemClock.monotonicMs() > endMs)
+      throw new Failure('unreachable', 'address-not-held', holderProblem(address, holders));
+    await systemClock.sleep(500);
+    holders = await holdersOf(member, address);
+  }
+}
+
+const holderProblem = (address: string, holders: readonly string[]): string =>
+  holders.length === 0
+    ? `No member holds the virtual IP ${address}. \`pileus status\` shows why`
+    : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Allow VRRP (IP protocol 112) between them`;
+
+async function report(member: MemberContext, { address }: VirtualIp): Promise<AddressReport> {
+  return {
+    address: member.address.get() ?? null,
+    virtualIp: address ?? null,
+    heldBy: address === undefined ? [] : await holdersOf(member, address),
+  };
+}
+
+async function holdersOf(member: MemberContext, address: string): Promise<string[]> {
+  const answers = reachable(member).map(async ({ name, calls }) => {
+    try {
+      return (await calls.held()) === address ? [name] : [];
+    } catch (error) {
+      if (isFailure(error, 'unreachable')) return [];
+      throw error;
+    }
+  });
+  return (await Promise.all(answers)).flat();
+}
+
+function reachable({ peers }: MemberContext): { name: string; calls: AddressCalls }[] {
+  return peers
+    .list()
+    .filter(({ name }) => peers.isReachable(name))
+    .map(({ name }) => ({ name, calls: peers.of<AddressCalls>(name, service) }));
+}
+
+async function statusOf(
+  member: MemberContext,
+  { address, problem, held }: VirtualIp,
+): Promise<Partial<ControlStatus>> {
+  const { name } = member.peers.self;
+  if (problem !== undefined)
+    return { outages: [`${name} cannot take over the virtual IP ${address}: ${problem}`] };
+  if (held !== undefined) {
+    // A member that has just gone silent must not delay `status`.
+    const late = systemClock.sleep(300).then(() => []);
+    const holders = await Promise.race([holdersOf(member, held), late]);
+    if (holders.length > 1) return { outages: [holderProblem(held, holders)] };
+    return { notes: [`The virtual IP ${held} is on ${name}`] };
+  }
+  if (member.address.get() !== undefined || member.peers.list().length < 3) return {};
+  return {
+    notes: [
+      'Clients depend on the member whose address they use. Give them one that fails over: `pileus address set ADDRESS`',
+    ],
+  };
+}

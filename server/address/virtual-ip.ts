@@ -1,0 +1,143 @@
+/** A member's part in the virtual IP: it runs keepalived while it can serve objects, and listens on the address once it has held it. */
+import { lookup } from 'node:dns/promises';
+import { networkInterfaces } from 'node:os';
+import { Failure, messageOf, systemClock } from '#common';
+import { findProgram, installAdvice } from '#common/system/distribution';
+import type { MemberContext } from '../members/member-interfaces.ts';
+import { installPackages, mayInstall, packagesFor } from '../packages.ts';
+import { Keepalived } from './keepalived.ts';
+import { badAddress, planVrrp, type VrrpPlan } from './vrrp-plan.ts';
+
+export const virtualIpKey = 'virtual-ip';
+
+const tickMs = 500;
+const retryMsMax = 30_000;
+
+export class VirtualIp {
+  /** Why this member cannot take the address. */
+  problem: string | undefined;
+  private readonly member: MemberContext;
+  private readonly closing = new AbortController();
+  private readonly running: Promise<void>;
+  private keepalived: Keepalived | undefined;
+  private configuredHosts = '';
+  private listeners: { readonly address: string; close(): void } | undefined;
+  private wake: () => void = () => undefined;
+
+  constructor(member: MemberContext) {
+    this.member = member;
+    this.running = this.run();
+  }
+
+  get address(): string | undefined {
+    const address = this.member.shared.get(virtualIpKey);
+    return typeof address === 'string' ? address : undefined;
+  }
+
+  /** The address at which this member answers now. */
+  get held(): string | undefined {
+    return this.keepalived?.isMaster ? this.listeners?.address : undefined;
+  }
+
+  /** Fails with the reason if this member could not hold the address. Installs keepalived. */
+  async prepare(address: string): Promise<VrrpPlan> {
+    const { self } = this.member.peers;
+    const others = this.member.peers.list().filter(({ name }) => name !== self.name);
+    const plan = planVrrp({
+      address,
+      member: self.name,
+      source: await resolve(self.host),
+      peers: await Promise.all(others.map(({ host }) => resolve(host))),
+      interfaces: networkInterfaces(),
+    });
+    if (process.getuid?.() !== 0)
+      throw badAddress(
+        `Member ${self.name} does not run as root, which a virtual IP needs. Run it as root, or use a load balancer with --external`,
+      );
+    if (['keepalived', 'ip'].every((program) => findProgram(program) !== undefined)) return plan;
+    if (!mayInstall()) {
+      const message = `Member ${self.name} lacks keepalived; ${installAdvice('address')}`;
+      throw new Failure('missing', 'packages-missing', message);
+    }
+    await installPackages(packagesFor.address, this.closing.signal);
+    return plan;
+  }
+
+  async close(): Promise<void> {
+    this.closing.abort();
+    this.wake();
+    await this.running;
+    await this.stopKeepalived();
+    this.listeners?.close();
+  }
+
+  private async run(): Promise<void> {
+    let retryMs = tickMs;
+    while (!this.closing.signal.aborted) {
+      try {
+        if (await this.step()) [this.problem, retryMs] = [undefined, tickMs];
+        await this.pause(tickMs);
+      } catch (error) {
+        this.problem = messageOf(error);
+        this.member.context.log.warn({ err: error }, 'cannot take part in the virtual IP');
+        await this.stopKeepalived();
+        await this.pause(retryMs);
+        retryMs = Math.min(retryMsMax, 2 * retryMs);
+      }
+    }
+  }
+
+  /** False while it is too early to say that keepalived works. */
+  private async step(): Promise<boolean> {
+    const { member, address } = this;
+    if (this.listeners?.address !== address) {
+      this.listeners?.close();
+      this.listeners = undefined;
+    }
+    const wanted = member.isServing() ? address : undefined;
+    if (this.keepalived?.address !== wanted) await this.stopKeepalived();
+    if (wanted === undefined) return true;
+    const hosts = member.peers
+      .list()
+      .map(({ host }) => host)
+      .join();
+    if (this.keepalived === undefined || hosts !== this.configuredHosts) {
+      const plan = await this.prepare(wanted);
+      this.configuredHosts = hosts;
+      this.keepalived?.reload(plan);
+      this.keepalived ??= new Keepalived(member.folder.path('run', 'vrrp'), plan, () =>
+        this.wake(),
+      );
+      return false;
+    }
+    if (this.keepalived.hasExited) {
+      const facts = { output: this.keepalived.output };
+      const message = 'keepalived exited and will be restarted. log/pileus.log has its output';
+      throw new Failure('unreachable', 'keepalived-exited', message, { facts });
+    }
+    this.keepalived.tick();
+    if (this.keepalived.isMaster && this.listeners === undefined) {
+      // A bound socket stays valid while the address is elsewhere.
+      const listening = await member.address.listen(wanted);
+      this.listeners = { address: wanted, close: () => listening.close() };
+    }
+    return true;
+  }
+
+  private async stopKeepalived(): Promise<void> {
+    await this.keepalived?.stop();
+    this.keepalived = undefined;
+  }
+
+  private async pause(ms: number): Promise<void> {
+    if (this.closing.signal.aborted) return;
+    const { promise, resolve: wake } = Promise.withResolvers<void>();
+    const timer = systemClock.after(ms, wake);
+    this.wake = wake;
+    await promise;
+    timer.cancel();
+  }
+}
+
+const resolve = async (host: string): Promise<string> =>
+  (await lookup(host, { family: 4 })).address;

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { planVrrp } from './vrrp-plan.ts';
+
+const ipv4 = (address: string, netmask: string, internal = false) =>
+  ({ address, netmask, internal, family: 'IPv4' }) as const;
+
+const plan = (address: string) =>
+  planVrrp({
+    address,
+    member: 'm1',
+    source: '10.0.0.1',
+    peers: ['10.0.0.2'],
+    interfaces: {
+      lo: [ipv4('127.0.0.1', '255.0.0.0', true)],
+      eth0: [ipv4('10.0.0.1', '255.255.255.0'), ipv4('10.0.0.100', '255.255.255.255')],
+      'eth1:public': [ipv4('192.168.4.9', '255.255.254.0')],
+    },
+  });
+
+test.each([
+  ['10.0.0.100', 'eth0'],
+  ['192.168.4.255', 'eth1'],
+  ['192.168.5.0', 'eth1'],
+])('%s goes on %s', (address, addressInterface) => {
+  expect(plan(address)).toMatchObject({ addressInterface, sourceInterface: 'eth0' });
+});
+
+test.each([
+  ['10.0.0.1', 'address of a member'],
+  ['10.0.0.2', 'address of a member'],
+  ['192.168.4.9', 'address of a member'],
+  ['10.0.1.5', 'not in a network of member m1'],
+  ['127.0.0.5', 'not in a network of member m1'],
+  ['10.0.0.0', 'network or broadcast'],
+  ['192.168.5.255', 'network or broadcast'],
+])('%s is refused', (address, reason) => {
+  expect(() => plan(address)).toThrow(reason);
+});
