@@ -1,29 +1,37 @@
-/** `pileus cluster …`: a cluster of made-up machines on this one, for trying out what several machines do. */
-import * as fs from 'node:fs';
-import { Command } from 'commander';
-import { self } from '#server/command-name';
-import { groupCommand, integerArgument, jsonOption, print } from './options.ts';
+/** `pileus cluster …`: a cluster of simulated machines on this one, for trying out what several machines do. */
+import { Command, Option } from 'commander';
+import type { UpOptions } from '../test-cluster/cluster-actions.ts';
+import { groupCommand, integerArgument, jsonOption } from './options.ts';
 
-interface UpOptions {
-  readonly zones: number;
-  readonly nodes: number;
-  readonly devices: number;
-  readonly replicas: number;
-  readonly partPower: number;
-  readonly diskMib?: number;
-  readonly settings?: string;
-  readonly json?: boolean;
-}
+const load = () => import('../test-cluster/cluster-actions.ts');
 
-const load = () => import('../test-cluster/test-cluster.ts');
+const memberOption = (flags: string, about: string): Option =>
+  new Option(flags, about).conflicts(['zones', 'nodes', 'replicas', 'diskMib']);
 
 export function clusterCommand(): Command {
   const up = new Command('up')
     .description('start a cluster on machines simulated with network namespaces; needs root')
     .argument('<folder>', "the cluster's directory: new, empty, or that of a stopped cluster")
-    .option('--zones <n>', '', integerArgument(1, 16), 3)
+    .addOption(
+      memberOption(
+        '--members <n>',
+        'equal members, instead of storage nodes and an API node',
+      ).argParser(integerArgument(2, 32)),
+    )
+    .addOption(
+      memberOption('--regions <n>', 'spread the members over regions with delayed links').argParser(
+        integerArgument(2, 9),
+      ),
+    )
+    .option(
+      '--round-trip-ms <n>',
+      'the round trip between regions (default: 100)',
+      integerArgument(0, 1000),
+    )
+    .addOption(memberOption('--only <part>', 'members run only this part').choices(['storage']))
+    .option('--zones <n>', 'zones of storage machines', integerArgument(1, 16), 3)
     .option('--nodes <n>', 'storage machines in each zone', integerArgument(1, 8), 2)
-    .option('--devices <n>', 'devices on each storage machine', integerArgument(1, 16), 1)
+    .option('--devices <n>', 'devices on each machine', integerArgument(1, 16), 1)
     .option('--replicas <n>', 'number of replicas', integerArgument(1, 16), 3)
     .option('--part-power <n>', 'the ring has 2^n partitions', integerArgument(1, 20), 10)
     .option(
@@ -33,65 +41,31 @@ export function clusterCommand(): Command {
     )
     .option('--settings <file>', 'settings of all machines (YAML)')
     .addOption(jsonOption())
-    .action(async (folder: string, options: UpOptions) => {
-      const { makeCluster, readCluster, startAll } = await load();
-      if (!fs.existsSync(`${folder}/cluster.json`)) {
-        const { settings: file, ...rest } = options;
-        const { readYamlFile } = await import('#server/yaml-file');
-        const settings =
-          file === undefined
-            ? undefined
-            : readYamlFile(file, { code: 'bad-settings', read: (found) => found });
-        await makeCluster({ folder, ...rest, ...(settings === undefined ? {} : { settings }) });
-      }
-      await startAll(folder);
-      const cluster = readCluster(folder);
-      if (options.json === true) return print(cluster);
-      for (const { name, address, zone } of cluster.machines)
-        print(
-          `${name.padEnd(6)} ${address.padEnd(14)} ${zone === undefined ? 'controller, API node' : `zone ${zone}`}`,
-        );
-      print(`\n${self} status --data ${folder}/front`);
-    });
-  const start = oneMachine(
-    'start',
-    'start a machine that was stopped or killed',
-    async (folder, name) => {
-      const { machineCalled, startMachine } = await load();
-      await startMachine(folder, machineCalled(folder, name));
-    },
-  );
-  const stop = oneMachine('stop', 'stop a machine', async (folder, name) => {
-    const { machineCalled, stopMachine } = await load();
-    await stopMachine(folder, machineCalled(folder, name));
-  });
+    .action(async (folder: string, options: UpOptions) => (await load()).up(folder, options));
   const restart = new Command('restart')
     .description(
       "restart the machines one at a time, as in an upgrade; clients notice only the API node's restart",
     )
     .argument('<folder>')
-    .action(async (folder: string) => (await load()).restartAll(folder, print));
+    .action(async (folder: string) => (await load()).restart(folder));
   const down = new Command('down')
     .description('stop the cluster and remove its machines; the data stays')
     .argument('<folder>')
-    .action(async (folder: string) => (await load()).removeCluster(folder));
+    .action(async (folder: string) => (await load()).down(folder));
   return groupCommand('cluster', 'simulate a cluster on this machine', [
     up,
-    start,
-    stop,
+    oneMachine('start', 'start a machine that was stopped or killed'),
+    oneMachine('stop', 'stop a machine'),
+    oneMachine('kill', "cut a machine's power"),
     restart,
     down,
   ]);
 }
 
-function oneMachine(
-  name: string,
-  about: string,
-  run: (folder: string, machine: string) => Promise<void>,
-): Command {
-  return new Command(name)
+function oneMachine(action: 'start' | 'stop' | 'kill', about: string): Command {
+  return new Command(action)
     .description(about)
     .argument('<folder>')
     .argument('<machine>')
-    .action(run);
+    .action(async (folder: string, name: string) => (await load())[action](folder, name));
 }

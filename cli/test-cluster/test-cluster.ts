@@ -232,7 +232,7 @@ export async function restartAll(folder: string, say: (line: string) => void): P
   }
 }
 
-async function untilSpared(front: ReturnType<typeof dataOf>, name: string): Promise<void> {
+export async function untilSpared(front: ReturnType<typeof dataOf>, name: string): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += 200) {
     try {
       await call(front, 'node-may-stop', { name });

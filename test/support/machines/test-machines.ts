@@ -48,6 +48,8 @@ export class TestMachines {
     const { count = 3, regions = 1, roundTripMs = 100, disks = 2, diskMib } = options;
     const folder = scratchFolder(name);
     const network = claimNetwork(systemRandom.bytes(2).toString('hex'));
+    // Nothing that the machines send leaves this one.
+    fs.writeFileSync(`/proc/sys/net/ipv4/conf/${bridgeOf(network)}/forwarding`, '0');
     if (regions > 1) makeRegions(network, regions, roundTripMs);
     if (diskMib !== undefined) shareMounts(folder);
     this.folder = folder;

@@ -1,0 +1,100 @@
+/** What `pileus cluster …` does, for both kinds of simulated cluster: members, and storage nodes with one API node. */
+import * as fs from 'node:fs';
+import { Failure } from '#common';
+import { dataFolder, findRunning } from '#membership/data-folder';
+import { self } from '#server/command-name';
+import { readYamlFile } from '#server/yaml-file';
+import { print } from '../commands/options.ts';
+import { MemberCluster } from './member-cluster.ts';
+import * as nodes from './test-cluster.ts';
+
+export interface UpOptions {
+  readonly zones: number;
+  readonly nodes: number;
+  readonly devices: number;
+  readonly replicas: number;
+  readonly partPower: number;
+  readonly diskMib?: number;
+  readonly members?: number;
+  readonly regions?: number;
+  readonly roundTripMs?: number;
+  readonly only?: string;
+  readonly settings?: string;
+  readonly json?: boolean;
+}
+
+export async function up(folder: string, options: UpOptions): Promise<void> {
+  const { members, regions, only, roundTripMs } = options;
+  if (roundTripMs !== undefined && regions === undefined)
+    throw new Failure('invalid', 'bad-arguments', '--round-trip-ms needs --regions');
+  const found = MemberCluster.find(folder);
+  if ((found ?? members ?? regions ?? only) === undefined) return upNodes(folder, options);
+  for (const { machine } of found?.members ?? []) await found?.start(machine.name);
+  const cluster = found ?? (await createMembers(folder, options));
+  const machines = cluster.members.map(({ machine, region, data }) => ({
+    name: machine.name,
+    address: machine.address,
+    region,
+    data,
+  }));
+  if (options.json === true) return print({ machines, freeAddress: cluster.freeAddress });
+  for (const { name, address, region } of machines)
+    print(`${name.padEnd(6)} ${address.padEnd(14)} region ${region}`);
+  print(`\n${self} address set ${cluster.freeAddress} --data ${folder}/m1`);
+  print(`${self} cluster kill ${folder} m1\n${self} status --data ${folder}/m2`);
+}
+
+function createMembers(folder: string, options: UpOptions): Promise<MemberCluster> {
+  const { regions = 1, members = Math.max(3, regions), roundTripMs = 100, devices, only } = options;
+  if (members < regions)
+    throw new Failure('invalid', 'bad-arguments', `${regions} regions need as many --members`);
+  const given: { cloud?: object } = readSettings(options) ?? {};
+  const settings = { ...given, cloud: { partPower: options.partPower, ...given.cloud } };
+  return MemberCluster.create(folder, { members, regions, roundTripMs, devices, only, settings });
+}
+
+async function upNodes(folder: string, options: UpOptions): Promise<void> {
+  if (!fs.existsSync(`${folder}/cluster.json`))
+    await nodes.makeCluster({ folder, ...options, settings: readSettings(options) });
+  await nodes.startAll(folder);
+  const cluster = nodes.readCluster(folder);
+  if (options.json === true) return print(cluster);
+  for (const { name, address, zone } of cluster.machines) {
+    const role = zone === undefined ? 'controller, API node' : `zone ${zone}`;
+    print(`${name.padEnd(6)} ${address.padEnd(14)} ${role}`);
+  }
+  print(`\n${self} status --data ${folder}/front`);
+}
+
+const readSettings = ({ settings: file }: UpOptions): unknown =>
+  file === undefined
+    ? undefined
+    : readYamlFile(file, { code: 'bad-settings', read: (found) => found });
+
+export const start = (folder: string, name: string): Promise<void> =>
+  MemberCluster.find(folder)?.start(name) ??
+  nodes.startMachine(folder, nodes.machineCalled(folder, name));
+
+export const stop = (folder: string, name: string): Promise<void> =>
+  MemberCluster.find(folder)?.stop(name) ??
+  nodes.stopMachine(folder, nodes.machineCalled(folder, name));
+
+export async function kill(folder: string, name: string): Promise<void> {
+  const cluster = MemberCluster.find(folder);
+  if (cluster !== undefined) return cluster.kill(name);
+  const pid = findRunning(nodes.dataOf(folder, nodes.machineCalled(folder, name)));
+  if (pid !== undefined) process.kill(pid, 'SIGKILL');
+}
+
+export async function restart(folder: string): Promise<void> {
+  const cluster = MemberCluster.find(folder);
+  if (cluster === undefined) return nodes.restartAll(folder, print);
+  for (const { machine, data } of cluster.members) {
+    await nodes.untilSpared(dataFolder(data), machine.name);
+    cluster.restart(machine.name);
+    print(`${machine.name} was restarted`);
+  }
+}
+
+export const down = (folder: string): Promise<void> =>
+  MemberCluster.find(folder)?.remove() ?? nodes.removeCluster(folder);

@@ -1,0 +1,149 @@
+/** A simulated cluster of members, formed by the commands that an operator would type on real machines. */
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join, resolve } from 'node:path';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { Failure, systemRandom } from '#common';
+import { writePrivate } from '#membership/data-folder';
+import { addressAt, bridgeOf, claimNetwork, removeNamespaces } from './namespaces.ts';
+import { makeRegions, regionBridge, removeRegions } from './region-links.ts';
+import { SimulatedMachine } from './simulated-machine.ts';
+
+const Description = Type.Object({
+  version: Type.Literal(1),
+  tag: Type.String(),
+  network: Type.String(),
+  members: Type.Integer(),
+  regions: Type.Integer(),
+});
+
+export interface MemberClusterOptions {
+  readonly members: number;
+  readonly regions: number;
+  readonly roundTripMs: number;
+  readonly devices: number;
+  readonly only: string | undefined;
+  readonly settings: object;
+}
+
+interface SimulatedMember {
+  readonly machine: SimulatedMachine;
+  readonly region: number;
+  readonly data: string;
+}
+
+const descriptionIn = (folder: string): string => join(folder, 'members.json');
+
+export class MemberCluster {
+  readonly members: readonly SimulatedMember[];
+  private readonly folder: string;
+  private readonly description: Static<typeof Description>;
+
+  private constructor(folder: string, description: Static<typeof Description>) {
+    this.folder = folder;
+    this.description = description;
+    this.members = Array.from({ length: description.members }, (_, at) => {
+      const [name, region] = [`m${at + 1}`, (at % description.regions) + 1];
+      const bridge =
+        description.regions > 1 ? regionBridge(description, region) : bridgeOf(description);
+      const plan = { name, folder, bridge, network: description, place: 11 + at };
+      return { machine: new SimulatedMachine(plan), region, data: join(folder, name) };
+    });
+  }
+
+  static find(folder: string): MemberCluster | undefined {
+    const path = descriptionIn(folder);
+    if (!fs.existsSync(path)) return undefined;
+    const description: unknown = JSON.parse(fs.readFileSync(path, 'utf8'));
+    if (Value.Check(Description, description))
+      return new MemberCluster(resolve(folder), description);
+    const message = `The cluster description ${path} is invalid. Create the cluster again in an empty directory`;
+    throw new Failure('corrupt', 'cluster-damaged', message);
+  }
+
+  /** After a failure, `remove` cleans up. */
+  static async create(folder: string, options: MemberClusterOptions): Promise<MemberCluster> {
+    const { members, regions } = options;
+    fs.mkdirSync(folder, { recursive: true });
+    if (fs.readdirSync(folder).length > 0)
+      throw new Failure('conflict', 'not-empty', `${folder} is not empty. Choose a new directory`);
+    const network = claimNetwork(systemRandom.bytes(2).toString('hex'));
+    const description = { version: 1, ...network, members, regions } as const;
+    writePrivate(descriptionIn(folder), JSON.stringify(description));
+    if (regions > 1) makeRegions(network, regions, options.roundTripMs);
+    const cluster = new MemberCluster(resolve(folder), description);
+    for (const member of cluster.members) await cluster.add(member, options);
+    return cluster;
+  }
+
+  /** An unused address of the members' network. */
+  get freeAddress(): string {
+    return addressAt(this.description, 100);
+  }
+
+  async start(name: string): Promise<void> {
+    const member = this.get(name);
+    await member.machine.powerOn();
+    pileus(member, ['up']);
+  }
+
+  async stop(name: string): Promise<void> {
+    const member = this.get(name);
+    if (member.machine.isOn) pileus(member, ['down', '--all']);
+    await member.machine.powerOff();
+  }
+
+  async kill(name: string): Promise<void> {
+    await this.get(name).machine.powerOff();
+  }
+
+  /** Guests keep running. */
+  restart(name: string): void {
+    for (const command of ['down', 'up']) pileus(this.get(name), [command]);
+  }
+
+  async remove(): Promise<void> {
+    const { description } = this;
+    for (const { machine } of this.members) await machine.powerOff();
+    if (description.regions > 1) removeRegions(description, description.regions);
+    removeNamespaces(description, []);
+    fs.rmSync(descriptionIn(this.folder));
+  }
+
+  private async add(member: SimulatedMember, options: MemberClusterOptions): Promise<void> {
+    const first = this.get('m1');
+    const disks = Array.from({ length: options.devices }, (_, at) => `${member.data}-${at + 1}`);
+    for (const folder of [member.data, ...disks]) fs.mkdirSync(folder, { mode: 0o700 });
+    const devices = disks.flatMap((disk) => ['--device', disk]);
+    await member.machine.powerOn();
+    if (member === first) {
+      writePrivate(join(member.data, 'settings.yaml'), JSON.stringify(options.settings, null, 2));
+      const only = options.only === undefined ? [] : ['--only', options.only];
+      pileus(member, ['up', '--host', member.machine.address, ...devices, ...only]);
+    } else {
+      const { token } = JSON.parse(pileus(first, ['invite', '--json']));
+      pileus(member, ['join', token, '--region', String(member.region), ...devices]);
+    }
+  }
+
+  private get(name: string): SimulatedMember {
+    const member = this.members.find(({ machine }) => machine.name === name);
+    if (member !== undefined) return member;
+    const message = `The cluster has no machine ${name}. Use a name that pileus cluster up printed`;
+    throw new Failure('missing', 'no-such-machine', message);
+  }
+}
+
+/** Progress and errors go to our standard error. */
+function pileus({ machine, data }: SimulatedMember, args: readonly string[]): string {
+  const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
+  const { status, stdout } = spawnSync(
+    'nsenter',
+    [...machine.enter, ...program, ...args, '--data', data],
+    { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
+  );
+  if (status === 0) return stdout;
+  const message = `pileus ${args[0]} failed on ${machine.name}, for the reason above. pileus cluster down removes the machines`;
+  throw new Failure('closed', 'start-failed', message);
+}
