@@ -4,6 +4,7 @@ export { createNbdServer, type NbdServer, type NbdServerOptions } from './nbd/se
 export { createNbdTls, type NbdCertificates, type NbdTls } from './nbd/tls.ts';
 export { type BlockGatewaySettings, blockGatewaySettings } from './settings.ts';
 export type { KeyStore } from './volume/ciphers.ts';
+export type { ClusterTraits } from './volume/head/durability.ts';
 export type { VolumeHead } from './volume/head/head.ts';
 export type { ReadOnlyVolume } from './volume/reading/read-only-volume.ts';
 export type { AllocationRun } from './volume/segments/allocation.ts';

@@ -54,7 +54,14 @@ export const blockGatewaySettings = declareSettings({
     default: 30_000,
     min: 1,
     max: 3_600_000,
-    about: 'Maximum time that repeatedly overwritten, unflushed data stays only in memory.',
+    about: 'Maximum age of written data before its segment is sealed and uploaded.',
+  },
+  writeThrough: {
+    type: 'choice',
+    choices: ['auto', 'always', 'never'],
+    default: 'auto',
+    about:
+      'Which NBD clients get a write acknowledged only when it is durable. `auto` means those that can outlive the gateway. With `never`, such a client can lose unflushed writes without an error.',
   },
   logFileBytes: {
     type: 'integer',

@@ -58,4 +58,23 @@ export interface Blobs {
   delete(id: string): Promise<void>;
   /** Refuses, on a majority of every device set, writes of the scope below `epoch`. */
   raiseFence(fence: Fence): Promise<void>;
+  readonly fenced: FencedBlobs;
+}
+
+/**
+ * Blobs and journals that are written under a fence. Every call needs only a majority of the primaries. After a read with a fence, an older writer
+ * gets no acknowledgement for anything that the read did not find.
+ *
+ * A journal is a sequence of records from one writer. It is named by a blob ID and stored on that blob's primaries.
+ */
+export interface FencedBlobs {
+  exists(id: string, fence?: Fence): Promise<boolean>;
+  /** One round trip. Records are numbered from 0, and the writer must stop after a failure. */
+  append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void>;
+  /** The longest prefix, which has every acknowledged record. A second read may differ in the unacknowledged last one. */
+  readJournal(journal: string, fence: Fence): Promise<Buffer[]>;
+  /** The blob IDs of that prefix, for garbage collection. */
+  journalBlobs(journal: string): Promise<string[]>;
+  /** Deletes all records. */
+  trim(journal: string): Promise<void>;
 }

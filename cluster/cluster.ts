@@ -106,6 +106,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     close: async () => {
       tables.repair.close();
       blobs.repair.close();
+      blobs.fenced.close();
     },
   };
 }

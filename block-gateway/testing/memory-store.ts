@@ -106,7 +106,26 @@ export class MemoryStore {
           });
         this.fences.set(scope, epoch);
       }),
+    fenced: {
+      exists: (id) => this.around('stat', () => this.contents.has(id)),
+      append: async (journal, index, record, fence) => {
+        await this.blobs.put([record], { id: `${journal}.${index}`, fence });
+      },
+      readJournal: (journal) =>
+        this.around('read', () => this.recordsOf(journal).map((id) => this.content(id))),
+      journalBlobs: (journal) => this.around('stat', () => this.recordsOf(journal)),
+      trim: (journal) =>
+        this.around('delete-blob', () => {
+          for (const id of this.recordsOf(journal)) this.contents.delete(id);
+        }),
+    },
   };
+
+  private recordsOf(journal: string): string[] {
+    const ids: string[] = [];
+    while (this.contents.has(`${journal}.${ids.length}`)) ids.push(`${journal}.${ids.length}`);
+    return ids;
+  }
 
   private async around<T>(operation: string, effect: () => T): Promise<T> {
     await this.hook(operation);

@@ -3,6 +3,7 @@ import type { Blobs, Tables } from '#cluster';
 import type { Clock, Gate, Logger } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from './ciphers.ts';
+import type { ClusterTraits } from './head/durability.ts';
 import type { OpenNotes } from './head/open-notes.ts';
 import type { LogFiles } from './log/log-files.ts';
 import type { LineCache } from './reading/line-cache.ts';
@@ -16,6 +17,7 @@ import type { StoreSpace } from './segments/store-space.ts';
 export interface EngineContext {
   readonly tables: Tables;
   readonly blobs: Blobs;
+  readonly cluster: ClusterTraits;
   readonly clock: Clock;
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;

@@ -4,6 +4,7 @@ import { type Clock, type Disk, Failure, Gate, type KeptMemory, type Logger } fr
 import type { BlockGatewaySettings } from '../settings.ts';
 import { type KeyStore, noKeyStore } from './ciphers.ts';
 import type { EngineContext } from './context.ts';
+import { type ClusterTraits, singleMachine } from './head/durability.ts';
 import { OpenNotes } from './head/open-notes.ts';
 import { LogFiles } from './log/log-files.ts';
 import { batchBytes } from './log/log-format.ts';
@@ -21,6 +22,8 @@ import { pieceBytesOf, Volume } from './volume.ts';
 export interface EngineOptions {
   readonly tables: Tables;
   readonly blobs: Blobs;
+  /** One machine by default. */
+  readonly cluster?: ClusterTraits;
   readonly disk: Disk;
   /** This gateway's own folder for the write log. */
   readonly folder: string;
@@ -69,6 +72,7 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
   const context: EngineContext = {
     tables: options.tables,
     blobs,
+    cluster: options.cluster ?? singleMachine,
     clock: options.clock,
     settings,
     log,

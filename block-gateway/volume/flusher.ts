@@ -1,14 +1,20 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
  *   1. Each unstored segment appends its new data to its log file as one batch.
- *   2. Each file is synced once. With `replicated`, the batches are stored as blobs on a quorum.
+ *   2. Each file is synced once. With `replicated`, each batch is appended to its segment's journal on a quorum instead.
  *   3. The requests that were waiting when the round started are completed.
  * If the log cannot be written, the round seals the open segment and waits for its upload instead.
  */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
+import type { HeadKeeper } from './head/head-keeper.ts';
 import type { LineCipher } from './line-cipher.ts';
-import { encodeBatchHeader } from './log/log-format.ts';
+import {
+  type Batch,
+  batchBytes,
+  encodeBatchHeader,
+  encodeJournalRecord,
+} from './log/log-format.ts';
 import { deleteTail, putBatch } from './log/tail-blobs.ts';
 import type { Pending } from './pending.ts';
 import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
@@ -20,10 +26,12 @@ export interface FlusherOptions {
   readonly epoch: number;
   readonly cipher: LineCipher | undefined;
   readonly queue: SegmentQueue;
+  readonly keeper: HeadKeeper;
 }
 
 export class Flusher implements SegmentListener {
   private readonly options: FlusherOptions;
+  private readonly usesJournal: boolean;
   private round: Promise<void> | undefined;
   private next: Promise<void> | undefined;
   private logBroken = false;
@@ -33,6 +41,7 @@ export class Flusher implements SegmentListener {
 
   constructor(options: FlusherOptions) {
     this.options = options;
+    this.usesJournal = options.keeper.now.journal === true;
     options.queue.listen(this);
   }
 
@@ -93,7 +102,11 @@ export class Flusher implements SegmentListener {
         !segment.durable && (isLogBroken || loggedEntries < entries.count),
     );
     const outcomes = await Promise.allSettled(
-      dirty.map((pending) => this.writeBatch(pending, isPatient)),
+      dirty.map((pending) =>
+        !isPatient && isCheaperToUpload(pending)
+          ? this.uploaded(pending)
+          : this.writeBatch(pending, isPatient),
+      ),
     );
     let complete = true;
     for (const outcome of outcomes) {
@@ -103,13 +116,18 @@ export class Flusher implements SegmentListener {
     return complete;
   }
 
+  private async uploaded({ segment }: Pending): Promise<boolean> {
+    await this.options.queue.durable(segment.number).catch(failReplication);
+    return true;
+  }
+
   private noteBroken(error: unknown): false {
     if (!isFailure(error) || error.kind === 'bug') throw error;
     if (error.kind === 'denied') {
       this.options.queue.lose(error);
       throw error;
     }
-    if (error instanceof TailFailure) return false;
+    if (error instanceof ReplicationFailure) return false;
     // After a failed sync nobody knows what the disk holds, so this log is not believed again (cf. Rebello et al.,
     // "Can Applications Recover from fsync Failures?", 2020).
     this.logBroken = true;
@@ -140,7 +158,7 @@ export class Flusher implements SegmentListener {
       const { number } = pending.segment;
       const data =
         cipher?.encryptBatch(plain, { number, epoch }, dataOffset / sectorBytes) ?? plain;
-      const header = encodeBatchHeader({
+      const batch: Batch = {
         volumeId,
         number,
         epoch,
@@ -152,19 +170,16 @@ export class Flusher implements SegmentListener {
         until,
         dataOffset,
         data,
-      });
-      const index = pending.logBatches;
+      };
       const position = pending.logPosition;
-      pending.logPosition += header.length + roundUp(data.length, pageBytes);
+      pending.logPosition += batchBytes(until - from, data.length);
       pending.logBatches++;
       pending.loggedEntries = until;
       pending.loggedBytes += data.length;
       const { logFile } = pending;
-      if (logFile === undefined) {
-        const gap = Buffer.alloc(roundUp(data.length, pageBytes) - data.length);
-        await this.replicate(number, index, [header, data, gap]);
-      } else {
-        await logFile.file.write([header, data], position);
+      if (logFile === undefined) await this.replicate(pending, batch);
+      else {
+        await logFile.file.write([encodeBatchHeader(batch), data], position);
         await logFile.file.sync();
       }
       return true;
@@ -177,14 +192,21 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  private async replicate(number: number, index: number, chunks: readonly Buffer[]): Promise<void> {
-    const { context, volumeId, epoch } = this.options;
+  private async replicate({ segment }: Pending, batch: Batch): Promise<void> {
+    const { blobs, log } = this.options.context;
+    const { volumeId, number, epoch, index, data } = batch;
     try {
-      await putBatch(context.blobs, { volume: volumeId, number, epoch }, index, chunks);
+      if (this.usesJournal) {
+        const fence = { scope: volumeId, epoch };
+        await blobs.fenced.append(segment.blobId, index, encodeJournalRecord(batch), fence);
+      } else {
+        const gap = Buffer.alloc(roundUp(data.length, pageBytes) - data.length);
+        const chunks = [encodeBatchHeader(batch), data, gap];
+        await putBatch(blobs, { volume: volumeId, number, epoch }, index, chunks);
+      }
     } catch (error) {
-      if (!isFailure(error) || error.kind === 'bug' || error.kind === 'denied') throw error;
-      context.log.warn({ err: error, volumeId }, 'could not replicate the write log');
-      throw new TailFailure(error);
+      log.warn({ err: error, volumeId }, 'could not replicate the write log');
+      failReplication(error);
     }
   }
 
@@ -206,22 +228,34 @@ export class Flusher implements SegmentListener {
     const count = pending.logBatches;
     if (count === 0) return;
     pending.logBatches = 0;
-    const { number } = pending.segment;
-    deleteTail(context.blobs, { volume: volumeId, number, epoch }, count).catch(
-      (error: unknown) => {
-        if (!isFailure(error) || error.kind === 'bug') throw error;
-        // The segment is in the store, so nothing reads them again; recovery of this epoch or deletion finds them.
-        context.log.warn(
-          { err: error, volumeId, number },
-          'could not delete replicated write-log batches',
-        );
-      },
-    );
+    const { number, blobId } = pending.segment;
+    const deleted = this.usesJournal
+      ? context.blobs.fenced.trim(blobId)
+      : deleteTail(context.blobs, { volume: volumeId, number, epoch }, count);
+    deleted.catch((error: unknown) => {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+      // The segment is in the store, so nothing reads them again; recovery of this epoch or deletion finds them.
+      context.log.warn(
+        { err: error, volumeId, number },
+        'could not delete replicated write-log batches',
+      );
+    });
   }
 }
 
+/** A sealed segment is about to be uploaded anyway, so journaling most of it would send the data twice. */
+function isCheaperToUpload({ replicated, segment, loggedBytes, buffer }: Pending): boolean {
+  const isSealed = segment.headerBytes > 0;
+  return replicated && isSealed && segment.dataBytes - loggedBytes > buffer.length / 2;
+}
+
+function failReplication(error: unknown): never {
+  if (!isFailure(error) || error.kind === 'bug' || error.kind === 'denied') throw error;
+  throw new ReplicationFailure(error);
+}
+
 /** The storage nodes did not take a batch: FLUSH waits for the segment itself instead. */
-class TailFailure extends Failure {
+class ReplicationFailure extends Failure {
   constructor(cause: Failure) {
     super(cause.kind, cause.code, cause.message, { cause });
   }

@@ -6,7 +6,7 @@ import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
 import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
-import type { Durability, VolumeHead } from './head/head.ts';
+import { closedHead, type Durability, type VolumeHead } from './head/head.ts';
 import { HeadKeeper } from './head/head-keeper.ts';
 import { Lease } from './head/lease.ts';
 import { Terms } from './head/terms.ts';
@@ -460,7 +460,7 @@ export class Volume {
     givenUp.throwIfAborted();
     await this.checkpointer.finish();
     givenUp.throwIfAborted();
-    await this.keeper.change((head) => ({ ...head, gateway: '' }));
+    await this.keeper.change(closedHead);
     givenUp.throwIfAborted();
     await this.context.openNotes.remove(this.id);
   }

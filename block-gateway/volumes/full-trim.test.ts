@@ -75,6 +75,10 @@ class Cloud {
     const { blobs: inner, tables } = this.store;
     const blobs: Blobs = {
       ...inner,
+      fenced: {
+        ...inner.fenced,
+        append: (...call) => admit(call[2].length).then(() => inner.fenced.append(...call)),
+      },
       put: async (chunks, options) => {
         await admit(Buffer.concat(chunks).length, options?.frees).catch((error: unknown) => {
           options?.onReleased?.('free');

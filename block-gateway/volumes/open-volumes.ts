@@ -15,6 +15,8 @@ export interface OpenVolumesOptions {
 
 interface Held {
   readonly opening: Promise<Volume>;
+  /** Once it is open. */
+  volume?: Volume;
   /** Clients, and work of the gateway's own, such as letting go of a snapshot, which ends by itself. */
   users: number;
   clients: number;
@@ -35,6 +37,10 @@ export class OpenVolumes {
 
   get count(): number {
     return this.held.size;
+  }
+
+  volumes(): Volume[] {
+    return [...this.held.values()].flatMap(({ volume }) => volume ?? []);
   }
 
   has(id: string): boolean {
@@ -101,7 +107,10 @@ export class OpenVolumes {
       throw new Failure('busy', 'too-many-volumes', message, { facts: { open: this.held.size } });
     }
     const held: Held = {
-      opening: this.options.open(id),
+      opening: this.options.open(id).then((volume) => {
+        held.volume = volume;
+        return volume;
+      }),
       users: 0,
       clients: 0,
       unused: [],

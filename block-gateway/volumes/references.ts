@@ -135,7 +135,11 @@ async function walkRun(store: Store, { volume, epoch, found }: Walk, run: Run): 
   const end = run.end ?? (await lastStored(store, writer, run, lastEpoch)) + 1;
   for (let number = run.first; number < end + strayWindow; number++)
     for (let one = run.epoch; one <= lastEpoch; one++) {
-      found(segmentBlobId(writer, number, one));
+      const id = segmentBlobId(writer, number, one);
+      found(id);
+      // Recovery reads only the journals of the open run.
+      if (run.end === undefined && one === run.epoch)
+        for (const record of await store.blobs.fenced.journalBlobs(id)) found(record);
       await walkTail(store, { volume: writer, number, epoch: one, found });
     }
 }
@@ -149,9 +153,10 @@ async function lastStored(
   let last = run.first - 1;
   for (let number = run.first; number <= last + strayWindow; number++)
     for (let epoch = run.epoch; epoch <= lastEpoch; epoch++) {
-      const isSegment = await blobs.stat(segmentBlobId(volume, number, epoch));
+      const id = segmentBlobId(volume, number, epoch);
+      const isSegment = await blobs.stat(id);
       const isTail = isSegment ?? (await blobs.stat(tailBlobId(volume, number, epoch, 0)));
-      if (isTail !== undefined) last = number;
+      if (isTail !== undefined || (await blobs.fenced.journalBlobs(id)).length > 0) last = number;
     }
   return last;
 }

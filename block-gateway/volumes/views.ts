@@ -1,11 +1,14 @@
 /** The public representation of head rows and pins. */
+import { type ClusterTraits, withDefaultDurability } from '../volume/head/durability.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 import { volumeIdOf } from './contents/content-row.ts';
 import type { SnapshotInfo, VolumeInfo } from './service.ts';
 
-export function infoOf(head: VolumeHead): VolumeInfo {
-  const { name, project, sizeBytes, createdUs, state, durability, epoch, gateway } = head;
+export function infoOf(head: VolumeHead, cluster: ClusterTraits): VolumeInfo {
+  const { name, project, sizeBytes, createdUs, state, epoch, gateway } = head;
+  // A closed volume gets the default durability when it is opened.
+  const { durability } = gateway === '' ? withDefaultDurability(head, cluster) : head;
   const { sealed = false, qos = {}, retentionS = 0, encryption, parent, hold } = head;
   return {
     id: volumeIdOf(head),

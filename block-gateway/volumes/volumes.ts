@@ -1,5 +1,6 @@
 import { Failure, type Metrics, type Net, type Random, randomUuid } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../volume/engine.ts';
+import { needsReplication } from '../volume/head/durability.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import { oldestInstantMs } from '../volume/points/instant.ts';
@@ -12,6 +13,7 @@ import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/back
 import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
+import { DefaultDurability } from './durability/default-durability.ts';
 import { closedElsewhere } from './elsewhere.ts';
 import { exposeVolumes } from './gauges.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
@@ -79,6 +81,7 @@ type Detached = (volume: string, ended: Ended) => void;
 /** Public methods take the id of a volume. Heads, pins and open volumes are known by the id of a content (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
+  readonly defaultDurability: DefaultDurability;
   private readonly options: VolumesOptions;
   private readonly engine: Engine;
   private readonly held: OpenVolumes;
@@ -100,6 +103,7 @@ export class VolumesOfGateway implements Volumes {
     this.attachments = new Attachments({ tables, clock, random, secret });
     this.left = new LeftVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
     this.held = this.left.held;
+    this.defaultDurability = new DefaultDurability(context, this.held);
     this.points = new Points({
       context,
       open: this.held,
@@ -134,10 +138,11 @@ export class VolumesOfGateway implements Volumes {
     { id, replace }: Pick<CreateVolume, 'id' | 'replace'>,
     build: (content: Pick<NewContent, 'id' | 'contentOf'>) => Promise<VolumeHead>,
   ): Promise<VolumeInfo> {
-    if (replace !== undefined) return infoOf(await this.replacements.replace(id, replace, build));
+    if (replace !== undefined)
+      return this.infoOf(await this.replacements.replace(id, replace, build));
     // A late repeat of the creation may find that the first content was replaced.
     const present = id === undefined ? undefined : await findCurrentHead(this.options.tables, id);
-    return infoOf(present?.contentOf === undefined ? await build({}) : present);
+    return this.infoOf(present?.contentOf === undefined ? await build({}) : present);
   }
 
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void> {
@@ -149,6 +154,10 @@ export class VolumesOfGateway implements Volumes {
     return requireHead(await findCurrentHead(this.options.tables, id), id);
   }
 
+  private infoOf(head: VolumeHead): VolumeInfo {
+    return infoOf(head, this.engine.context.cluster);
+  }
+
   private contentOf(id: string): Promise<string> {
     return currentContent(this.options.tables, id);
   }
@@ -156,13 +165,13 @@ export class VolumesOfGateway implements Volumes {
   async get(id: string): Promise<VolumeInfo> {
     const head = await this.head(id);
     const oldestMs = oldestInstantMs(head, this.options.clock.nowUs() / 1000);
-    return { ...infoOf(head), ...(oldestMs === undefined ? {} : { oldestMs }) };
+    return { ...this.infoOf(head), ...(oldestMs === undefined ? {} : { oldestMs }) };
   }
 
   async find(project: string, idOrName: string): Promise<VolumeInfo | undefined> {
     const { tables } = this.options;
     const direct = await findCurrentHead(tables, idOrName);
-    if (direct?.project === project && direct.state !== 'gone') return infoOf(direct);
+    if (direct?.project === project && direct.state !== 'gone') return this.infoOf(direct);
     const [id, another] = await idsByName(tables, project, idOrName);
     if (another !== undefined) {
       const message = 'Several volumes have this name. Use the volume ID';
@@ -171,7 +180,7 @@ export class VolumesOfGateway implements Volumes {
       });
     }
     const named = id === undefined ? undefined : await findCurrentHead(tables, id);
-    return named === undefined ? undefined : infoOf(named);
+    return named === undefined ? undefined : this.infoOf(named);
   }
 
   list(
@@ -224,7 +233,7 @@ export class VolumesOfGateway implements Volumes {
       return { ...present, sizeBytes };
     });
     await settleIndex(this.options.tables, head);
-    return infoOf(head);
+    return this.infoOf(head);
   }
 
   async change(id: string, change: ChangeVolume): Promise<VolumeInfo> {
@@ -237,13 +246,13 @@ export class VolumesOfGateway implements Volumes {
     const head = await this.heads.alter(before.id, changed, change.durability);
     await settleIndex(this.options.tables, head);
     if (head.project !== before.project) await settleIndex(this.options.tables, before);
-    return infoOf(head);
+    return this.infoOf(head);
   }
 
   async rekey(id: string, keyId: string): Promise<VolumeInfo> {
     const head = await this.head(id);
     const change = await newKey(this.engine.context.keys, head, keyId);
-    return infoOf(await this.heads.alter(head.id, change));
+    return this.infoOf(await this.heads.alter(head.id, change));
   }
 
   /** Closes properly what an earlier process had open here when it ended; until then no other gateway opens it. */
@@ -319,7 +328,7 @@ export class VolumesOfGateway implements Volumes {
     to: { readonly snapshot: string } | { readonly atMs: number },
     revertId?: string,
   ): Promise<VolumeInfo> {
-    return infoOf(await this.heads.revert(await this.head(volume), to, revertId));
+    return this.infoOf(await this.heads.revert(await this.head(volume), to, revertId));
   }
 
   async open(id: string): Promise<OpenVolume> {
@@ -351,6 +360,8 @@ export class VolumesOfGateway implements Volumes {
     const volume = await this.engine.open(id, (head) =>
       this.left.check(head, this.options.gateway),
     );
+    if (needsReplication(volume.head, this.engine.context.cluster))
+      this.defaultDurability.applyLater();
     // Not waited for: it needs the volume, which is had only when this has returned.
     void this.points.endLeft(id, volume.leftPins);
     return volume;
@@ -445,6 +456,7 @@ export class VolumesOfGateway implements Volumes {
 
   async close(): Promise<void> {
     this.left.stop();
+    this.defaultDurability.stop();
     try {
       await this.held.close();
     } finally {

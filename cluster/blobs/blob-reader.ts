@@ -85,7 +85,7 @@ export class BlobReader {
 }
 
 /** While a replica moves, some write to one owner less, and know nothing of who has not heard of it. */
-function lackingNeeded(primaries: ReplicaSet): number {
+export function lackingNeeded(primaries: ReplicaSet): number {
   const { length, newcomers } = primaries;
   const smallest = newcomers === undefined ? length : length - 1;
   return length - thresholdsOf(smallest).majority + 1;

@@ -13,9 +13,11 @@ import { blobKeyOf, bytesOf, checkBlobBytes, newBlobId } from './blob-key.ts';
 import { BlobReader } from './blob-reader.ts';
 import { BlobRepair } from './blob-repair.ts';
 import { ReplicatedBlobWriter } from './blob-writer.ts';
+import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
 
 export class ReplicatedBlobs implements Blobs {
   readonly repair: BlobRepair;
+  readonly fenced: ReplicatedFencedBlobs;
   private readonly core: Core;
   private readonly reader: BlobReader;
   private readonly fences: Fences;
@@ -25,6 +27,9 @@ export class ReplicatedBlobs implements Blobs {
     this.repair = new BlobRepair(core);
     this.reader = new BlobReader(core, this.repair);
     this.fences = new Fences(core);
+    this.fenced = new ReplicatedFencedBlobs(core, (key, content, fence) =>
+      this.store(key, [content], content.length, { fence }),
+    );
   }
 
   async put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {

@@ -21,7 +21,7 @@ import { decodeTrailer, encodeTrailer, trailerBytes } from './trailer.ts';
 /** Lengths of blobs that were asked for, so that reading on by id alone asks but once. */
 const lengthsMax = 4096;
 
-export class ErasureBlobs implements Omit<Blobs, 'raiseFence'> {
+export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   readonly core: Core;
   readonly places: FragmentPlaces;
   readonly repair: BlobRepair;

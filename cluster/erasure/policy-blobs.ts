@@ -4,12 +4,14 @@ import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts
 import { stemDigits } from './code.ts';
 
 export class PolicyBlobs implements Blobs {
+  readonly fenced: Blobs['fenced'];
   private readonly replicated: Blobs;
-  private readonly coded: Omit<Blobs, 'raiseFence'>;
+  private readonly coded: Omit<Blobs, 'raiseFence' | 'fenced'>;
 
-  constructor(replicated: Blobs, coded: Omit<Blobs, 'raiseFence'>) {
+  constructor(replicated: Blobs, coded: Omit<Blobs, 'raiseFence' | 'fenced'>) {
     this.replicated = replicated;
     this.coded = coded;
+    this.fenced = replicated.fenced;
   }
 
   put(chunks: readonly Buffer[], options: BlobOptions = {}): Promise<BlobRef> {
@@ -40,11 +42,11 @@ export class PolicyBlobs implements Blobs {
     return this.replicated.raiseFence(fence);
   }
 
-  private for({ code }: BlobOptions): Omit<Blobs, 'raiseFence'> {
+  private for({ code }: BlobOptions): Omit<Blobs, 'raiseFence' | 'fenced'> {
     return code === undefined ? this.replicated : this.coded;
   }
 
-  private of(id: string): Omit<Blobs, 'raiseFence'> {
+  private of(id: string): Omit<Blobs, 'raiseFence' | 'fenced'> {
     return id.length === stemDigits ? this.replicated : this.coded;
   }
 }

@@ -254,5 +254,16 @@ function createBlobs(stored: Map<string, Buffer>, random: Random, fault: Fault):
       stored.delete(id);
     },
     raiseFence: async () => undefined,
+    fenced: {
+      exists: unfenced,
+      append: unfenced,
+      readJournal: unfenced,
+      journalBlobs: unfenced,
+      trim: unfenced,
+    },
   };
+}
+
+function unfenced(): never {
+  throw new Error('objects store no fenced blobs');
 }

@@ -78,6 +78,8 @@ export interface VolumeHead extends Manifest, Lent {
   readonly createdUs: number;
   readonly state: HeadState;
   readonly durability: Durability;
+  /** `local` was chosen, so the volume keeps it on several machines. */
+  readonly staysLocal?: boolean;
   /** Never written again. */
   readonly sealed?: boolean;
   readonly qos?: VolumeQos;
@@ -91,6 +93,10 @@ export interface VolumeHead extends Manifest, Lent {
   readonly epoch: number;
   /** Who opened it last; empty after a clean close. */
   readonly gateway: string;
+  /** Until the volume is closed: its replicated write log is a journal. */
+  readonly journal?: boolean;
+  /** Until the volume is closed: the attachment and nonce, as `ID.NONCE`, of a guest whose unflushed writes only `gateway` has. */
+  readonly writeBack?: string;
   /** Since when `checkpoint` and `tail` are what the volume is made of. */
   readonly sinceUs?: number;
   /** Time of the last revert to a point in time, which abandoned part of a segment. */
@@ -123,14 +129,25 @@ export function endOf(head: VolumeHead): number {
   return last === undefined ? (head.checkpoint?.next ?? 1) : (last.end ?? last.first);
 }
 
+/** The head after a clean close. */
+export function closedHead({
+  journal: _format,
+  writeBack: _guest,
+  ...head
+}: VolumeHead): VolumeHead {
+  return { ...head, gateway: '' };
+}
+
 export function encodeHead(head: VolumeHead): Buffer {
-  return Buffer.from(JSON.stringify({ format: 'pileus-volume-head', version: 2, ...head }));
+  // An older release must refuse the volume instead of recovering it without its journal.
+  const version = head.journal === true && head.durability === 'replicated' ? 3 : 2;
+  return Buffer.from(JSON.stringify({ format: 'pileus-volume-head', version, ...head }));
 }
 
 export function decodeHead(meta: Buffer): VolumeHead {
   const fields = new Fields(parseObject(meta.toString('utf8')));
   const version = fields.whole('version');
-  if (fields.text('format') !== 'pileus-volume-head' || version < 1 || version > 2)
+  if (fields.text('format') !== 'pileus-volume-head' || version < 1 || version > 3)
     throw headFailure('format');
   const state = headStates.find((one) => one === fields.text('state'));
   if (state === undefined) throw headFailure('state');
@@ -154,7 +171,7 @@ export function decodeHead(meta: Buffer): VolumeHead {
   return head;
 }
 
-/** What version 2 added. */
+/** What versions 2 and 3 added. */
 function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const qos = fields.object('qos');
   const encryption = fields.object('encryption');
@@ -167,7 +184,11 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const revertedUs = fields.maybeWhole('revertedUs');
   const revertedBy = fields.maybeText('revertedBy');
   const contentOf = fields.maybeText('contentOf');
+  const writeBack = fields.maybeText('writeBack');
   return {
+    ...(writeBack === undefined ? {} : { writeBack }),
+    ...(fields.flag('journal') ? { journal: true } : {}),
+    ...(fields.flag('staysLocal') ? { staysLocal: true } : {}),
     ...(contentOf === undefined ? {} : { contentOf }),
     ...(fields.flag('sealed') ? { sealed: true } : {}),
     ...(qos === undefined ? {} : { qos: decodeQos(qos) }),

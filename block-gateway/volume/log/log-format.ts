@@ -1,5 +1,5 @@
 /**
- * The bytes of the write log (docs/formats/volume-log.md): batches, each on a page of its own, each with the entries and the data that
+ * The bytes of the write log (docs/formats/volume-log.md): batches, each with the entries and the data that
  * its segment got since the batch before.
  */
 
@@ -10,7 +10,10 @@ import { pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
 import { corruptFormat, crc32c, headerCrc, readU64, volumeIdBytes, writeU64 } from '../words.ts';
 
 const magic = 0x424c5650; // "PVLB"
-const version = 3;
+/** In a log file, header and data are padded to pages. */
+const fileVersion = 3;
+/** In a journal nothing is padded. */
+const journalVersion = 4;
 const fixedBytes = 96;
 const crcAt = 88;
 
@@ -49,8 +52,20 @@ export function batchBytes(entryCount: number, dataBytes: number): number {
 }
 
 export function encodeBatchHeader(batch: Batch): Buffer {
+  return writeHeader(Buffer.alloc(batchHeaderBytes(batch.until - batch.from)), batch, fileVersion);
+}
+
+/** Copies the data, because a slow replica may still read it after the segment's buffer is reused. */
+export function encodeJournalRecord(batch: Batch): Buffer {
+  const headerBytes = fixedBytes + (batch.until - batch.from) * entryBytes;
+  const record = Buffer.allocUnsafe(headerBytes + batch.data.length);
+  writeHeader(record.subarray(0, headerBytes).fill(0), batch, journalVersion);
+  batch.data.copy(record, headerBytes);
+  return record;
+}
+
+function writeHeader(target: Buffer, batch: Batch, version: number): Buffer {
   const count = batch.until - batch.from;
-  const target = Buffer.alloc(batchHeaderBytes(count));
   target.writeUInt32LE(magic, 0);
   target.writeUInt16LE(version, 4);
   target.writeUInt16LE(batch.together, 6);
@@ -84,7 +99,7 @@ export interface LoggedSegment {
 export function peekLabel(source: Buffer): LogLabel | undefined {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic) return undefined;
   const its = source.readUInt16LE(4);
-  if (its < 1 || its > version) throw corruptFormat('log-version');
+  if (its < 1 || its > journalVersion) throw corruptFormat('log-version');
   return {
     volume: source.toString('hex', 16, 32),
     number: readU64(source, 32),
@@ -117,7 +132,7 @@ export function decodeLog(source: Buffer, cipher?: LineCipher): LoggedSegment | 
     const sector = dataBytes / sectorBytes;
     pieces.push(cipher === undefined ? data : cipher.decryptBatch(data, its, sector));
     dataBytes += data.length;
-    at += header.length + roundUp(data.length, pageBytes);
+    at += header.length + roundUp(data.length, alignmentOf(source, at));
   }
   if (label === undefined) return undefined;
   return { label, previous, together, entries, data: Buffer.concat(pieces) };
@@ -127,11 +142,16 @@ function sameLabel(a: LogLabel, b: LogLabel): boolean {
   return a.volume === b.volume && a.number === b.number && a.epoch === b.epoch;
 }
 
+function alignmentOf(source: Buffer, at: number): number {
+  return source.readUInt16LE(at + 4) === journalVersion ? 1 : pageBytes;
+}
+
 function wholeHeader(source: Buffer, at: number): Buffer | undefined {
-  if (at + pageBytes > source.length || source.readUInt32LE(at) !== magic) return undefined;
+  if (at + fixedBytes > source.length || source.readUInt32LE(at) !== magic) return undefined;
   const headerBytes = source.readUInt32LE(at + 8);
   const count = source.readUInt32LE(at + 56);
-  if (count > entriesMax || headerBytes !== batchHeaderBytes(count)) return undefined;
+  const expectedBytes = roundUp(fixedBytes + count * entryBytes, alignmentOf(source, at));
+  if (count > entriesMax || headerBytes !== expectedBytes) return undefined;
   if (at + headerBytes > source.length) return undefined;
   const header = source.subarray(at, at + headerBytes);
   return headerCrc(header, crcAt) === header.readUInt32LE(crcAt) ? header : undefined;

@@ -13,6 +13,7 @@
 import { Failure, isFailure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
+import { withDefaultDurability } from '../head/durability.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
 import { changeOwnHead, checkNotTaken, missingVolume, readOnlyVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
@@ -34,7 +35,7 @@ import type { Segment } from '../segments/segments.ts';
 import { corruptFormat, volumeIdBytes } from '../words.ts';
 import type { LogFile } from './log-files.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
-import { deleteTail, readTail } from './tail-blobs.ts';
+import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
 export interface Opened {
   readonly head: VolumeHead;
@@ -91,7 +92,8 @@ export async function openVolume(
     if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
     mayOpen?.(head);
     before = head;
-    return { ...head, gateway: context.gateway };
+    const journal = context.cluster.readsJournals() ? { journal: true } : {};
+    return { ...head, ...journal, gateway: context.gateway };
   });
   if (before === undefined) throw corruptFormat('head-unread');
   const ciphers = await Ciphers.open(context.keys, before.encryption);
@@ -121,6 +123,10 @@ class Recovery {
   /** Segments that were dead in the checkpoint: its writer may not have come to deleting them. */
   private dead: Segment[] = [];
   private readonly refused: RecoveredSegment[] = [];
+  /** The entries of each segment when the prefix was chosen. A second read of a replicated log may reach other devices. */
+  private readonly entryCounts = new Map<number, number>();
+  /** Usually only one segment comes from a log, and is then read once. */
+  private lastLogged: LoggedSegment | undefined;
 
   constructor(options: RecoveryOptions) {
     this.options = options;
@@ -157,7 +163,7 @@ class Recovery {
       const segments = this.refused;
       const isDone = segments.length === 0;
       const head = await changeOwnHead(context.tables, { ...before, epoch }, (present) =>
-        isDone ? { ...present, tail } : present,
+        isDone ? withDefaultDurability({ ...present, tail }, context.cluster) : present,
       );
       if (isDone) await cleanUp();
       await this.deleteDead();
@@ -217,7 +223,8 @@ class Recovery {
     for (; next < end; next++) {
       const header = found.get(next);
       const segment = header ?? (await this.logged(run, next, logs));
-      if (segment === undefined) throw corruptFormat('log-changed', { number: next });
+      if (segment === undefined || segment.entries.count !== this.entryCounts.get(next))
+        throw segmentAway(this.options.before.id, next);
       const settles = header !== undefined && next === settled && next <= lastStored - uploadWindow;
       if (header !== undefined && settles) {
         this.loader.apply(header);
@@ -267,6 +274,8 @@ class Recovery {
       const segment = found.get(at) ?? (await this.logged(run, at, logs));
       if (segment === undefined || !follows(segment.previous, previous)) return end;
       previous = extentOf(segment);
+      this.entryCounts.set(at, previous.entries);
+      if ('data' in segment) this.lastLogged = segment;
       needed = Math.max(needed, at + segment.together);
       if (at >= needed) end = at + 1;
     }
@@ -279,12 +288,15 @@ class Recovery {
     const { blobs } = this.options.context;
     const found = new Map<number, SegmentHeader>();
     const volume = this.options.before.id;
+    const fence = { scope: volume, epoch: this.options.epoch };
+    const find = async (number: number) =>
+      (await blobs.fenced.exists(segmentBlobId(volume, number, run.epoch), fence))
+        ? await findSegmentHeader(blobs, { volume, number, epoch: run.epoch })
+        : undefined;
     let lastStored = run.first - 1;
     for (let at = run.first; at <= lastStored + strayWindow; at += headersAtOnce) {
       const numbers = sequence(at, at + headersAtOnce);
-      const headers = await Promise.all(
-        numbers.map((number) => findSegmentHeader(blobs, { volume, number, epoch: run.epoch })),
-      );
+      const headers = await Promise.all(numbers.map(find));
       for (const header of headers) {
         if (header === undefined) continue;
         found.set(header.number, header);
@@ -300,7 +312,8 @@ class Recovery {
     number: number,
     logs: readonly LogFile[],
   ): Promise<LoggedSegment | undefined> {
-    const { context, before, ciphers } = this.options;
+    const { context, before, ciphers, epoch } = this.options;
+    if (this.lastLogged?.label.number === number) return this.lastLogged;
     const left = this.left.get(number)?.();
     if (left !== undefined) return left;
     const file = logs.find(({ label }) => label?.number === number && label.epoch === run.epoch);
@@ -308,7 +321,8 @@ class Recovery {
     const local =
       file === undefined ? undefined : decodeLog(await context.logFiles.read(file), cipher);
     const tail = { volume: before.id, number, epoch: run.epoch };
-    const remote = decodeLog(await readTail(context.blobs, tail), cipher);
+    const batches = await readReplicatedLog(context.blobs, { ...before, epoch }, tail);
+    const remote = decodeLog(batches, cipher);
     const longer = (remote?.entries.count ?? 0) > (local?.entries.count ?? 0);
     return longer ? remote : local;
   }
@@ -321,12 +335,7 @@ class Recovery {
       return await readSegmentData(context.blobs, header, ciphers.of(volumeId));
     } catch (cause) {
       if (!isFailure(cause, 'missing')) throw cause;
-      const sentence =
-        'A segment became unreachable while the volume was being opened. Retry the request';
-      throw new Failure('unreachable', 'segment-away', sentence, {
-        facts: { volumeId, number },
-        cause,
-      });
+      throw segmentAway(volumeId, number, cause);
     }
   }
 
@@ -373,7 +382,7 @@ class Recovery {
     for (const number of sequence(kept.settled, until)) {
       await context.blobs.delete(segmentBlobId(before.id, number, run.epoch));
       if (before.durability === 'replicated')
-        await deleteTail(context.blobs, { volume: before.id, number, epoch: run.epoch });
+        await deleteReplicatedLog(context.blobs, { volume: before.id, number, epoch: run.epoch });
     }
     for (let epoch = run.epoch + 1; epoch < own; epoch++) {
       for (const number of sequence(run.first, until))
@@ -404,10 +413,19 @@ class Recovery {
     if (isRetired || headNeeds(before, named) || pins.needsCheckpoint(named)) return;
     for (let part = 0; ; part++) {
       const id = checkpointBlobId(before.id, stray, part);
-      if ((await context.blobs.stat(id)) === undefined) return;
+      if (!(await context.blobs.fenced.exists(id))) return;
       await context.blobs.delete(id);
     }
   }
+}
+
+function segmentAway(volumeId: string, number: number, cause?: unknown): Failure {
+  const sentence =
+    'A segment became unreachable while the volume was being opened. Retry the request';
+  return new Failure('unreachable', 'segment-away', sentence, {
+    facts: { volumeId, number },
+    cause,
+  });
 }
 
 function nothingKept(first: number): Kept {

@@ -1,9 +1,7 @@
-/**
- * The write log of volumes whose FLUSH waits for a majority of storage nodes: each batch is a small blob, named by its segment and its index,
- * fenced like segments, and deleted when the segment itself is in the store.
- */
+/** The replicated write log of older releases: each batch is a fenced blob in a partition of its own, named by its segment and index. */
 import type { Blobs } from '#cluster';
 import { isFailure } from '#common';
+import type { Fence } from '#wire';
 import { entriesMax } from '../map/entries.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
 import type { SegmentId } from '../segments/segment-source.ts';
@@ -29,11 +27,12 @@ export async function putBatch(
 }
 
 /** All batches of a segment, concatenated as in a log file. */
-export async function readTail(blobs: Blobs, segment: SegmentId): Promise<Buffer> {
+export async function readTail(blobs: Blobs, segment: SegmentId, fence: Fence): Promise<Buffer> {
   const { volume, number, epoch } = segment;
   const batches: Buffer[] = [];
   for (let index = 0; index < batchesMax; index++) {
-    const batch = await readBatch(blobs, tailBlobId(volume, number, epoch, index));
+    const id = tailBlobId(volume, number, epoch, index);
+    const batch = (await blobs.fenced.exists(id, fence)) ? await readBatch(blobs, id) : undefined;
     if (batch === undefined) break;
     batches.push(batch);
   }
@@ -60,7 +59,7 @@ export async function deleteTail(blobs: Blobs, segment: SegmentId, count?: numbe
   const { volume, number, epoch } = segment;
   for (let index = 0; index < (count ?? batchesMax); index++) {
     const id = tailBlobId(volume, number, epoch, index);
-    if (count === undefined && (await blobs.stat(id)) === undefined) return;
+    if (count === undefined && !(await blobs.fenced.exists(id))) return;
     await blobs.delete(id);
   }
 }

@@ -12,7 +12,7 @@ import type { CheckpointRef, Manifest, Run, VolumeHead } from '../head/head.ts';
 import { missingVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { strayWindow } from '../log/recovery.ts';
-import { deleteTail } from '../log/tail-blobs.ts';
+import { deleteReplicatedLog } from '../log/replicated-log.ts';
 import { checkpointPartBytesMax, decodeCheckpointPart } from '../map/checkpoint-format.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { dropState, newState } from '../map/manifest-loader.ts';
@@ -58,7 +58,7 @@ async function deleteNamed(
     for (let part = 0; part < checkpoint.parts; part++) {
       const id = checkpointBlobId(head.id, checkpoint, part);
       // Parts go last to first, and after all segments: from a missing one on there is nothing to find.
-      if ((await context.blobs.stat(id)) === undefined) break;
+      if (!(await context.blobs.fenced.exists(id))) break;
       try {
         const source = await readBlob(context.blobs, id, checkpointPartBytesMax);
         decodeCheckpointPart(source, { volumeId: head.id, epoch, serial }, part, into);
@@ -83,15 +83,15 @@ async function deleteRun(context: EngineContext, head: VolumeHead, run: Run): Pr
     for (let epoch = run.epoch; epoch <= epochs; epoch++)
       await context.blobs.delete(segmentBlobId(head.id, number, epoch));
     if (head.durability === 'replicated')
-      await deleteTail(context.blobs, { volume: head.id, number, epoch: run.epoch });
+      await deleteReplicatedLog(context.blobs, { volume: head.id, number, epoch: run.epoch });
   }
 }
 
 async function lastOf(context: EngineContext, volumeId: string, run: Run): Promise<number> {
   let last = run.first - 1;
   for (let number = run.first; number <= last + strayWindow; number++) {
-    const found = await context.blobs.stat(segmentBlobId(volumeId, number, run.epoch));
-    if (found !== undefined) last = number;
+    if (await context.blobs.fenced.exists(segmentBlobId(volumeId, number, run.epoch)))
+      last = number;
   }
   return last;
 }

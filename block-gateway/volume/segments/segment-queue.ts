@@ -71,6 +71,7 @@ export class SegmentQueue implements BufferOwner {
   private previous: SegmentExtent;
   private idleTimer: Timer | undefined;
   private lastWriteMs = 0;
+  private openedMs = 0;
   private isTimed: boolean;
   replicated: boolean;
   /** Writes since the volume was opened. */
@@ -229,7 +230,9 @@ export class SegmentQueue implements BufferOwner {
     const open = new Pending(segment, buffer, { previous, replicated, record, isPooled });
     this.open = open;
     this.all.push(open);
-    this.idleTimer ??= this.watch(context.settings.idleSealMs);
+    this.openedMs = context.clock.monotonicMs();
+    const { idleSealMs, writeBackMs } = context.settings;
+    this.idleTimer ??= this.watch(Math.min(idleSealMs, writeBackMs));
     return open;
   }
 
@@ -273,7 +276,7 @@ export class SegmentQueue implements BufferOwner {
     for (const listener of this.listeners) listener.onReady?.();
   }
 
-  /** Sends off what got no write for a while, and what was kept back for being written again and again. */
+  /** Seals an idle segment, and bounds the age of the open segment and of the write group. */
   private watch(delayMs: number): Timer {
     const { clock, settings } = this.options.context;
     return clock.after(delayMs, () => {
@@ -282,6 +285,7 @@ export class SegmentQueue implements BufferOwner {
       const leftMs = Math.min(
         settings.idleSealMs - (clock.monotonicMs() - this.lastWriteMs),
         settings.writeBackMs - this.group.ageMs,
+        settings.writeBackMs - (clock.monotonicMs() - this.openedMs),
       );
       if (leftMs > 0) this.idleTimer = this.watch(leftMs);
       else this.seal();

@@ -24,6 +24,7 @@ export function checkingCheckpoints(blobs: Blobs, fail: (error: unknown) => void
   };
   return {
     put,
+    fenced: blobs.fenced,
     open: (...args) => blobs.open(...args),
     read: (...args) => blobs.read(...args),
     stream: (...args) => blobs.stream(...args),

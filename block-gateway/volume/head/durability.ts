@@ -1,0 +1,23 @@
+/** A volume's default durability follows the cluster: `local` on one machine, `replicated` on several. */
+import type { VolumeHead } from './head.ts';
+
+/** These can change while the gateway runs. */
+export interface ClusterTraits {
+  hasSeveralMachines(): boolean;
+  /** False while some gateway's release cannot read journals. */
+  readsJournals(): boolean;
+}
+
+export const singleMachine: ClusterTraits = {
+  hasSeveralMachines: () => false,
+  readsJournals: () => true,
+};
+
+export function needsReplication(head: VolumeHead, cluster: ClusterTraits): boolean {
+  return head.durability === 'local' && head.staysLocal !== true && cluster.hasSeveralMachines();
+}
+
+/** Store the result only when no flushed write is left in a local log: a `replicated` volume can be taken over. */
+export function withDefaultDurability(head: VolumeHead, cluster: ClusterTraits): VolumeHead {
+  return needsReplication(head, cluster) ? { ...head, durability: 'replicated' } : head;
+}

@@ -1,0 +1,23 @@
+/** The write log of a segment with durability `replicated`: a journal on the segment's own devices, or tail blobs while an older release must read it. */
+import type { Blobs } from '#cluster';
+import type { VolumeHead } from '../head/head.ts';
+import { segmentBlobId } from '../segments/blob-names.ts';
+import type { SegmentId } from '../segments/segment-source.ts';
+import { deleteTail, readTail } from './tail-blobs.ts';
+
+const journalOf = ({ volume, number, epoch }: SegmentId) => segmentBlobId(volume, number, epoch);
+
+/** All batches that may have been acknowledged, concatenated. `head` is the reader's, whose epoch fences the writer. */
+export async function readReplicatedLog(
+  blobs: Blobs,
+  head: VolumeHead,
+  segment: SegmentId,
+): Promise<Buffer> {
+  const fence = { scope: head.id, epoch: head.epoch };
+  const batches = await blobs.fenced.readJournal(journalOf(segment), fence);
+  return batches.length > 0 ? Buffer.concat(batches) : await readTail(blobs, segment, fence);
+}
+
+export async function deleteReplicatedLog(blobs: Blobs, segment: SegmentId): Promise<void> {
+  await Promise.all([blobs.fenced.trim(journalOf(segment)), deleteTail(blobs, segment)]);
+}

@@ -1,0 +1,35 @@
+/**
+ * A journal on one device (docs/formats/volume-log.md). Each record is a blob that is placed by the journal's ID, so repair, refill, scrub and ring changes
+ * treat it like any other blob.
+ */
+import type { BlobInfo, BlobKey, DeviceService } from '#wire';
+
+const stemDigits = 26;
+const indexDigits = 6;
+const pageRecords = 4096;
+/** Requests that are sent together share a message, and deletions also share a sync. */
+export const recordsAtOnce = 128;
+
+export function recordKey({ id, hash }: BlobKey, index: number): BlobKey {
+  // Numbered from 1, so that a listing can start after number 0.
+  const number = (index + 1).toString(16).padStart(indexDigits, '0');
+  return { hash, id: id.slice(0, stemDigits) + number };
+}
+
+export async function listRecords(device: DeviceService, journal: BlobKey): Promise<BlobInfo[]> {
+  const stem = journal.id.slice(0, stemDigits);
+  const records: BlobInfo[] = [];
+  for (;;) {
+    const after = records.at(-1) ?? recordKey(journal, -1);
+    const page = await device.listBlobs({ after, until: journal.hash + 1, limit: pageRecords });
+    const own = page.filter(({ id }) => id.startsWith(stem));
+    records.push(...own);
+    if (own.length < pageRecords) return records;
+  }
+}
+
+/** Fails on a device that is being refilled. It would answer a listing, but refuses to report a blob as missing. */
+export async function listAllRecords(device: DeviceService, journal: BlobKey): Promise<BlobInfo[]> {
+  await device.statBlob(recordKey(journal, -1));
+  return await listRecords(device, journal);
+}

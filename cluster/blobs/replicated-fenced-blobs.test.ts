@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import { KeyHasher } from '../key-hash.ts';
+import { salt, World } from '../testing/world.ts';
+import { recordKey } from './journal-records.ts';
+
+const journal = '0123456789abcdef0123456789abcdef';
+const writer = { scope: 'volume', epoch: 1 };
+const reader = { scope: 'volume', epoch: 2 };
+
+function start() {
+  const world = new World({ devices: 6 });
+  const { blobs } = world.cluster();
+  const { fenced } = blobs;
+  return {
+    world,
+    blobs,
+    append: (index: number, text = `record ${index}`) =>
+      world.run(fenced.append(journal, index, Buffer.from(text), writer)),
+    read: async () => (await world.run(fenced.readJournal(journal, reader))).map(String),
+    down: (...devices: number[]) => {
+      for (const [at, { faults }] of world.devices.entries()) faults.down = devices.includes(at);
+    },
+    copies: () =>
+      Promise.all(world.devices.map(async ({ memory }) => (await memory.status()).blobs)),
+  };
+}
+
+describe('looking up a fenced blob', () => {
+  it.each(['down', 'hanging'] as const)('ignores a machine that is %s', async (fault) => {
+    const { world, blobs } = start();
+    const { id } = await blobs.put([Buffer.from('segment')], { fence: writer });
+    for (const device of [2, 5]) world.device(device).faults[fault] = true;
+    expect(await world.run(blobs.fenced.exists(id))).toBe(true);
+    expect(await world.run(blobs.fenced.exists(journal))).toBe(false);
+    expect(world.clock.monotonicMs()).toBeLessThan(1500);
+  });
+
+  it('fails without a majority', async () => {
+    const { world, blobs, down } = start();
+    down(0, 1);
+    await expect(world.run(blobs.fenced.exists(journal))).rejects.toThrow('No quorum');
+  });
+});
+
+describe('a journal', () => {
+  it('appends with one request to each primary', async () => {
+    const { world, append } = start();
+    await append(0);
+    const one = [['putBlob', 1]];
+    expect(world.devices.map(({ calls }) => [...calls])).toEqual([one, one, one, [], [], []]);
+  });
+
+  it('has the layout of its format page', () => {
+    const id = '0123456789abcdef012345678900001b';
+    expect(recordKey({ id: journal, hash: 7 }, 26)).toEqual({ id, hash: 7 });
+  });
+
+  it('joins records of different majorities, and ends at the first gap', async () => {
+    const { append, read, down } = start();
+    for (const index of [0, 1, 2, 4]) {
+      down(index % 3);
+      await append(index);
+    }
+    expect(await read()).toEqual(['record 0', 'record 1', 'record 2']);
+  });
+
+  it('reads a large record past corrupt replicas', async () => {
+    const { world, append, read } = start();
+    const text = 'abcdefg'.repeat(400_000);
+    await append(0, text);
+    const key = recordKey({ id: journal, hash: new KeyHasher(salt).ofBlob(journal) }, 0);
+    for (const device of [0, 1]) world.device(device).memory.damageBlob(key);
+    expect((await read())[0] === text).toBe(true);
+  });
+
+  it('fences each device that a reader relies on', async () => {
+    const { world, blobs, read, down } = start();
+    down(2);
+    await world.run(blobs.raiseFence(reader));
+    down(0);
+    expect(await read()).toEqual([]);
+    expect(await world.device(2).memory.raiseFence(writer)).toBe(reader.epoch);
+  });
+
+  it('is trimmed on a device that was down, when that returns', async () => {
+    const { world, blobs, append, down, copies } = start();
+    for (let index = 0; index < 200; index++) await append(index);
+    down(1);
+    await world.run(blobs.fenced.trim(journal));
+    await world.run(world.clock.sleep(25_000));
+    expect(await copies()).toEqual([0, 200, 0, 0, 0, 0]);
+    down();
+    await world.run(world.clock.sleep(25_000));
+    expect(await copies()).toEqual([0, 0, 0, 0, 0, 0]);
+  });
+});

@@ -1,0 +1,104 @@
+/** `FencedBlobs` over replicas. */
+import { giveBack } from '#common';
+import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
+import type { FencedBlobs } from '../blobs.ts';
+import type { Core } from '../core.ts';
+import { askHedged, readOrder } from '../gather.ts';
+import { quorumFailure } from '../quorum.ts';
+import { blobKeyOf } from './blob-key.ts';
+import { type Lookup, lookUpFenced } from './fenced-lookup.ts';
+import { listAllRecords, recordKey, recordsAtOnce } from './journal-records.ts';
+import { JournalTrimmer } from './journal-trimmer.ts';
+
+/** Resolves when a majority of the key's primaries has the blob. */
+type Store = (key: BlobKey, content: Buffer, fence: Fence) => Promise<void>;
+
+export class ReplicatedFencedBlobs implements FencedBlobs {
+  private readonly core: Core;
+  private readonly store: Store;
+  private readonly trimmer: JournalTrimmer;
+
+  constructor(core: Core, store: Store) {
+    this.core = core;
+    this.store = store;
+    this.trimmer = new JournalTrimmer(core);
+  }
+
+  async exists(id: string, fence?: Fence): Promise<boolean> {
+    const key = this.keyOf(id);
+    const ask: Lookup<unknown>['ask'] = (device) => device.statBlob(key);
+    return (await this.lookUp({ hash: key.hash, fence, ask })).some((info) => info !== undefined);
+  }
+
+  append(journal: string, index: number, record: Buffer, fence: Fence): Promise<void> {
+    return this.core.epochs.within(() =>
+      this.store(recordKey(this.keyOf(journal), index), record, fence),
+    );
+  }
+
+  async readJournal(journal: string, fence: Fence): Promise<Buffer[]> {
+    const prefix = await this.longestPrefix(this.keyOf(journal), fence);
+    const records: Buffer[] = [];
+    while (prefix.length > 0) {
+      const reads = prefix.splice(0, recordsAtOnce).map((record) => this.read(record));
+      records.push(...(await Promise.all(reads)));
+    }
+    return records;
+  }
+
+  async journalBlobs(journal: string): Promise<string[]> {
+    return (await this.longestPrefix(this.keyOf(journal), undefined)).map(({ id }) => id);
+  }
+
+  async trim(journal: string): Promise<void> {
+    await this.trimmer.trim(this.keyOf(journal));
+  }
+
+  close(): void {
+    this.trimmer.close();
+  }
+
+  /** Each record may be on a different majority, so no single device need have the whole prefix. */
+  private async longestPrefix(journal: BlobKey, fence: Fence | undefined): Promise<BlobInfo[]> {
+    const ask: Lookup<BlobInfo[]>['ask'] = (device) => listAllRecords(device, journal);
+    const listings = await this.lookUp({ hash: journal.hash, fence, ask });
+    const found = new Map(listings.flat().map((record) => [record.id, record]));
+    const prefix: BlobInfo[] = [];
+    for (;;) {
+      const next = found.get(recordKey(journal, prefix.length).id);
+      if (next === undefined) return prefix;
+      prefix.push(next);
+    }
+  }
+
+  /** Without read repair, since the reader is about to trim the journal. */
+  private async read(record: BlobInfo): Promise<Buffer> {
+    const { hash, length } = record;
+    const whole = Buffer.alloc(length);
+    for (let offset = 0; offset < length; offset += blobReadBytesMax) {
+      const wanted = Math.min(blobReadBytesMax, length - offset);
+      const { answers, failures } = await askHedged<Buffer>({
+        wheel: this.core.wheel,
+        kind: 'blob',
+        candidates: readOrder(this.core.primariesOf(hash), hash, 'blob'),
+        needed: 1,
+        send: (replica) =>
+          replica.call('blob', 0, (device) => device.readBlob(record, offset, wanted)),
+        late: giveBack,
+      });
+      const part = answers[0]?.value;
+      if (part === undefined) throw quorumFailure('blob', failures);
+      part.copy(whole, offset);
+      giveBack(part);
+    }
+    return whole;
+  }
+
+  private lookUp<T>(lookup: Lookup<T>): Promise<T[]> {
+    return this.core.epochs.within(() => lookUpFenced(this.core, lookup));
+  }
+
+  private keyOf(id: string): BlobKey {
+    return blobKeyOf(this.core.hasher, id);
+  }
+}
