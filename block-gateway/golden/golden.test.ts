@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { decodeHead, encodeHead } from '../volume/head/head.ts';
+import { closedHead, decodeHead, encodeHead } from '../volume/head/head.ts';
 import { decodeKept, peekKept } from '../volume/head/kept-record.ts';
 import type { LineCipher } from '../volume/line-cipher.ts';
 import { decodeLog } from '../volume/log/log-format.ts';
@@ -77,13 +77,14 @@ describe('stored formats', () => {
     expect(segmentData(bytes).includes(samples.data.subarray(0, 16))).toBe(false);
   });
 
-  it.each([1, 2, 3])('a log file of version %i', (version) => {
+  it.each([1, 2, 3, 4])('a write log of version %i', (version) => {
     const bytes = golden(`volume-log-${version}.bin`);
     if (version === 3) expect(samples.log().equals(bytes)).toBe(true);
+    if (version === 4) expect(samples.journal().equals(bytes)).toBe(true);
     const logged = decodeLog(bytes);
     expect(logged?.entries.count).toBe(version === 1 ? 3 : 5);
     expect(logged?.data.equals(samples.data)).toBe(true);
-    expect(logged?.together).toBe(version === 3 ? 3 : 0);
+    expect(logged?.together).toBe(version >= 3 ? 3 : 0);
     expect(decodeLog(bytes.subarray(0, bytes.length - 1))?.entries.count).toBe(1);
     expect(decodeLog(bytes.subarray(0, 4096))).toBeUndefined();
   });
@@ -117,6 +118,16 @@ describe('stored formats', () => {
     expect(segments.get(2)).toMatchObject({ death: 6, liveSectors: 0, number: 5 });
     expect(segments.get(2)).toMatchObject({ packed: version === 3, dataBytes: 131_072 });
     expect(segments.get(3)).toMatchObject({ raw: true, headerBytes: 512, owner: samples.volumeId });
+  });
+
+  it.each([
+    ['3', samples.journalHead],
+    ['2-local', samples.localHead],
+  ])('a head row of version %s', (version, head) => {
+    const bytes = golden(`volume-head-${version}.bin`);
+    expect(encodeHead(head).equals(bytes)).toBe(true);
+    expect(decodeHead(bytes)).toEqual(head);
+    expect(JSON.parse(String(encodeHead(closedHead(head)))).version).toBe(2);
   });
 
   it.each([1, 2])('a head row of version %i', (version) => {

@@ -4,7 +4,7 @@ import { seededRandom } from '#common';
 import { encodeHead, type VolumeHead } from '../volume/head/head.ts';
 import { KeptRecord, keptDataAt } from '../volume/head/kept-record.ts';
 import { LineCipher } from '../volume/line-cipher.ts';
-import { encodeBatchHeader } from '../volume/log/log-format.ts';
+import { type Batch, encodeBatchHeader, encodeJournalRecord } from '../volume/log/log-format.ts';
 import { encodeCheckpoint } from '../volume/map/checkpoint-format.ts';
 import { dataEntry, EntryList, movedEntry, timeEntry, zeroEntry } from '../volume/map/entries.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
@@ -132,7 +132,7 @@ export function packedSegment(sealedWith?: LineCipher): Buffer {
   return Buffer.concat([header, ...encodeLines(lines, { number: 9, epoch: 3 }, sealedWith)]);
 }
 
-export function log(): Buffer {
+function batches(): [Batch, Batch] {
   const list = entries();
   const shared = { volumeId, number: 9, epoch: 3, entries: list, together: 3 };
   const previous = { entries: 7, dataBytes: 4096 };
@@ -148,9 +148,16 @@ export function log(): Buffer {
     dataOffset: first.length,
     data: second,
   };
-  const gap = Buffer.alloc(8192 - first.length);
-  return Buffer.concat([encodeBatchHeader(one), first, gap, encodeBatchHeader(two), second]);
+  return [one, two];
 }
+
+export function log(): Buffer {
+  const [one, two] = batches();
+  const gap = Buffer.alloc(8192 - one.data.length);
+  return Buffer.concat([encodeBatchHeader(one), one.data, gap, encodeBatchHeader(two), two.data]);
+}
+
+export const journal = (): Buffer => Buffer.concat(batches().map(encodeJournalRecord));
 
 /** Memory of a segment whose process was killed. */
 export function memory(): Buffer {
@@ -207,3 +214,11 @@ export function headRow(): Buffer {
 export function backup(): BackupObject {
   return { volume: volumeId, number: 3, entries: entries(), data };
 }
+
+export const journalHead: VolumeHead = {
+  ...head,
+  durability: 'replicated',
+  journal: true,
+  writeBack: 'root.00112233445566778899aabbccddeeff',
+};
+export const localHead: VolumeHead = { ...head, durability: 'local', staysLocal: true };

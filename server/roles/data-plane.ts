@@ -52,6 +52,7 @@ import { type ControlPlane, type DataPlane, joinStatus } from './plane-interface
 import { openPublicTls, type PublicTls } from './public-tls.ts';
 import { openReplicator } from './replicator.ts';
 import { blobHolds } from './volumes/blob-holds.ts';
+import { clusterTraits } from './volumes/cluster-traits.ts';
 import type { KeySources } from './volumes/volume-keys.ts';
 
 export interface DataPlaneParts {
@@ -120,7 +121,10 @@ export async function openDataPlane(
   const objects = openObjects({ ...parts, cluster, links }, context, opened);
   const keySources = keySourcesOf({ tables: cluster.tables, secret: salt, random }, control);
   const holds = blobHolds(objects, () => control().serviceProject());
-  const gateway = await openGateway(folder, cluster, context, opened, keySources, holds);
+  const traits = clusterTraits(parts, links);
+  const gatewayParts = { folder, cluster, keySources, holds, traits };
+  const gateway = await openGateway(gatewayParts, context, opened);
+  membership.followedBy([cluster, replicator, gateway]);
   gateway.askWhere((host, disk) => control().isDiskAt(host, disk));
   const policies = parseCodingPolicies(settings.proxy.erasurePolicies);
   const failingWork = async () => [

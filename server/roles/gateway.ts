@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { totalmem } from 'node:os';
 import {
   type BlobHolds,
+  type ClusterTraits,
   createNbdServer,
   createNbdTls,
   createVolumes,
@@ -27,6 +28,14 @@ import type { RoleContext } from './context.ts';
 import { hostSocketOf, letGuestsIn } from './hosts/guest-sockets.ts';
 import { type FileKeys, type KeySources, volumeKeys } from './volumes/volume-keys.ts';
 
+export interface GatewayParts {
+  readonly folder: DataFolder;
+  readonly cluster: Cluster;
+  readonly keySources: KeySources;
+  readonly holds: BlobHolds;
+  readonly traits: ClusterTraits;
+}
+
 export interface Gateway {
   readonly volumes: VolumesOfGateway;
   readonly keys: FileKeys;
@@ -38,6 +47,8 @@ export interface Gateway {
   admit(host: string): Promise<void>;
   /** Says whose disks are where; before that no host reaches any. */
   askWhere(isAt: NonNullable<VolumeExportsOptions['isAt']>): void;
+  /** The ring has changed, and with it perhaps the default durability. */
+  follow(): Promise<void>;
   listen(address: Address): Promise<{ close(): Promise<void> }>;
 }
 
@@ -48,12 +59,9 @@ function memoryBytes(): number {
 }
 
 export async function openGateway(
-  folder: DataFolder,
-  cluster: Cluster,
+  { folder, cluster, keySources, holds, traits }: GatewayParts,
   context: RoleContext,
   opened: Undo,
-  keySources: KeySources,
-  holds: BlobHolds,
 ): Promise<Gateway> {
   const { random, metrics } = context;
   const settings = context.settings.gateway;
@@ -66,6 +74,7 @@ export async function openGateway(
   const volumes = await createVolumes({
     tables: cluster.tables,
     blobs: cluster.blobs,
+    cluster: traits,
     ...place,
     memory: await openKeptMemory({ ...place, clock: systemClock, random, log }),
     gateway: `${context.clusterId}/${context.name}`,
@@ -103,6 +112,8 @@ export async function openGateway(
     askWhere: (ask) => {
       isAt = ask;
     },
+    // A ring change must not wait for uploads.
+    follow: async () => void volumes.defaultDurability.apply(),
     async listen(address) {
       const certificates = await nbdCertificates(folder, random, context.clusterId);
       const pskOf = (identity: string) => volumes.attachments.pskOf(identity);
