@@ -1,4 +1,5 @@
 /** Joins the parts of the cluster client: tables and blobs over the devices of a ring. */
+
 import type { Clock, Logger, Metrics, Random } from '#common';
 import type { DeviceService, Row } from '#wire';
 import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
@@ -7,6 +8,7 @@ import { Core } from './core.ts';
 import { ErasureBlobs } from './erasure/erasure-blobs.ts';
 import { FragmentPlaces, fragmentsOver, type PlaceFragments } from './erasure/fragment-places.ts';
 import { PolicyBlobs } from './erasure/policy-blobs.ts';
+import type { OpenFeed } from './feed/change-feed.ts';
 import { HybridClock } from './hybrid-clock.ts';
 import { KeyHasher } from './key-hash.ts';
 import type { Placement } from './placement.ts';
@@ -52,6 +54,7 @@ export interface ClusterHealth {
 export interface Cluster {
   readonly tables: Tables;
   readonly blobs: Blobs;
+  readonly openFeed: OpenFeed;
   health(): ClusterHealth;
   /**
    * For a row whose newest version, `held` (with its body), some primary refuses since it promised to take nothing older than a change that never came:
@@ -97,6 +100,10 @@ export function createCluster(parts: ClusterParts): Cluster {
       })),
       repairsPending: tables.repair.pending + blobs.repair.pending,
     }),
+    openFeed: async (cursors) => {
+      const { QuorumFeed } = await import('./feed/quorum-feed.ts');
+      return new QuorumFeed(core, tables, cursors);
+    },
     renew: (ref, held) => tables.renew(ref, held),
     follow: (ring, devices) => {
       const followed = core.follow(placementOf(ring), devices);

@@ -9,7 +9,12 @@ export const version = (
 ).version;
 
 /** What this program can do and an older one in the same cluster may not: some work must wait until all can. */
-export const abilities: readonly string[] = ['container-shards', 'version-heads', 'volume-journal'];
+export const abilities: readonly string[] = [
+  'container-shards',
+  'version-heads',
+  'change-feed',
+  'volume-journal',
+];
 
 /** A cluster is upgraded machine by machine, one step at a time: same major version, minor versions at most one apart. */
 export function worksWith(one: string, other: string): boolean {

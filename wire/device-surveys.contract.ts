@@ -10,6 +10,30 @@ export function surveyContract(use: () => DeviceService): void {
   const digests = async () => (await use().survey({ what: 'digests', ...halves })).digests;
   const named = (sort: string, hash: number): RowKey => ({ ...keyOf(sort, `p${hash}`), hash });
 
+  test('the change feed lists new versions of object rows from its first read until it stops', async () => {
+    const read = async (after: string, trim = '', newId = 'a1') => {
+      const { feed } = await use().survey({ what: 'feed', after, trim, newId, limit: 2 });
+      return feed ?? expect.unreachable();
+    };
+    const change = (timeUs: number, table = 'object') => ({
+      key: { ...keyOf('a ö'), table },
+      version: at(timeUs),
+    });
+    const empty = { meta: Buffer.alloc(0), body: Buffer.alloc(0), bytes: 0, deleted: true };
+    await use().acceptRow({ ...empty, ...change(1) });
+    const start = await read('');
+    expect(start).toMatchObject({ changes: [], hasGap: true, more: false });
+    for (const row of [change(2), change(2), change(9, 'other'), change(3), change(4)])
+      await use().acceptRow({ ...empty, ...row });
+    const page = await read(start.cursor);
+    expect(page).toMatchObject({ changes: [change(2), change(3)], hasGap: false, more: true });
+    const end = await read(page.cursor, page.cursor);
+    expect(end).toMatchObject({ changes: [change(4)], hasGap: false, more: false });
+    expect(await read(start.cursor)).toMatchObject({ changes: [change(4)], hasGap: true });
+    await use().survey({ what: 'feed-stop' });
+    expect(await read(end.cursor, '', 'b2')).toMatchObject({ changes: [], hasGap: true });
+  });
+
   test('fragments are blobs of their own, beside their whole, and have no part in digests', async () => {
     const whole = blobOf('7', 0x90000000);
     const ask = { what: 'digests', power: 1, first: 0, count: 2 } as const;

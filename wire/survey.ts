@@ -60,7 +60,35 @@ export type SurveyRequest =
    */
   | { readonly what: 'forget'; readonly rows: readonly ForgottenRow[] }
   /** The device that was put in an empty one's place holds again what it should: it answers readers from now on. */
-  | { readonly what: 'refilled' };
+  | { readonly what: 'refilled' }
+  /** Reads the change feed, and turns it on if it is off. A device that is being refilled refuses. */
+  | ({ readonly what: 'feed' } & FeedRequest)
+  | { readonly what: 'feed-stop' };
+
+export const isFeedTable = (table: string): boolean => table === 'object' || table === 'container';
+
+/** Cursors are opaque, and empty at first. */
+export interface FeedRequest {
+  readonly after: string;
+  /** Entries up to this cursor may be deleted. */
+  readonly trim: string;
+  /** Random hex digits: the feed's ID, if this request turns it on. */
+  readonly newId: string;
+  readonly limit: number;
+}
+
+export interface ChangedRow {
+  readonly key: RowKey;
+  readonly version: Version;
+}
+
+export interface FeedPage {
+  readonly changes: readonly ChangedRow[];
+  readonly cursor: string;
+  readonly more: boolean;
+  /** The feed does not reach back to `after`; the page begins with its oldest entry. */
+  readonly hasGap: boolean;
+}
 
 export interface SurveyedPartition extends PartitionName {
   readonly aggregate: Aggregate;
@@ -103,6 +131,7 @@ export interface SurveyReply {
   readonly records: number;
   readonly bytes: number;
   readonly bad: number;
+  readonly feed?: FeedPage;
 }
 
 export const emptySurvey: SurveyReply = Object.freeze({

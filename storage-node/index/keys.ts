@@ -87,3 +87,10 @@ export function chainKey(batch: number): string {
 export function chainNumber(text: string): number {
   return Number.parseInt(text.slice(1), 16);
 }
+
+/** The change feed's ID and how far it is trimmed. */
+export const feedKey = 't';
+
+export function feedEntryKey(place: { readonly file: number; readonly offset: number }): string {
+  return `u${hex(place.file, 8)}${hex(place.offset, 8)}`;
+}

@@ -259,6 +259,7 @@ class Device implements MemoryDevice {
     checkSurvey(request);
     this.checkReadable();
     if (request.what === 'refilled') this.refilling = false;
+    if (request.what === 'feed') this.checkWhole();
     return surveyOf(this.rows, this.blobs, request);
   }
 }

@@ -1,4 +1,5 @@
 /** Rows in memory: per partition key the sort keys in order and a map of registers. */
+
 import type {
   Aggregate,
   PartitionName,
@@ -10,8 +11,10 @@ import type {
   SurveyedVersion,
   Version,
 } from '#wire';
+import { sameVersion } from '#wire';
 import { scanBytesMax } from '../checks.ts';
 import { aggregateOf, count, emptySums, type Sums } from '../digest.ts';
+import { MemoryFeed } from './memory-feed.ts';
 import { SortedNames } from './sorted-names.ts';
 
 export interface Register {
@@ -30,6 +33,7 @@ interface Partition {
 
 export class MemoryRows {
   private readonly partitions = new Map<string, Partition>();
+  readonly feed = new MemoryFeed();
   rows = 0;
   quarantined = 0;
   healed = 0;
@@ -65,6 +69,7 @@ export class MemoryRows {
 
   replace(key: RowKey, register: Register, write: RowWrite): void {
     const { sorts, sums } = this.partitionOf(key);
+    if (!sameVersion(register.row?.version, write.version)) this.feed.add(write);
     if (register.row === undefined) sorts.add(key.sort);
     else count(sums, key.sort, register.row, -1);
     this.rows += Number(!write.deleted) - Number(register.row?.deleted === false);

@@ -40,6 +40,11 @@ export function surveyOf(
     case 'scrub':
     case 'refilled':
       return emptySurvey;
+    case 'feed':
+      return { ...emptySurvey, feed: rows.feed.read(request) };
+    case 'feed-stop':
+      rows.feed.stop();
+      return emptySurvey;
     case 'forget':
       return { ...emptySurvey, records: forget(rows, blobs, request) };
   }

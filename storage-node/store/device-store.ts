@@ -1,4 +1,5 @@
 /** A device on disk: validates requests, checks free space, and dispatches to rows, blobs or fences. */
+
 import {
   type Clock,
   type Gate,
@@ -47,6 +48,7 @@ import {
   totalLength,
 } from '../checks.ts';
 import { refusalOf } from '../failures.ts';
+import type { DeviceFeed } from '../index/change-feed.ts';
 import type { GatheredIndex } from '../index/gathered-index.ts';
 import { cleanKey } from '../index/keys.ts';
 import type { Log } from '../log/log.ts';
@@ -93,6 +95,7 @@ export interface DeviceParts {
   readonly fences: Fences;
   readonly compaction: Compaction;
   readonly surveys: Surveys;
+  readonly feed: DeviceFeed;
   readonly refill: RefillMark;
   readonly guard: FileGuard;
   readonly identity: DeviceIdentity;
@@ -168,7 +171,7 @@ export class DiskDevice implements DeviceStore {
 
   private async upkeepStep() {
     this.checkFiles();
-    const { committer, index, space, slots, compaction } = this.parts;
+    const { committer, index, space, slots, compaction, feed } = this.parts;
     if (committer.sinceCheckpointBytes >= this.settings.checkpointBytes) {
       const { sinceCheckpointBytes } = committer;
       await checkpoint(index, committer.lastBatch);
@@ -181,8 +184,9 @@ export class DiskDevice implements DeviceStore {
       await slots.shed();
     }
     const outcome = await compaction.step(space.pressure > 0 ? undefined : stepMsMax);
+    if (feed.needsSweep) await feed.sweep();
     if (outcome === 'idle') await index.catchUp();
-    return outcome;
+    return feed.needsSweep ? 'busy' : outcome;
   }
 
   private async admit(bytes: number, writeClass: WriteClass, holdBytes = 0): Promise<void> {
@@ -416,6 +420,7 @@ export class DiskDevice implements DeviceStore {
   async survey(request: SurveyRequest): Promise<SurveyReply> {
     checkSurvey(request);
     this.checkReadable();
+    if (request.what === 'feed') this.parts.refill.check();
     const answer = () => this.parts.surveys.answer(request);
     try {
       return request.what === 'scrub' ? await this.inTurn(answer) : await answer();

@@ -2,6 +2,7 @@
  * Opens a device: identity, index (which locks the folder against other processes), log, recovery of what the index
  * has not seen, blob files, and then the background upkeep.
  */
+
 import {
   type Clock,
   crc32c,
@@ -16,6 +17,7 @@ import {
 } from '#common';
 import { DirectWrites } from '../blobs/direct-writes.ts';
 import type { Slots } from '../blobs/slots.ts';
+import { DeviceFeed } from '../index/change-feed.ts';
 import type { IndexPlace } from '../index/index-store.ts';
 import { cleanKey, formatKey, indexFormat } from '../index/keys.ts';
 import { levelIndex } from '../index/level-index.ts';
@@ -175,7 +177,8 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     options.onIndexDamage('an entry failed its checksum');
   };
   const cache = new RowCache(settings.rowCacheBytes);
-  const registers = new Registers({ index, ledger, cache, onIndexDamage });
+  const feed = new DeviceFeed(index, () => log.position);
+  const registers = new Registers({ index, ledger, cache, feed, onIndexDamage });
   let slots: Slots | undefined;
   const onSlotFreed = (slot: number, bytes: number) => {
     // Before the slots are opened nothing needs telling: they look at what the index names.
@@ -300,6 +303,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     index,
     scans,
     contents,
+    feed,
     scrub,
     forgetting,
     onIndexDamage,
@@ -314,6 +318,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     compaction,
     identity,
     surveys,
+    feed,
     refill,
     guard,
   };

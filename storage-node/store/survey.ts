@@ -1,4 +1,5 @@
 /** Answers surveys from the index, in pages so that they do not block requests. Digests cost one index entry per partition key and blob. */
+
 import { afterPrefix, type Gate } from '#common';
 import {
   emptySurvey,
@@ -10,6 +11,7 @@ import {
   type SurveyRequest,
 } from '#wire';
 import { aggregateOf } from '../digest.ts';
+import type { DeviceFeed } from '../index/change-feed.ts';
 import type { IndexEntry, IndexStore } from '../index/index-store.ts';
 import {
   aggregateKey,
@@ -36,6 +38,7 @@ export interface SurveyParts {
   readonly scans: Gate;
   readonly contents: RowContents;
   readonly scrub: Scrub;
+  readonly feed: DeviceFeed;
   readonly forgetting: Forgetting;
   readonly onIndexDamage: () => void;
   /** The device answers readers from now on. */
@@ -81,6 +84,11 @@ export class Surveys {
         return this.fences(request);
       case 'scrub':
         return this.parts.scrub.step(request.after, request.bytesMax);
+      case 'feed':
+        return this.parts.feed.read(request);
+      case 'feed-stop':
+        await this.parts.feed.stop();
+        return emptySurvey;
       case 'refilled':
         await this.parts.refilled();
         return emptySurvey;

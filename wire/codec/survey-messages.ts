@@ -1,9 +1,11 @@
 /** Surveys, to bytes and back: one flat message each way, of which each question uses a part. */
-import type { Aggregate, Fence, Row, RowKey } from '../device-service.ts';
+
+import type { Aggregate, Fence, Row } from '../device-service.ts';
 import {
   digestBytes,
   digestsMax,
   emptySurvey,
+  type FeedRequest,
   type ForgottenRow,
   type PartitionName,
   type Quarantined,
@@ -16,6 +18,14 @@ import {
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
+import {
+  readFeedPage,
+  readFeedRequest,
+  readKeyAndVersion,
+  writeFeedPage,
+  writeFeedRequest,
+  writeKeyAndVersion,
+} from './feed-messages.ts';
 import {
   readAggregate,
   readBlobKey,
@@ -40,6 +50,8 @@ const whats = [
   'scrub',
   'refilled',
   'forget',
+  'feed',
+  'feed-stop',
 ] as const;
 
 function writeName(to: Encoder, field: number, name: PartitionName): void {
@@ -84,13 +96,10 @@ export function writeSurvey(to: Encoder, kind: number, request: SurveyRequest): 
     for (const bucket of request.buckets ?? []) to.element(10, bucket);
     to.uint(11, request.contentBytesMax ?? 0);
   } else if (request.what === 'forget') {
-    for (const { key, version } of request.rows) {
-      const inner = to.begin(12);
-      writeKey(to, 1, key);
-      writeVersionField(to, 2, version);
-      to.end(inner);
-    }
-  } else if (request.what !== 'refilled') {
+    for (const row of request.rows) writeKeyAndVersion(to, 12, row);
+  } else if (request.what === 'feed') {
+    writeFeedRequest(to, 13, request);
+  } else if (request.what !== 'refilled' && request.what !== 'feed-stop') {
     if (request.after !== undefined) to.string(8, request.after);
     if (request.what === 'scrub') to.uint(11, request.bytesMax);
     else to.uint(9, request.limit);
@@ -110,6 +119,7 @@ interface Fields {
   buckets: number[];
   bytesMax: number;
   forgotten: ForgottenRow[];
+  feed?: FeedRequest;
 }
 
 export function readSurvey(from: Decoder): SurveyRequest {
@@ -139,24 +149,13 @@ export function readSurvey(from: Decoder): SurveyRequest {
     else if (field === 9) fields.limit = from.uint32();
     else if (field === 10) fields.buckets.push(...from.uints());
     else if (field === 11) fields.bytesMax = from.uint();
-    else if (field === 12) fields.forgotten.push(readForgotten(from.message()));
+    else if (field === 12) fields.forgotten.push(readKeyAndVersion(from.message()));
+    else if (field === 13) fields.feed = readFeedRequest(from.message());
     else from.skip();
     if (fields.buckets.length > digestsMax) throw badMessage('too many buckets');
     if (fields.forgotten.length > surveyEntriesMax) throw badMessage('too many rows to forget');
   }
   return requestOf(whats[what - 1], fields);
-}
-
-function readForgotten(from: Decoder): ForgottenRow {
-  let key: RowKey | undefined;
-  let version = noVersion;
-  for (let field = from.field(); field !== 0; field = from.field()) {
-    if (field === 1) key = readKey(from.message());
-    else if (field === 2) version = readVersionField(from.message());
-    else from.skip();
-  }
-  if (key === undefined) throw badMessage('a row without key');
-  return { key, version };
 }
 
 function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): SurveyRequest {
@@ -190,6 +189,10 @@ function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): Sur
       return { what, limit, ...after };
     case 'scrub':
       return { what, bytesMax, ...after };
+    case 'feed':
+      if (fields.feed === undefined) throw badMessage('a feed survey without request');
+      return { what, ...fields.feed };
+    case 'feed-stop':
     case 'refilled':
       return { what };
     case 'forget':
@@ -225,6 +228,7 @@ export function writeSurveyReply(to: Encoder, kind: number, reply: SurveyReply):
   to.uint(8, reply.records);
   to.uint(9, reply.bytes);
   to.uint(10, reply.bad);
+  if (reply.feed !== undefined) writeFeedPage(to, 11, reply.feed);
   to.end(start);
 }
 
@@ -233,7 +237,7 @@ export function readSurveyReply(from: Decoder): SurveyReply {
   const versions: SurveyedVersion[] = [];
   const quarantined: Quarantined[] = [];
   const fences: Fence[] = [];
-  let { digests, next, records, bytes, bad } = emptySurvey;
+  let { digests, next, records, bytes, bad, feed } = emptySurvey;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) digests = from.bytes();
     else if (field === 2) partitions.push(readPartition(from.message()));
@@ -245,12 +249,14 @@ export function readSurveyReply(from: Decoder): SurveyReply {
     else if (field === 8) records = from.uint();
     else if (field === 9) bytes = from.uint();
     else if (field === 10) bad = from.uint();
+    else if (field === 11) feed = readFeedPage(from.message());
     else from.skip();
   }
   const longest = Math.max(partitions.length, versions.length, quarantined.length, fences.length);
   if (longest > surveyEntriesMax || digests.length > 2 * digestBytes * digestsMax)
     throw badMessage('too many survey entries');
-  return { digests, partitions, versions, quarantined, fences, next, records, bytes, bad };
+  const reply = { digests, partitions, versions, quarantined, fences, next, records, bytes, bad };
+  return feed === undefined ? reply : { ...reply, feed };
 }
 
 function readPartition(from: Decoder): SurveyedPartition {

@@ -1,7 +1,9 @@
 /** The committed and pending state of rows and their Paxos promises across log, index and cache. */
+
 import { compareVersions, type RowKey, type Version } from '#wire';
 import { count, emptySums, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
+import type { DeviceFeed } from '../../index/change-feed.ts';
 import type { IndexStore } from '../../index/index-store.ts';
 import { aggregateKey, partitionPrefix, promiseKey, quarantineKey } from '../../index/keys.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
@@ -41,6 +43,7 @@ export interface RegisterParts {
   readonly index: IndexStore;
   readonly ledger: Ledger;
   readonly cache: RowCache;
+  readonly feed: DeviceFeed;
   /** An entry of the index failed its checksum: the index must be rebuilt. */
   readonly onIndexDamage: () => void;
 }
@@ -170,7 +173,9 @@ export class RegisterChange implements Effect {
       batch.set(quarantineKey(name), after.lost ? 'row' : undefined);
     }
     const same = before !== undefined && compareVersions(before.version, after.version) === 0;
-    if (!same) this.stageAggregate(batch, before, after);
+    if (same) return;
+    this.stageAggregate(batch, before, after);
+    this.registers.parts.feed.stage(batch, this.named, after);
   }
 
   private stageForgotten(batch: Map<string, string | undefined>, before: RowState): void {
