@@ -40,7 +40,7 @@ export interface ClusterBlobWriter {
    * when one of them failed.
    */
   append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void>;
-  /** Resolves when a majority has the blob on disk. */
+  /** Resolves when a majority has the blob on disk. It has another ID if it had to be replicated instead of erasure-coded. */
   commit(): Promise<BlobRef>;
   /** Never throws. */
   abort(): Promise<void>;

@@ -90,7 +90,10 @@ export function createCluster(parts: ClusterParts): Cluster {
   const places = new FragmentPlaces(core, parts.placeFragments ?? fragmentsOver(parts.ring));
   return {
     tables,
-    blobs: new PolicyBlobs(blobs, new ErasureBlobs({ core, places, repair: blobs.repair })),
+    blobs: new PolicyBlobs(
+      blobs,
+      new ErasureBlobs({ core, places, repair: blobs.repair, replicated: blobs }),
+    ),
     health: () => ({
       devices: core.all.map((replica) => ({
         device: replica.device,

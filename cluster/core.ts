@@ -4,6 +4,7 @@ import { type Clock, Counter, Failure, type Logger, type Metrics, type Random } 
 import type { DeviceService } from '#wire';
 import { absentDevice } from './absent-device.ts';
 import { Epochs } from './epochs.ts';
+import { FailureDomains } from './failure-domains.ts';
 import type { ReplicaSet } from './gather.ts';
 import type { HybridClock } from './hybrid-clock.ts';
 import type { KeyHasher } from './key-hash.ts';
@@ -25,6 +26,8 @@ export interface CoreParts {
   readonly log: Logger;
   readonly metrics: Metrics;
 }
+
+const oneMachine = new FailureDomains();
 
 export class Core {
   /** Another one may take its place at any time: what must agree with itself looks once. */
@@ -76,7 +79,26 @@ export class Core {
     return this.epochs.next();
   }
 
+  get domains(): FailureDomains {
+    return this.placement.domains ?? oneMachine;
+  }
+
+  /**
+   * The replicas of which an operation needs a majority. A replica that moves between two disks of one machine gives that machine two of four
+   * owners. While both are down, the owners that stay are used alone: their majority intersects every quorum before, during and after the move.
+   */
   primariesOf(hash: number): ReplicaSet {
+    const owners = this.ownersOf(hash);
+    if (owners.newcomers === undefined || !owners.some(({ isDown }) => isDown)) return owners;
+    const staying = this.placement.stayingOf?.(hash);
+    if (staying === undefined) return owners;
+    const stays = ({ device }: Replica) => staying.includes(device);
+    if (owners.some((owner) => stays(owner) === owner.isDown)) return owners;
+    return Object.assign(owners.filter(stays), { newcomers: 0 });
+  }
+
+  /** All primaries, those of both rings while a replica moves. */
+  ownersOf(hash: number): ReplicaSet {
     const primaries = this.placement.primariesOf(hash);
     const known = this.sets.get(primaries);
     if (known !== undefined) return known;
@@ -111,7 +133,16 @@ export class Core {
       this.log.debug({ device: failed, err: error }, 'device request failed');
     };
     const { clock, wheel, settings } = this;
-    const replica = new Replica({ device, service, clock, wheel, settings, onFailure });
+    const onLeftBehind = () => this.counters.stragglers.inc({ device });
+    const replica = new Replica({
+      device,
+      service,
+      clock,
+      wheel,
+      settings,
+      onFailure,
+      onLeftBehind,
+    });
     this.replicas.set(device, replica);
     return replica;
   }
@@ -129,6 +160,8 @@ function noWay(device: number): Failure {
 
 export interface Counters {
   readonly deviceFailures: Counter<'device'>;
+  readonly stragglers: Counter<'device'>;
+  readonly codedFallbacks: Counter<never>;
   readonly repairs: Counter<'what' | 'outcome'>;
   readonly handoffs: Counter<'what'>;
   readonly contended: Counter<'what'>;
@@ -148,6 +181,14 @@ function createCounters(metrics: Metrics): Counters {
     deviceFailures: counter('device_failures_total', 'Device requests that failed or timed out', [
       'device',
     ]),
+    stragglers: counter('stragglers_total', 'Requests that stopped waiting for a slow device', [
+      'device',
+    ]),
+    codedFallbacks: counter(
+      'coded_fallbacks_total',
+      'Blobs that were replicated because too few machines could take their fragments',
+      [],
+    ),
     repairs: counter('repairs_total', 'Read repairs of corrupt or stale replicas', [
       'what',
       'outcome',

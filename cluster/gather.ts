@@ -1,11 +1,13 @@
 /** Two ways to ask replicas: all at once until a quorum is decided, or as few as needed with hedging. */
 
-import { deviceSuspended } from './handoff.ts';
+import { deviceSuspended, type Spare } from './handoff.ts';
 import type { Answer, Quorum, ReplicaFailure, Verdict } from './quorum.ts';
-import type { CallClass, Replica } from './replica.ts';
+import { afterGrace, type CallClass, type Replica } from './replica.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
 const slowFactor = 3;
+/** Round trips that differ by less count as equally near. */
+const nearMs = 5;
 
 /** The primaries of a key. While one of its replicas moves: the last `newcomers` of them (none, when one just leaves) are being filled. */
 export interface ReplicaSet extends ReadonlyArray<Replica> {
@@ -19,7 +21,7 @@ export interface Gathering<T> {
   /** Sorts one reply into the quorum. What it throws counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
   /** Gives another device for one that failed, as long as there is one. */
-  readonly spare?: (error: unknown) => Replica | undefined;
+  readonly spare?: Spare;
 }
 
 /** Whom to ask for a write, and whom to ask when one of those fails. */
@@ -28,9 +30,9 @@ export interface Asked {
   readonly spare?: () => Replica | undefined;
 }
 
-/** Suspended replicas are skipped while the others form a quorum, so it is certain that they did nothing. They are asked if another replica fails. */
+/** Suspended and silent replicas are skipped while the others form a quorum, so it is certain that they did nothing. They are asked if another replica fails. */
 export function awakeFirst(replicas: readonly Replica[], quorum: Quorum<unknown>): Asked {
-  const aside = replicas.filter((replica) => replica.aside);
+  const aside = replicas.filter((replica) => replica.aside || replica.isSilent);
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
     return { replicas };
   for (const { device } of aside) quorum.failed(device, deviceSuspended(device));
@@ -40,33 +42,59 @@ export function awakeFirst(replicas: readonly Replica[], quorum: Quorum<unknown>
   };
 }
 
-/** Resolves at the first verdict; stragglers end in the background, bounded by what each replica may have in flight. */
+/**
+ * Resolves at the first verdict; stragglers end in the background, bounded by what each replica may have in flight. When a majority has answered
+ * without deciding the outcome, the others count as failed after their grace period.
+ */
 export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
   const { quorum, send, sort, spare } = gathering;
+  const waiting: Replica[] = [];
+  let grace: Deadline | undefined;
   return new Promise((resolve) => {
+    const leaveStragglers = () => {
+      for (const replica of waiting.splice(0)) quorum.failed(replica.device, replica.leaveBehind());
+      decide();
+    };
     const decide = () => {
       const verdict = quorum.verdict();
-      if (verdict !== 'wait') resolve(verdict);
+      if (verdict !== 'wait') {
+        grace?.cancel();
+        resolve(verdict);
+      } else if (quorum.hasHeardMajority) grace ??= afterGrace(waiting, leaveStragglers);
     };
     const ask = (replica: Replica): void => {
       const failed = (error: unknown) => {
-        const other = spare?.(error);
+        const other = spare?.(replica, error);
         quorum.failed(replica.device, error, other !== undefined);
         if (other !== undefined) ask(other);
         decide();
       };
-      send(replica).then((reply) => {
-        try {
-          sort(replica, reply);
-        } catch (error) {
-          return failed(error);
-        }
-        decide();
-      }, failed);
+      waiting.push(replica);
+      send(replica).then(
+        (reply) => {
+          if (!remove(waiting, replica)) return;
+          try {
+            sort(replica, reply);
+          } catch (error) {
+            return failed(error);
+          }
+          decide();
+        },
+        (error: unknown) => {
+          if (remove(waiting, replica)) failed(error);
+        },
+      );
     };
     decide();
     for (const replica of gathering.replicas) ask(replica);
   });
+}
+
+/** False if it was not in the list. */
+function remove(replicas: Replica[], replica: Replica): boolean {
+  const at = replicas.indexOf(replica);
+  if (at >= 0) replicas.copyWithin(at, at + 1).pop();
+  return at >= 0;
 }
 
 export interface HedgedRequest<T> {
@@ -80,8 +108,10 @@ export interface HedgedRequest<T> {
   readonly send: (replica: Replica, whole: boolean) => Promise<T>;
   /** Settle for what has come after so long, even if it is nothing. */
   readonly patienceMs?: number;
+  /** Whether these failures already answer the question, so that the remaining candidates get only their grace period. */
+  readonly isConclusive?: (failures: readonly ReplicaFailure[]) => boolean;
   /** Given what comes when nobody waits for it any more. */
-  readonly late?: (value: T) => void;
+  readonly late?: ((value: T) => void) | undefined;
 }
 
 export interface HedgedOutcome<T> {
@@ -101,7 +131,7 @@ export function shortestLimitMs(candidates: readonly Replica[], kind: CallClass)
 
 /**
  * The order in which to ask for a read: from `start` on round, so that one row is always looked for in the same cache
- * first; devices that are suspect, being filled, or several times slower than the best, come last.
+ * first; devices that are suspect, being filled, far away, or several times slower than the best, come last.
  */
 export function readOrder(
   replicas: ReplicaSet,
@@ -109,6 +139,8 @@ export function readOrder(
   kind: CallClass,
 ): readonly Replica[] {
   const slowMs = slowFactor * shortestLimitMs(replicas, kind);
+  let farMs = Number.POSITIVE_INFINITY;
+  for (const { distanceMs } of replicas) farMs = Math.min(farMs, distanceMs + nearMs);
   const good: Replica[] = [];
   const last: Replica[] = [];
   const settled = replicas.length - (replicas.newcomers ?? 0);
@@ -117,9 +149,15 @@ export function readOrder(
     const replica = replicas[at];
     if (replica === undefined) continue;
     const slow = at >= settled || replica.suspect || replica.latency[kind].limitMs > slowMs;
-    (slow ? last : good).push(replica);
+    (slow || replica.distanceMs > farMs ? last : good).push(replica);
   }
-  return last.length === 0 ? good : good.concat(last);
+  return last.length === 0 ? good : good.concat(last.sort(byProspect));
+}
+
+/** Those that are down last, and otherwise the nearest first. */
+function byProspect(one: Replica, other: Replica): number {
+  const fartherMs = one.distanceMs - other.distanceMs;
+  return Number(one.isDown) - Number(other.isDown) || Math.trunc(fartherMs / nearMs);
 }
 
 /** Asks `needed` candidates, and the next one for each that fails or takes longer than it usually does. */
@@ -178,11 +216,15 @@ class HedgedRound<T> {
   }
 
   private armHedge(): void {
-    if (this.next >= this.request.candidates.length) return;
-    const limitMs = shortestLimitMs(this.request.candidates, this.request.kind);
+    const { candidates, kind } = this.request;
+    const next = candidates[this.next];
+    if (next === undefined) return;
+    // A farther replica cannot answer sooner than its distance allows, and its answer costs bandwidth between regions.
+    const detourMs = next.distanceMs - (candidates[this.next - 1]?.distanceMs ?? 0);
+    const limitMs = shortestLimitMs(candidates, kind) + Math.max(0, detourMs);
     this.hedge = this.request.wheel.add(limitMs, () => {
       for (const [replica, whole] of [...this.waiting]) {
-        replica.overtaken();
+        if (replica.distanceMs < limitMs) replica.overtaken();
         this.askNext(whole);
       }
       this.armHedge();
@@ -193,6 +235,17 @@ class HedgedRound<T> {
     if (this.done) return;
     const enough = this.answers.length >= this.request.needed;
     if (enough || this.waiting.size === 0) this.finish();
+    else if (
+      this.request.isConclusive?.(this.failures) === true &&
+      this.next >= this.request.candidates.length
+    )
+      this.patience ??= afterGrace(this.waiting.keys(), () => this.leaveStragglers());
+  }
+
+  private leaveStragglers(): void {
+    for (const replica of this.waiting.keys())
+      this.failures.push({ device: replica.device, error: replica.leaveBehind() });
+    this.finish();
   }
 
   private finish(): void {

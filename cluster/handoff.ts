@@ -1,37 +1,95 @@
 /**
- * Handoffs for failed primaries, in ring order. Each is asked once, and suspended devices are skipped.
+ * Handoffs for failed primaries, in ring order. Each is asked once. Devices that are down are skipped, and so are those whose machine or region
+ * already has its share of the write (`failure-domains.ts`).
  *
  * Rows are not handed off from a `busy` (full or read-only) primary: it still serves reads and would outvote the
  * handoff, hiding an acknowledged row. Blob reads do check handoffs.
  */
 import { Failure, isFailure } from '#common';
 import type { Core } from './core.ts';
+import type { Dispersion } from './failure-domains.ts';
 import type { Replica } from './replica.ts';
 
-export function handoffSpare(
-  core: Core,
-  hash: number,
-  what: 'row' | 'blob',
-): (error?: unknown) => Replica | undefined {
-  return spareOf(core, what, () => core.handoffsOf(hash));
+/** Returns the device that replaces a failed one, if there is any. */
+export type Spare = (failed: Replica, error?: unknown) => Replica | undefined;
+
+export interface HandoffChoice {
+  readonly targets: readonly Replica[];
+  readonly dispersion: Dispersion | undefined;
+  readonly candidates: () => Iterable<Replica>;
 }
 
-export function spareOf(
-  core: Core,
-  what: 'row' | 'blob',
-  standIns: () => Iterator<Replica, void, undefined>,
-): (error?: unknown) => Replica | undefined {
-  let handoffs: Iterator<Replica, void, undefined> | undefined;
-  return (error) => {
+/** Beyond the ring's first handoffs, so many in the domain of each primary are used. */
+const handoffsPerDomain = 2;
+
+export function handoffSpare(core: Core, hash: number, what: 'row' | 'blob'): Spare {
+  const targets = core.primariesOf(hash);
+  let spare: Spare | undefined;
+  return (failed, error) => {
     if (what === 'row' && isFailure(error, 'busy')) return undefined;
-    handoffs ??= standIns();
-    for (let step = handoffs.next(); step.done !== true; step = handoffs.next()) {
-      if (step.value.aside) continue;
-      core.counters.handoffs.inc({ what });
-      return step.value;
+    if (spare === undefined) {
+      const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
+      const candidates = () =>
+        dispersion === undefined ? core.handoffsOf(hash) : searchedHandoffs(core, hash);
+      spare = counted(core, what, chooseHandoffs({ targets, dispersion, candidates }));
+    }
+    return spare(failed);
+  };
+}
+
+export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoice): Spare {
+  const current = [...targets];
+  const used = new Set(targets);
+  const hasRoom = (candidate: Replica, slot: number) => {
+    if (dispersion === undefined) return true;
+    const { domainOf, limitOf } = dispersion;
+    const domain = domainOf(candidate.device);
+    const there = current.filter(({ device }, at) => at !== slot && domainOf(device) === domain);
+    return there.length < limitOf(domain);
+  };
+  return (failed) => {
+    const slot = current.indexOf(failed);
+    for (const candidate of candidates()) {
+      if (used.has(candidate) || candidate.aside || candidate.isSilent) continue;
+      if (!hasRoom(candidate, slot)) continue;
+      used.add(candidate);
+      current[slot] = candidate;
+      return candidate;
     }
     return undefined;
   };
+}
+
+export function counted(core: Core, what: 'row' | 'blob', spare: Spare): Spare {
+  return (failed) => {
+    const handoff = spare(failed);
+    if (handoff !== undefined) core.counters.handoffs.inc({ what });
+    return handoff;
+  };
+}
+
+const searched = new WeakMap<readonly Replica[], readonly Replica[]>();
+
+/** The handoffs on which reads look for a blob: as many as it has primaries and, on several machines, some next to each primary. */
+export function searchedHandoffs(core: Core, hash: number): readonly Replica[] {
+  const owners = core.ownersOf(hash);
+  const known = searched.get(owners);
+  if (known !== undefined) return known;
+  const domainOf = core.domains.ofReplicas(owners.map(({ device }) => device))?.domainOf;
+  const wanted = new Map(
+    domainOf && owners.map(({ device }) => [domainOf(device), handoffsPerDomain]),
+  );
+  const found: Replica[] = [];
+  for (const handoff of core.handoffsOf(hash)) {
+    if (found.length >= owners.length && wanted.size === 0) break;
+    const domain = domainOf?.(handoff.device);
+    const left = wanted.get(domain) ?? 0;
+    if (found.length < owners.length || left > 0) found.push(handoff);
+    if (left > 1) wanted.set(domain, left - 1);
+    else wanted.delete(domain);
+  }
+  searched.set(owners, found);
+  return found;
 }
 
 /** The failure of a suspended device that was skipped in favour of a handoff. */

@@ -1,82 +1,137 @@
 /**
- * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk and no device lags too far (`StreamLag`).
- * A device that fails or times out is dropped, and the replicator repairs its copy.
+ * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted each chunk.
+ *
+ * A device that lags too far (`StreamLag`) holds the writer back as well, but only for its grace period plus a third of the stream's time.
+ * Then it is dropped, like one that fails, and its copy is repaired later.
  */
-import { Failure, isFailure } from '#common';
-import type { BlobKey, BlobWriteOptions, BlobWriter } from '#wire';
-import { deviceSuspended } from './handoff.ts';
-import { quorumFailure, type ReplicaFailure } from './quorum.ts';
+import { Failure } from '#common';
+import type { Core } from './core.ts';
+import { Lane, type LaneParts } from './lane.ts';
+import { quorumFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
+import type { Deadline } from './timer-wheel.ts';
 
 /** What the streams of a process keep in memory for their slowest devices. */
 export interface StreamLag {
   readonly streamBytesMax: number;
-  /** Above this total, a stream takes its next chunk only when all its devices have caught up. */
+  /** Above this total, a stream takes its next chunk only when all its devices have caught up or were dropped. */
   readonly totalBytesMax: number;
   totalBytes: number;
 }
 
+/** Waiting time that a stream earns back per millisecond in which no straggler holds it. */
+const forgivenShare = 0.5;
+
 export class Lanes {
   readonly all: readonly Lane[];
+  /** Devices that were dropped for being slow. */
+  readonly stragglers: Replica[] = [];
+  private readonly core: Core;
   private readonly needed: number;
-  private readonly lag: StreamLag;
   /** This stream's part of the total. */
   private lagBytes = 0;
   private recheck: (() => void) | undefined;
+  private isCommitted = false;
+  /** Runs while only stragglers hold the writer back. */
+  private grace: Deadline | undefined;
+  private heldMs = 0;
+  private accountedMs = 0;
 
   /** `needed` is the quorum. */
-  constructor(
-    lanes: readonly Omit<LaneParts, 'progress'>[],
-    { needed, lag }: { readonly needed: number; readonly lag: StreamLag },
-  ) {
+  constructor(core: Core, lanes: readonly Omit<LaneParts, 'progress'>[], needed: number) {
+    this.core = core;
     this.needed = needed;
-    this.lag = lag;
     const progress = () => this.update();
     this.all = lanes.map((parts) => new Lane({ ...parts, progress }));
   }
 
-  /** Resolves when enough lanes have done all that they were given. */
+  /** The devices that have the blob on disk. */
+  get holders(): Replica[] {
+    return this.all.filter((lane) => lane.committed).map(({ replica }) => replica);
+  }
+
+  /** Resolves when a quorum has done all that it was given, and there is memory for more. */
   caughtUp(): Promise<void> {
-    const hasMemory = () => this.lagBytes === 0 || this.lag.totalBytes <= this.lag.totalBytesMax;
-    return this.reached((lane) => lane.lagSteps === 0 && hasMemory());
+    const lag = this.core.streamLag;
+    return this.reached(
+      () =>
+        this.lagBytes === 0 ||
+        (this.lagBytes <= lag.streamBytesMax && lag.totalBytes <= lag.totalBytesMax),
+    );
   }
 
-  async commit(): Promise<void> {
+  /** Beyond the quorum, stragglers get their grace period until `isEnough`. */
+  async commit(isEnough: () => boolean = () => true): Promise<void> {
     for (const lane of this.all) lane.commit();
-    await this.reached((lane) => lane.committed);
+    this.heldMs = 0;
+    await this.reached(isEnough);
+    this.isCommitted = true;
   }
 
-  async abort(): Promise<void> {
-    await Promise.all(this.all.map((lane) => lane.abort()));
+  abort(): void {
+    if (this.isCommitted) return;
+    const aborted = new Failure('closed', 'blob-aborted', 'The blob write was aborted');
+    for (const lane of this.all) lane.drop(aborted);
+    this.update();
   }
 
-  private reached(there: (lane: Lane) => boolean): Promise<void> {
+  private reached(mayProceed: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       this.recheck = () => {
-        const failures = this.failures();
-        if (this.all.length - failures.length < this.needed) {
-          this.recheck = undefined;
-          reject(quorumFailure('blob', failures));
+        const failures = this.all.flatMap(({ failure }) => failure ?? []);
+        const isLost = this.all.length - failures.length < this.needed;
+        if (!isLost && this.all.filter((lane) => lane.isCaughtUp).length < this.needed) return;
+        const slowest = isLost || mayProceed() ? undefined : this.slowest();
+        if (slowest !== undefined) {
+          this.beginGrace(slowest);
           return;
         }
-        const done = this.all.filter((lane) => lane.failure === undefined && there(lane)).length;
-        if (done < this.needed || this.lagBytes > this.lag.streamBytesMax) return;
+        this.endGrace();
         this.recheck = undefined;
-        resolve();
+        if (isLost) reject(quorumFailure('blob', failures));
+        else resolve();
       };
       this.update();
     });
   }
 
-  private update(): void {
-    const lagBytes = this.all.reduce((most, lane) => Math.max(most, lane.lagBytes), 0);
-    this.lag.totalBytes += lagBytes - this.lagBytes;
-    this.lagBytes = lagBytes;
-    this.recheck?.();
+  private slowest(): Lane | undefined {
+    return this.all
+      .filter((lane) => lane.failure === undefined && !lane.isCaughtUp)
+      .sort((one, other) => other.lagBytes - one.lagBytes)[0];
   }
 
-  private failures(): ReplicaFailure[] {
-    return this.all.flatMap(({ failure }) => (failure === undefined ? [] : [failure]));
+  private beginGrace(lane: Lane): void {
+    if (this.grace !== undefined) return;
+    this.account(-forgivenShare);
+    this.grace = this.core.wheel.add(lane.replica.graceMs - this.heldMs, () => {
+      this.endGrace();
+      if (lane.failure === undefined && !lane.isCaughtUp) {
+        this.stragglers.push(lane.replica);
+        lane.drop(lane.replica.leaveBehind());
+      }
+      this.update();
+    });
+  }
+
+  private endGrace(): void {
+    if (this.grace === undefined) return;
+    this.grace.cancel();
+    this.grace = undefined;
+    this.account(1);
+  }
+
+  private account(share: number): void {
+    const nowMs = this.core.clock.monotonicMs();
+    this.heldMs = Math.max(0, this.heldMs + share * (nowMs - this.accountedMs));
+    this.accountedMs = nowMs;
+  }
+
+  private update(): void {
+    const lagBytes = this.all.reduce((most, lane) => Math.max(most, lane.lagBytes), 0);
+    this.core.streamLag.totalBytes += lagBytes - this.lagBytes;
+    this.lagBytes = lagBytes;
+    this.recheck?.();
   }
 }
 
@@ -87,99 +142,4 @@ export function afterCalls(count: number, run: () => void): () => void {
     missing -= 1;
     if (missing === 0) run();
   };
-}
-
-export interface LaneParts {
-  readonly replica: Replica;
-  readonly key: BlobKey;
-  readonly options: BlobWriteOptions;
-  readonly spare: () => Replica | undefined;
-  readonly progress: () => void;
-}
-
-/** One replica's copy: its steps one after the other, until one fails. */
-class Lane {
-  failure: ReplicaFailure | undefined;
-  committed = false;
-  lagBytes = 0;
-  lagSteps = 0;
-  private readonly parts: LaneParts;
-  replica: Replica;
-  private writer: BlobWriter | undefined;
-  private tail: Promise<void> = Promise.resolve();
-
-  constructor(parts: LaneParts) {
-    this.parts = parts;
-    this.replica = parts.replica;
-    this.step(0, () => this.open());
-  }
-
-  append(chunks: readonly Buffer[], bytes: number, released: (() => void) | undefined): void {
-    this.step(bytes, () => this.onWriter(bytes, (writer) => writer.append(chunks, released)));
-  }
-
-  commit(): void {
-    this.step(0, async () => {
-      await this.onWriter(0, (writer) => writer.commit());
-      this.committed = true;
-      this.writer = undefined;
-    });
-  }
-
-  abort(): Promise<void> {
-    this.step(0, () =>
-      this.fail(new Failure('closed', 'blob-aborted', 'The blob write was aborted')),
-    );
-    return this.tail;
-  }
-
-  private step(bytes: number, run: () => Promise<void>): void {
-    if (this.failure !== undefined) return;
-    this.lagBytes += bytes;
-    this.lagSteps += 1;
-    this.tail = this.tail.then(async () => {
-      if (this.failure === undefined) await this.attempt(run);
-      this.lagBytes -= bytes;
-      this.lagSteps -= 1;
-      this.parts.progress();
-    });
-  }
-
-  private async attempt(run: () => Promise<void>): Promise<void> {
-    try {
-      await run();
-    } catch (error) {
-      await this.fail(error);
-    }
-  }
-
-  private async open(): Promise<void> {
-    const { key, options, spare } = this.parts;
-    for (let first = true; ; first = false) {
-      const other = first && this.replica.aside ? spare() : undefined;
-      if (other !== undefined) this.replica = other;
-      try {
-        this.writer = await this.replica.call('blob', 0, (device) => device.openBlob(key, options));
-        return;
-      } catch (error) {
-        const next = isFailure(error, 'denied') ? undefined : spare();
-        if (next === undefined) throw error;
-        this.replica = next;
-      }
-    }
-  }
-
-  private onWriter(bytes: number, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
-    const { writer } = this;
-    if (writer === undefined) return Promise.reject(deviceSuspended(this.replica.device));
-    return this.replica.call('blob', bytes, () => run(writer));
-  }
-
-  private async fail(error: unknown): Promise<void> {
-    const { writer } = this;
-    this.failure = { device: this.replica.device, error };
-    this.writer = undefined;
-    // Not waited for: a device that hangs would hold up the caller's abort as well.
-    if (writer !== undefined) void writer.abort();
-  }
 }

@@ -1,4 +1,5 @@
 /** Which devices hold a key: the little that the cluster needs to know of a ring. */
+import type { FailureDomains } from './failure-domains.ts';
 
 export interface Placement {
   /** Device numbers of the primaries of a hash (its upper bits are the ring partition). */
@@ -12,6 +13,10 @@ export interface Placement {
    * while none moves.
    */
   newcomersOf?(hash: number): number | undefined;
+  /** While a replica moves: the primaries that stay, if a majority of them is also a majority before and after the move. */
+  stayingOf?(hash: number): readonly number[] | undefined;
+  /** Without it, all devices are on one machine. */
+  readonly domains?: FailureDomains;
 }
 
 /** Every key on the same devices; the others stand in. For tests and clouds of a few devices. */

@@ -101,6 +101,11 @@ export class Quorum<T> {
     return this.total - this.answers.length - this.refusals - this.lost;
   }
 
+  /** A majority has answered, whether yes or no. */
+  get hasHeardMajority(): boolean {
+    return this.answers.length + this.refusals >= this.thresholds.majority;
+  }
+
   /** Every replica that has answered refused for lack of space. */
   get isFull(): boolean {
     if (this.answers.length + this.refusals > 0 || this.failures.length === 0) return false;

@@ -4,13 +4,13 @@
  * After `failuresMax` consecutive failures the device is suspended for `suspendMs`, with exponential backoff. Callers then use other replicas,
  * or send it up to `probesMax` requests if a quorum needs it. After the delay one probe at a time goes through, and the first reply ends the suspension.
  * So does a reconnection, because a rolling upgrade needs each node as soon as the next one stops.
- * The device is *suspect* for reads after losing two hedges without a reply in between.
+ * The device is *suspect* for reads after losing two hedges without a reply in between, and a *straggler* for a while after it has used up a grace period.
  */
 import { type Clock, Failure, isFailure } from '#common';
 import type { DeviceService } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
-import type { TimerWheel } from './timer-wheel.ts';
+import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
 /** Calls that take about equally long. */
 export type CallClass = 'row' | 'scan' | 'blob';
@@ -22,9 +22,12 @@ export interface ReplicaParts {
   readonly wheel: TimerWheel;
   readonly settings: ClusterSettings;
   readonly onFailure: (device: number, error: unknown) => void;
+  readonly onLeftBehind: () => void;
 }
 
 const overtakenMax = 2;
+/** A straggler's grace period is divided by this, for this many full periods. */
+const stragglerFactor = 10;
 
 export class Replica {
   readonly device: number;
@@ -40,6 +43,7 @@ export class Replica {
   private overtakenInRow = 0;
   private asideUntilMs = 0;
   private suspendMs = 0;
+  private stragglerUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ReplicaParts) {
     const { settings } = parts;
@@ -77,9 +81,56 @@ export class Replica {
     return this.failuresInRow >= settings.failuresMax && service.connections === this.failedOver;
   }
 
+  get isRemote(): boolean {
+    return this.parts.service.contact !== undefined;
+  }
+
+  /** Its node does not answer heartbeats. */
+  get isSilent(): boolean {
+    return this.parts.service.contact?.isResponsive === false;
+  }
+
+  /** Unlike `aside`, this stays true between probes. */
+  get isDown(): boolean {
+    return this.isSilent || this.isFailing;
+  }
+
+  /** The round trip to its node; zero in this process. */
+  get distanceMs(): number {
+    return this.parts.service.contact?.roundTripMs ?? 0;
+  }
+
+  get isStraggler(): boolean {
+    return this.parts.clock.monotonicMs() < this.stragglerUntilMs;
+  }
+
+  /** How long it may hold up a request that a quorum has answered. */
+  get graceMs(): number {
+    const { stragglerWaitMs } = this.parts.settings;
+    if (this.isSilent) return 0;
+    return this.distanceMs + stragglerWaitMs / (this.isStraggler ? stragglerFactor : 1);
+  }
+
+  afterGrace(expire: () => void): Deadline {
+    return this.parts.wheel.add(this.graceMs, expire);
+  }
+
+  /** A request stops waiting for it. Returns the failure to record; the request may still take effect there. */
+  leaveBehind(): Failure {
+    const { clock, settings, onLeftBehind } = this.parts;
+    // Only a full grace period starts the penalty, so that short ones cannot prolong it for ever.
+    if (!this.isStraggler && !this.isSilent)
+      this.stragglerUntilMs = clock.monotonicMs() + stragglerFactor * settings.stragglerWaitMs;
+    onLeftBehind();
+    const message = 'The device is much slower than the other replicas. Check `pileus status`';
+    return new Failure('unreachable', 'deadline-passed', message, {
+      facts: { device: this.device },
+    });
+  }
+
   /** Better asked last for a read. */
   get suspect(): boolean {
-    return this.overtakenInRow >= overtakenMax || this.aside;
+    return this.overtakenInRow >= overtakenMax || this.aside || this.isSilent;
   }
 
   /** A hedged read gave up waiting for it. */
@@ -169,6 +220,12 @@ export class Replica {
     const message = 'A device request timed out. Check the devices with `pileus status`';
     return new Failure('unreachable', 'deadline-passed', message, { facts });
   }
+}
+
+/** Runs `expire` when the grace periods of all these replicas have ended; undefined if there are none. */
+export function afterGrace(replicas: Iterable<Replica>, expire: () => void): Deadline | undefined {
+  const [longest] = [...replicas].sort((one, other) => other.graceMs - one.graceMs);
+  return longest?.afterGrace(expire);
 }
 
 /** A thrown error and a rejected promise are one and the same. */

@@ -1,9 +1,13 @@
 /** A ring, or two that follow each other, as a placement: remembers the primaries of each partition it was asked for. */
+import type { FragmentDevice } from './erasure/fragment-ring.ts';
+import { FailureDomains } from './failure-domains.ts';
 import type { Placement } from './placement.ts';
+import { thresholdsOf } from './quorum.ts';
 
 /** What is asked of a ring (`#ring` has the real one). */
 export interface RingLike {
   readonly partitionCount: number;
+  readonly devices?: readonly (FragmentDevice | undefined)[];
   partitionOf(hash: number): number;
   primaries(partition: number): readonly { readonly id: number }[];
   handoffs(partition: number): Iterable<{ readonly device: { readonly id: number } }>;
@@ -23,6 +27,7 @@ export function ringPlacement(ring: RingLike): Placement {
   };
   const { before, after } = ring;
   return {
+    domains: new FailureDomains(ring.devices),
     primariesOf: (hash) => primariesOf(ring.partitionOf(hash)),
     *handoffsOf(hash) {
       for (const handoff of ring.handoffs(ring.partitionOf(hash))) yield handoff.device.id;
@@ -37,6 +42,7 @@ export function ringPlacement(ring: RingLike): Placement {
     ...(before === undefined || after === undefined
       ? {}
       : {
+          stayingOf: (hash) => stayingPrimaries(ring, ring.partitionOf(hash)),
           newcomersOf: (hash) => {
             const partition = ring.partitionOf(hash);
             const all = primariesOf(partition).length;
@@ -46,6 +52,21 @@ export function ringPlacement(ring: RingLike): Placement {
           },
         }),
   };
+}
+
+/** See `Placement.stayingOf`. */
+export function stayingPrimaries(
+  { before, after }: RingLike,
+  partition: number,
+): number[] | undefined {
+  if (before === undefined || after === undefined) return undefined;
+  const old = before.primaries(partition).map(({ id }) => id);
+  const next = after.primaries(partition).map(({ id }) => id);
+  const staying = old.filter((id) => next.includes(id));
+  const isReplacement = old.length === next.length && staying.length === old.length - 1;
+  const { majority } = thresholdsOf(old.length);
+  const isEnough = staying.length >= majority && thresholdsOf(staying.length).majority >= majority;
+  return isReplacement && isEnough ? staying : undefined;
 }
 
 function* distinctSets(

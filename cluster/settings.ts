@@ -89,7 +89,15 @@ export const clusterSettings = declareSettings({
     min: 65_536,
     max: 4_294_967_296,
     about:
-      'Memory that all streamed blobs together may hold for their slowest replicas. Above it, writers wait for every replica.',
+      'Memory that all streamed blobs together may hold for their slowest replicas. Above it, writers wait for every replica, up to `stragglerWaitMs`.',
+  },
+  stragglerWaitMs: {
+    type: 'integer',
+    default: 1000,
+    min: 10,
+    max: 300_000,
+    about:
+      'How long a slow replica may hold up a request that a quorum has answered. The request then continues without it, and the replica is repaired later.',
   },
   writeAttemptsMax: {
     type: 'integer',

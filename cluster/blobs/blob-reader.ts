@@ -2,7 +2,14 @@
 import { Failure, giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
 import type { Core } from '../core.ts';
-import { askHedged, type HedgedOutcome, type ReplicaSet, readOrder } from '../gather.ts';
+import {
+  askHedged,
+  type HedgedOutcome,
+  type HedgedRequest,
+  type ReplicaSet,
+  readOrder,
+} from '../gather.ts';
+import { searchedHandoffs } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { BlobRepair } from './blob-repair.ts';
@@ -40,12 +47,18 @@ export class BlobReader {
     run: (device: DeviceService) => Promise<T>,
     late?: (value: T) => void,
   ): Promise<T> {
-    const primaries = this.core.primariesOf(key.hash);
-    const near = await this.ask(readOrder(primaries, key.hash, 'blob'), run, late);
+    const primaries = this.core.ownersOf(key.hash);
+    const isLacking = (failures: readonly ReplicaFailure[]) =>
+      failures.filter(({ error }) => isFailure(error, 'missing')).length >=
+      lackingNeeded(primaries);
+    const near = await this.ask(readOrder(primaries, key.hash, 'blob'), run, {
+      late,
+      isConclusive: isLacking,
+    });
     const answer = near.answers[0];
     this.repairLater(key, near.failures, answer !== undefined);
     if (answer !== undefined) return answer.value;
-    const far = await this.ask(this.standIns(key.hash, primaries.length), run, late);
+    const far = await this.ask(searchedHandoffs(this.core, key.hash), run, { late });
     const found = far.answers[0];
     if (found !== undefined) return found.value;
     throw verdictOf(key, lackingNeeded(primaries), near.failures, far.failures);
@@ -54,7 +67,7 @@ export class BlobReader {
   private ask<T>(
     candidates: readonly Replica[],
     run: (device: DeviceService) => Promise<T>,
-    late: ((value: T) => void) | undefined,
+    options: Pick<HedgedRequest<T>, 'late' | 'isConclusive'>,
   ): Promise<HedgedOutcome<T>> {
     const send = (replica: Replica) => replica.call('blob', 0, run);
     return askHedged<T>({
@@ -63,17 +76,8 @@ export class BlobReader {
       candidates,
       needed: 1,
       send,
-      ...(late === undefined ? {} : { late }),
+      ...options,
     });
-  }
-
-  private standIns(hash: number, countMax: number): Replica[] {
-    const standIns: Replica[] = [];
-    for (const replica of this.core.handoffsOf(hash)) {
-      if (standIns.length >= countMax) break;
-      standIns.push(replica);
-    }
-    return standIns;
   }
 
   private repairLater(key: BlobKey, failures: readonly ReplicaFailure[], found: boolean): void {

@@ -2,6 +2,7 @@
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
 import type { Core } from '../core.ts';
+import { readOrder } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 
@@ -52,19 +53,16 @@ export class BlobRepair {
    */
   async settle(key: BlobKey, length: number, holders: readonly Replica[]): Promise<void> {
     const owners = this.core.primariesOf(key.hash);
-    const having = await Promise.all(
-      owners.map(
-        async (owner) => holders.includes(owner) || (await statOf(owner, key)) !== undefined,
-      ),
-    );
     const { majority } = thresholdsOf(owners.length);
     const failures: ReplicaFailure[] = [];
-    let held = having.filter(Boolean).length;
-    for (const [at, owner] of owners.entries()) {
+    const others = owners.filter((owner) => !holders.includes(owner));
+    const isSlow = (owner: Replica) => Number(owner.isDown || owner.isStraggler);
+    let held = owners.length - others.length;
+    for (const owner of others.sort((one, other) => isSlow(one) - isSlow(other))) {
       if (held >= majority) return;
-      if (having[at] === true) continue;
       try {
-        if (await this.copyFromAny(key, length, holders, owner)) held += 1;
+        const hasIt = (await statOf(owner, key)) !== undefined;
+        if (hasIt || (await this.copyFromAny(key, length, holders, owner))) held += 1;
       } catch (error) {
         failures.push({ device: owner.device, error });
       }
@@ -83,7 +81,7 @@ export class BlobRepair {
   }
 
   private async repair(key: BlobKey, bad: Replica): Promise<string> {
-    for (const source of this.core.primariesOf(key.hash)) {
+    for (const source of readOrder(this.core.ownersOf(key.hash), 0, 'blob')) {
       if (source === bad) continue;
       const info = await statOf(source, key);
       if (info === undefined) continue;

@@ -30,13 +30,8 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     // A fenced blob goes to primaries only: fences are counted over sets of primaries.
     const spare =
       options.fence === undefined ? handoffSpare(core, key.hash, 'blob') : () => undefined;
-    this.lanes = new Lanes(
-      primaries.map((replica) => ({ replica, key, options, spare })),
-      {
-        needed: thresholdsOf(primaries.length).majority,
-        lag: core.streamLag,
-      },
-    );
+    const lanes = primaries.map((replica) => ({ replica, key, options, spare }));
+    this.lanes = new Lanes(core, lanes, thresholdsOf(primaries.length).majority);
   }
 
   /** Resolves when a majority has opened the blob. */
@@ -60,20 +55,17 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     this.over = true;
     await this.core.epochs.within(async () => {
       await this.lanes.commit();
-      if (this.core.placement === this.placement) return;
-      const holders = this.lanes.all.filter((lane) => lane.committed);
-      await this.repair.settle(
-        this.key,
-        this.length,
-        holders.map(({ replica }) => replica),
-      );
+      if (this.core.placement !== this.placement)
+        await this.repair.settle(this.key, this.length, this.lanes.holders);
     });
+    for (const { device, isDown } of this.lanes.stragglers)
+      if (!isDown) this.repair.later(this.key, device);
     return { id: this.id, length: this.length };
   }
 
   async abort(): Promise<void> {
     this.over = true;
-    await this.lanes.abort();
+    this.lanes.abort();
   }
 
   private ensureOpen(): void {

@@ -1,8 +1,7 @@
 /** `Blobs` over replicas. */
-import { isFailure } from '#common';
 import type { BlobKey, BlobWriteOptions, Fence } from '#wire';
 import { blobReadBytesMax } from '#wire';
-import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter, Release } from '../blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { Fences } from '../fences.ts';
 import { gather } from '../gather.ts';
@@ -13,6 +12,7 @@ import { blobKeyOf, bytesOf, checkBlobBytes, newBlobId } from './blob-key.ts';
 import { BlobReader } from './blob-reader.ts';
 import { BlobRepair } from './blob-repair.ts';
 import { ReplicatedBlobWriter } from './blob-writer.ts';
+import { ChunkReaders } from './chunk-readers.ts';
 import { ReplicatedFencedBlobs } from './replicated-fenced-blobs.ts';
 
 export class ReplicatedBlobs implements Blobs {
@@ -52,7 +52,7 @@ export class ReplicatedBlobs implements Blobs {
     const holders: Replica[] = [];
     const quorum = new Quorum<void>(replicas.length);
     const mayHandOff = options.fence === undefined;
-    const readers = new Readers(options.onReleased);
+    const readers = new ChunkReaders(options.onReleased);
     const verdict = await gather<void>({
       quorum,
       replicas,
@@ -60,7 +60,7 @@ export class ReplicatedBlobs implements Blobs {
         mayHandOff && replica.aside
           ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('blob', length, (device) =>
-              readers.count(device.putBlob(key, chunks, write)),
+              readers.count(replica, device.putBlob(key, chunks, write)),
             ),
       sort: (replica) => {
         holders.push(replica);
@@ -148,43 +148,4 @@ function writeOptions(options: BlobOptions): BlobWriteOptions {
     ...(options.lengthHint === undefined ? {} : { lengthHint: options.lengthHint }),
     ...(options.frees === true ? { frees: true } : {}),
   };
-}
-
-/**
- * Who may still read the chunks of a put: the put itself and every device that was given them, however long ago the caller
- * stopped waiting for it.
- */
-class Readers {
-  private readonly onReleased: ((how: Release) => void) | undefined;
-  private reading = 1;
-  private how: Release = 'free';
-
-  constructor(onReleased: ((how: Release) => void) | undefined) {
-    this.onReleased = onReleased;
-  }
-
-  count(storing: Promise<void>): Promise<void> {
-    if (this.onReleased === undefined) return storing;
-    this.reading++;
-    storing.then(
-      () => this.leave(),
-      (error: unknown) => {
-        // A call that was given up does not take back what waits in a socket.
-        if (isFailure(error, 'unreachable')) this.how = 'unknown';
-        this.leave();
-      },
-    );
-    return storing;
-  }
-
-  end(): void {
-    if (this.onReleased !== undefined) this.leave();
-  }
-
-  // In a turn of its own: a replica that failed may be stood in for by another within this one.
-  private leave(): void {
-    setImmediate(() => {
-      if (--this.reading === 0) this.onReleased?.(this.how);
-    });
-  }
 }

@@ -1,17 +1,23 @@
-/** `Blobs` in fragments: k of data, m of parity, each on a device of its own. */
+/**
+ * `Blobs` in fragments: k of data, m of parity, each on a device of its own. A blob is replicated instead if too few machines take fragments
+ * for it to survive the loss of another. Fragments that were already stored are then left to garbage collection.
+ */
 import { LRUCache } from 'lru-cache';
 import { crc32c, Failure, isFailure } from '#common';
 import { blobReadBytesMax } from '#wire';
 import { bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
-import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter, Release } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { askHedged, type HedgedOutcome, readOrder } from '../gather.ts';
+import { deviceSuspended } from '../handoff.ts';
+import { afterCalls } from '../lanes.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { codedId, codeOfId, fragmentsToWrite, stemOf } from './code.ts';
 import { ErasureBlobWriter, type ErasureWriterParts } from './erasure-writer.ts';
 import { type CodedKey, type FragmentPlaces, fragmentKey, type Place } from './fragment-places.ts';
+import { FragmentTargets } from './fragment-targets.ts';
 import { runsWithin, stepFrom } from './layout.ts';
 import { putFragments } from './put-fragments.ts';
 import { readSegment } from './segment-read.ts';
@@ -21,13 +27,19 @@ import { decodeTrailer, encodeTrailer, trailerBytes } from './trailer.ts';
 /** Lengths of blobs that were asked for, so that reading on by id alone asks but once. */
 const lengthsMax = 4096;
 
+interface ErasureParts extends Pick<ErasureWriterParts, 'core' | 'places' | 'repair'> {
+  readonly replicated: Pick<Blobs, 'put' | 'open'>;
+}
+
 export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   readonly core: Core;
   readonly places: FragmentPlaces;
   readonly repair: BlobRepair;
+  private readonly replicated: ErasureParts['replicated'];
   private readonly lengths = new LRUCache<string, number>({ max: lengthsMax });
 
-  constructor({ core, places, repair }: ErasureWriterParts) {
+  constructor({ core, places, repair, replicated }: ErasureParts) {
+    this.replicated = replicated;
     this.core = core;
     this.places = places;
     this.repair = repair;
@@ -37,7 +49,9 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const key = this.newKey(options);
     const length = bytesOf(chunks);
     checkBlobBytes(length);
-    const fragments: Buffer[][] = this.places.owners(key).map(() => []);
+    const targets = new FragmentTargets(this.core, this.places, key);
+    if (targets.isFutile) return this.fallBack().put(chunks, options);
+    const fragments: Buffer[][] = targets.owners.map(() => []);
     for (const segment of segmentsOf(chunks))
       for (const [index, run] of encodeSegment(key.code, segment).entries())
         fragments[index]?.push(...run);
@@ -45,14 +59,29 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     const { id: blobId, code } = key;
     for (const [index, pieces] of fragments.entries())
       pieces.push(encodeTrailer({ blobId, code, index, blobLength: length, blobSum }));
-    await this.core.epochs.within(() =>
-      putFragments(this.core, this.places, key, fragments, options),
-    );
-    return { id: key.id, length };
+    // The chunks are released by the fragments, and then by the replicas or by the decision that none are needed.
+    const shared = { ...options, onReleased: afterTwoReleases(options.onReleased) };
+    let needsReplicas = false;
+    try {
+      const store = () => putFragments(targets, key, fragments, shared);
+      needsReplicas = !(await this.core.epochs.within(store));
+    } finally {
+      if (!needsReplicas) shared.onReleased('free');
+    }
+    return needsReplicas ? this.fallBack().put(chunks, shared) : { id: key.id, length };
   }
 
   async open(options: BlobOptions = {}): Promise<ClusterBlobWriter> {
-    const writer = new ErasureBlobWriter(this, this.newKey(options), options);
+    const { core, places, repair } = this;
+    const key = this.newKey(options);
+    const targets = new FragmentTargets(core, places, key);
+    if (targets.isFutile) return this.fallBack().open(options);
+    const replicate = (coded: BlobRef) => this.replicate(coded, options);
+    const writer = new ErasureBlobWriter(
+      { core, places, repair, targets, replicate },
+      key,
+      options,
+    );
     try {
       await writer.opened();
       return writer;
@@ -103,7 +132,11 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   async delete(id: string): Promise<void> {
     const key = this.keyOf(id);
     const owners = this.places.owners(key);
-    const failures: ReplicaFailure[] = [];
+    // The fragments on an absent machine would later look like the remains of a lost blob. Garbage collection deletes all of them together.
+    const failures: ReplicaFailure[] = owners
+      .filter(({ isSilent }) => isSilent)
+      .map(({ device }) => ({ device, error: deviceSuspended(device) }));
+    if (failures.length > 0) throw quorumFailure('blob', failures);
     await Promise.all(
       owners.map(async (owner, index) => {
         try {
@@ -116,6 +149,22 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     this.lengths.delete(id);
     if (owners.length - failures.length < fragmentsToWrite(key.code))
       throw quorumFailure('blob', failures);
+  }
+
+  private fallBack(): ErasureParts['replicated'] {
+    this.core.counters.codedFallbacks.inc();
+    return this.replicated;
+  }
+
+  private async replicate({ id, length }: BlobRef, options: BlobOptions): Promise<BlobRef> {
+    const writer = await this.fallBack().open({ ...options, lengthHint: length });
+    try {
+      for await (const piece of this.stream(id, 0, length, length)) await writer.append([piece]);
+      return await writer.commit();
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
   }
 
   private newKey({ code, id, fence }: BlobOptions): CodedKey {
@@ -193,6 +242,15 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
       );
     return askHedged({ wheel: this.core.wheel, kind: 'blob', candidates, needed: 1, send });
   }
+}
+
+function afterTwoReleases(onReleased: BlobOptions['onReleased']): (how: Release) => void {
+  let worst: Release = 'free';
+  const released = afterCalls(2, () => onReleased?.(worst));
+  return (how) => {
+    if (how === 'unknown') worst = how;
+    released();
+  };
 }
 
 /** As the first good one of these fragments has it. */

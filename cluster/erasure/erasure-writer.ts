@@ -7,11 +7,11 @@ import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import type { BlobOptions, BlobRef, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { spareOf } from '../handoff.ts';
 import { afterCalls, Lanes } from '../lanes.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
-import { fragmentsToWrite } from './code.ts';
+import type { Replica } from '../replica.ts';
 import { type CodedKey, type FragmentPlaces, fragmentKey } from './fragment-places.ts';
+import type { FragmentTargets } from './fragment-targets.ts';
 import { segmentBytes } from './layout.ts';
 import { encodeSegment } from './segments.ts';
 import { encodeTrailer, fragmentBytes } from './trailer.ts';
@@ -20,6 +20,9 @@ export interface ErasureWriterParts {
   readonly core: Core;
   readonly places: FragmentPlaces;
   readonly repair: BlobRepair;
+  readonly targets: FragmentTargets;
+  /** Stores a blob whose fragments are readable, but no quorum, again as replicas. */
+  readonly replicate: (coded: BlobRef) => Promise<BlobRef>;
 }
 
 export class ErasureBlobWriter implements ClusterBlobWriter {
@@ -38,22 +41,23 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   private over = false;
 
   constructor(parts: ErasureWriterParts, key: CodedKey, { lengthHint, frees }: BlobOptions) {
-    const { core, places } = parts;
+    const { core, places, targets } = parts;
     this.parts = parts;
     this.generation = places.generation;
     this.id = key.id;
     this.key = key;
-    const spare = spareOf(core, 'blob', () => places.handoffs(key));
+    const { owners, spare, needed } = targets;
     const options = {
       ...(lengthHint === undefined ? {} : { lengthHint: fragmentBytes(key.code, lengthHint) }),
       ...(frees === true ? { frees } : {}),
     };
-    this.lanes = new Lanes(
-      places
-        .owners(key)
-        .map((replica, index) => ({ replica, key: fragmentKey(key, index), options, spare })),
-      { needed: fragmentsToWrite(key.code), lag: core.streamLag },
-    );
+    const lanes = owners.map((replica, index) => ({
+      replica,
+      key: fragmentKey(key, index),
+      options,
+      spare,
+    }));
+    this.lanes = new Lanes(core, lanes, needed);
   }
 
   /** Resolves when enough devices have opened their fragment. */
@@ -95,38 +99,41 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
       const trailer = encodeTrailer({ blobId, code, index, blobLength: length, blobSum: sum });
       lane.append([trailer], trailer.length, undefined);
     }
-    await this.parts.core.epochs.within(async () => {
-      await this.lanes.commit();
-      if (this.parts.places.generation !== this.generation) await this.bringHome();
+    const { core, places, targets, replicate } = this.parts;
+    const holders = await core.epochs.within(async () => {
+      await this.lanes.commit(() => targets.isQuorum(this.lanes.holders));
+      return places.generation === this.generation ? this.lanes.holders : this.bringHome();
     });
-    return { id: this.id, length };
+    const coded = { id: this.id, length };
+    return targets.isQuorum(holders) ? coded : replicate(coded);
   }
 
   async abort(): Promise<void> {
     this.over = true;
-    await this.lanes.abort();
+    this.lanes.abort();
   }
 
   /** While the blob arrived the ring changed: what went to devices that are to hold nothing any more, or have left, is brought to its owners. */
-  private async bringHome(): Promise<void> {
+  private async bringHome(): Promise<Replica[]> {
     const { key, length } = this;
     const { places, repair } = this.parts;
     const owners = places.owners(key);
     const bytes = fragmentBytes(key.code, length);
     const failures: ReplicaFailure[] = [];
-    let kept = 0;
+    const holders: Replica[] = [];
     for (const [index, { committed, replica }] of this.lanes.all.entries()) {
       const owner = owners[index];
       if (!committed || owner === undefined) continue;
       try {
-        const isHome = places.mayKeep(key, replica);
-        if (isHome || (await repair.copy(fragmentKey(key, index), bytes, replica, owner)))
-          kept += 1;
+        if (places.mayKeep(key, replica)) holders.push(replica);
+        else if (await repair.copy(fragmentKey(key, index), bytes, replica, owner))
+          holders.push(owner);
       } catch (error) {
         failures.push({ device: owner.device, error });
       }
     }
-    if (kept < fragmentsToWrite(key.code)) throw quorumFailure('blob', failures);
+    if (holders.length < this.parts.targets.needed) throw quorumFailure('blob', failures);
+    return holders;
   }
 
   private gather(piece: Buffer): void {

@@ -3,9 +3,11 @@
  * this too, and nothing has to be kept or told.
  *
  * For each fragment the devices draw lots by partition, fragment and weight (weighted rendezvous hashing: Schindelhauer and Schomaker, "Weighted
- * distributed hash tables", SPAA '05), and the best of those in the zone, then on the node, that has fewest so far gets it.
+ * distributed hash tables", SPAA '05), and the best of those in the region, then the zone, then on the node, that has fewest so far gets it.
+ * From three machines on, one that has a third of the fragments comes last, whatever its zones.
  * A device that comes or goes changes a fragment's place only where it wins or held it.
  */
+import { machineOf, redundantDomainsMin } from '#ring';
 import type { Placement } from '../placement.ts';
 
 export interface FragmentDevice {
@@ -61,6 +63,10 @@ function drawOwners(
   width: number,
 ): number[] {
   const left = new Set(devices);
+  const isRedundant = new Set(devices.map(machineOf)).size >= redundantDomainsMin;
+  const machineShare = isRedundant ? Math.ceil(width / redundantDomainsMin) : width;
+  const onMachine = new Map<string, number>();
+  const inRegion = new Map<number, number>();
   const inZone = new Map<string, number>();
   const onNode = new Map<string, number>();
   const owners: number[] = [];
@@ -69,6 +75,8 @@ function drawOwners(
     let bestRank: readonly number[] = [];
     for (const device of left) {
       const rank = [
+        Number((onMachine.get(machineOf(device)) ?? 0) >= machineShare),
+        inRegion.get(device.region) ?? 0,
         inZone.get(zoneOf(device)) ?? 0,
         onNode.get(nodeOf(device)) ?? 0,
         lotOf(device, partition, owners.length),
@@ -77,6 +85,8 @@ function drawOwners(
     }
     if (best === undefined) break;
     left.delete(best);
+    onMachine.set(machineOf(best), (onMachine.get(machineOf(best)) ?? 0) + 1);
+    inRegion.set(best.region, (inRegion.get(best.region) ?? 0) + 1);
     inZone.set(zoneOf(best), (inZone.get(zoneOf(best)) ?? 0) + 1);
     onNode.set(nodeOf(best), (onNode.get(nodeOf(best)) ?? 0) + 1);
     owners.push(best.id);

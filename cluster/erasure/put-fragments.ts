@@ -2,54 +2,63 @@
 import { isFailure } from '#common';
 import { bytesOf } from '../blobs/blob-key.ts';
 import type { BlobOptions, Release } from '../blobs.ts';
-import type { Core } from '../core.ts';
-import { deviceSuspended, spareOf } from '../handoff.ts';
-import { Quorum, quorumFailure } from '../quorum.ts';
-import type { Replica } from '../replica.ts';
-import { fragmentsToWrite } from './code.ts';
-import { type CodedKey, type FragmentPlaces, fragmentKey } from './fragment-places.ts';
+import { deviceSuspended } from '../handoff.ts';
+import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
+import { afterGrace, type Replica } from '../replica.ts';
+import type { Deadline } from '../timer-wheel.ts';
+import { type CodedKey, fragmentKey } from './fragment-places.ts';
+import type { FragmentTargets } from './fragment-targets.ts';
 import type { Pieces } from './kernel.ts';
 
+/** Resolves to whether the stored fragments are a quorum; fails with fewer than `targets.needed`. */
 export function putFragments(
-  core: Core,
-  places: FragmentPlaces,
+  targets: FragmentTargets,
   key: CodedKey,
   fragments: readonly Pieces[],
   { onReleased, frees }: BlobOptions,
-): Promise<void> {
-  const needed = fragmentsToWrite(key.code);
-  const quorum = new Quorum<void>(fragments.length, { patient: false, needed });
-  const spare = spareOf(core, 'blob', () => places.handoffs(key));
-  let open = fragments.length;
+): Promise<boolean> {
+  const holders: Replica[] = [];
+  const failures: ReplicaFailure[] = [];
+  const open = new Map(targets.owners.entries());
   let how: Release = 'free';
+  let grace: Deadline | undefined;
   return new Promise((resolve, reject) => {
+    const giveUp = () => {
+      for (const replica of open.values()) replica.leaveBehind();
+      resolve(false);
+    };
     const decide = () => {
-      const verdict = quorum.verdict();
-      if (verdict === 'enough') resolve();
-      else if (verdict !== 'wait') reject(quorumFailure('blob', quorum.failures));
-      if (open === 0) onReleased?.(how);
+      const isQuorum = targets.isQuorum(holders);
+      if (holders.length + open.size < targets.needed) reject(quorumFailure('blob', failures));
+      else if (isQuorum || open.size === 0) {
+        grace?.cancel();
+        resolve(isQuorum);
+      } else if (holders.length >= targets.needed) grace ??= afterGrace(open.values(), giveUp);
+      if (open.size === 0) onReleased?.(how);
     };
     const store = async (replica: Replica, index: number, mayWait: boolean): Promise<void> => {
+      open.set(index, replica);
       try {
         if (replica.aside && !mayWait) throw deviceSuspended(replica.device);
         const pieces = fragments[index] ?? [];
         await replica.call('blob', bytesOf(pieces), (device) =>
           device.putBlob(fragmentKey(key, index), pieces, frees === true ? { frees } : {}),
         );
-        quorum.yes(replica.device, undefined);
+        holders.push(replica);
       } catch (error) {
         // A call that was given up does not take back what waits in a socket.
         if (isFailure(error, 'unreachable')) how = 'unknown';
-        const other = spare(error);
-        quorum.failed(replica.device, error, other !== undefined);
+        failures.push({ device: replica.device, error });
+        const other = targets.spare(replica);
         if (other !== undefined) {
           await store(other, index, true);
           return;
         }
       }
-      open -= 1;
+      open.delete(index);
       decide();
     };
-    for (const [index, owner] of places.owners(key).entries()) void store(owner, index, false);
+    for (const [index, owner] of targets.owners.entries())
+      void store(owner.isSilent ? (targets.spare(owner) ?? owner) : owner, index, false);
   });
 }

@@ -71,7 +71,7 @@ class SegmentRead {
     for (const run of runs) {
       const owner = owners[run.index];
       // A device that keeps failing is left out while the others are enough.
-      if (owner === undefined || owner.aside) this.isDegraded = true;
+      if (owner === undefined || isAbsent(owner)) this.isDegraded = true;
       else this.ask(owner, run, (bytes) => this.whole.set(run.index, bytes));
     }
     if (this.isDegraded) this.degrade();
@@ -80,12 +80,15 @@ class SegmentRead {
 
   private armHedge(): void {
     const { owners, wheel } = this.parts;
-    this.hedge = wheel.add(shortestLimitMs(owners, 'blob'), () => {
+    const farthestMs = Math.max(...owners.map(({ distanceMs }) => distanceMs));
+    this.hedge = wheel.add(farthestMs + shortestLimitMs(owners, 'blob'), () => {
       if (this.done) return;
       for (const index of this.hopes) owners[index]?.overtaken();
       this.hopes.clear();
       if (!this.isDegraded) this.degrade();
       else this.topUp();
+      // A handoff may have what a silent owner would otherwise be awaited for.
+      if (this.hopes.size === 0 && owners.some(({ isSilent }) => isSilent)) this.searchOthers();
       this.armHedge();
     });
   }
@@ -155,7 +158,7 @@ class SegmentRead {
       ...others.filter(isWell),
       ...others.filter((index) => !isWell(index)),
       // Runs of devices that were left out.
-      ...asked.map(({ index }) => index).filter((index) => owners[index]?.aside === true),
+      ...asked.map(({ index }) => index).filter((index) => isAbsent(owners[index])),
     ];
     this.topUp();
     if (this.hedge === undefined) this.armHedge();
@@ -179,13 +182,18 @@ class SegmentRead {
 
   /** The owners have too few. Others may have stood in for them, or owned them before the ring changed. */
   private runOut(): void {
+    if (!this.searchOthers()) this.fail();
+  }
+
+  /** False when all devices have been asked. */
+  private searchOthers(): boolean {
     this.others ??= this.parts.elsewhere();
     for (let next = this.others.next(); next.done !== true; next = this.others.next()) {
       const places = next.value.filter(({ index }) => !this.columns.has(index));
       for (const { replica, index } of places) this.askColumn(replica, index);
-      if (places.length > 0) return;
+      if (places.length > 0) return true;
     }
-    this.fail();
+    return false;
   }
 
   private recover(missing: readonly Run[]): void {
@@ -215,6 +223,9 @@ class SegmentRead {
     this.reject(verdictOf(this.parts.key, this.failures));
   }
 }
+
+const isAbsent = (owner: Replica | undefined): boolean =>
+  owner !== undefined && (owner.aside || owner.isSilent);
 
 /** Missing only when all say so. */
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {

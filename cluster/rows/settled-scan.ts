@@ -89,8 +89,14 @@ export class SettledScan {
     this.moving.add(name);
   }
 
-  private scan(request: ScanRequest, candidates: readonly Replica[], needed: number) {
+  private scan(
+    request: ScanRequest,
+    candidates: readonly Replica[],
+    needed: number,
+    patienceMs?: number,
+  ) {
     return askHedged<ScanPage>({
+      ...(patienceMs === undefined ? {} : { patienceMs }),
       wheel: this.core.wheel,
       kind: 'scan',
       candidates,
@@ -132,7 +138,8 @@ export class SettledScan {
     let pages = majorityPages;
     let merge = mergePages(pages, request.reverse === true, majority);
     if (merge.unsettled.length > unsettledFewMax && unasked.length > 0) {
-      const rest = await this.scan(request, unasked, unasked.length);
+      const graceMs = Math.max(...unasked.map((replica) => replica.graceMs));
+      const rest = await this.scan(request, unasked, unasked.length, graceMs);
       pages = pages.concat(rest.answers);
       merge = mergePages(pages, request.reverse === true, majority);
     }

@@ -28,6 +28,7 @@ export class FilteredDevice implements DeviceService {
   /** Rows read with their bodies, for tests about cost. */
   bodiesRead = 0;
   connections = 1;
+  contact: DeviceService['contact'];
   private inner: DeviceService;
   private readonly through: Filter;
 

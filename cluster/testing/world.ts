@@ -12,6 +12,7 @@ import {
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
 import { type Cluster, createCluster } from '../cluster.ts';
 import { fixedPlacement } from '../placement.ts';
+import type { RingLike } from '../ring-placement.ts';
 import { type ClusterSettings, clusterSettings } from '../settings.ts';
 import { FilteredDevice } from './filtered-device.ts';
 
@@ -42,6 +43,8 @@ export interface WorldOptions {
   readonly replicas?: number;
   /** Erasure-coded blobs go in so many fragments to the first devices. */
   readonly fragments?: number;
+  /** Replaces the fixed placement. */
+  readonly ring?: RingLike;
   readonly settings?: Partial<ClusterSettings>;
 }
 
@@ -72,7 +75,7 @@ export class World {
     const { replicas = 3, fragments } = this.options;
     this.coordinators += 1;
     return createCluster({
-      ring: fixedPlacement(all.slice(0, replicas), all.slice(replicas)),
+      ring: this.options.ring ?? fixedPlacement(all.slice(0, replicas), all.slice(replicas)),
       ...(fragments === undefined
         ? {}
         : {

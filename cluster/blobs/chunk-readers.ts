@@ -1,0 +1,55 @@
+/** Tracks who may still read the chunks of a put: the put itself, and every device that was given them. */
+import { isFailure } from '#common';
+import type { Release } from '../blobs.ts';
+import { afterGrace, type Replica } from '../replica.ts';
+import type { Deadline } from '../timer-wheel.ts';
+
+export class ChunkReaders {
+  private onReleased: ((how: Release) => void) | undefined;
+  private reading = 1;
+  private readonly remote = new Set<Replica>();
+  private grace: Deadline | undefined;
+  private how: Release = 'free';
+
+  constructor(onReleased: ((how: Release) => void) | undefined) {
+    this.onReleased = onReleased;
+  }
+
+  count(replica: Replica, storing: Promise<void>): Promise<void> {
+    if (this.onReleased === undefined) return storing;
+    this.reading++;
+    if (replica.isRemote) this.remote.add(replica);
+    const ended = (error?: unknown) => {
+      // A call that was given up does not take back what waits in a socket.
+      if (isFailure(error, 'unreachable')) this.how = 'unknown';
+      this.remote.delete(replica);
+      this.leave();
+    };
+    storing.then(ended, ended);
+    return storing;
+  }
+
+  /** The put has its outcome. A slow machine must not exhaust the caller's buffer pool, so after its grace period the chunks are left to it. */
+  end(): void {
+    if (this.onReleased === undefined) return;
+    this.grace = afterGrace(this.remote, () => {
+      for (const replica of this.remote) replica.leaveBehind();
+      if (this.remote.size > 0) this.release('unknown');
+    });
+    this.leave();
+  }
+
+  // In a turn of its own: a handoff may replace a failed replica within this one.
+  private leave(): void {
+    setImmediate(() => {
+      if (--this.reading === 0) this.release(this.how);
+    });
+  }
+
+  private release(how: Release): void {
+    const { onReleased } = this;
+    this.onReleased = undefined;
+    this.grace?.cancel();
+    onReleased?.(how);
+  }
+}

@@ -1,0 +1,45 @@
+/** Where the fragments of one write go, and when they are enough. */
+import type { Core } from '../core.ts';
+import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
+import { chooseHandoffs, counted, type HandoffChoice, type Spare } from '../handoff.ts';
+import type { Replica } from '../replica.ts';
+import { type Code, fragmentsToWrite } from './code.ts';
+import type { CodedKey, FragmentPlaces } from './fragment-places.ts';
+
+export class FragmentTargets {
+  readonly owners: readonly Replica[];
+  readonly spare: Spare;
+  /** With fewer fragments the write fails. With as many but no quorum, the blob is replicated instead. */
+  readonly needed: number;
+  private readonly code: Code;
+  private readonly dispersion: Dispersion | undefined;
+  private readonly choice: HandoffChoice;
+
+  constructor(core: Core, places: FragmentPlaces, key: CodedKey) {
+    const { code, hash } = key;
+    this.code = code;
+    this.owners = places.owners(key);
+    const devices = this.owners.map(({ device }) => device);
+    // A single replica is no substitute for fragments.
+    const dispersion =
+      core.ownersOf(hash).length > 1 ? core.domains.ofFragments(code, devices) : undefined;
+    this.dispersion = dispersion;
+    this.needed = dispersion === undefined ? fragmentsToWrite(code) : code.k;
+    this.choice = { targets: this.owners, dispersion, candidates: () => places.handoffs(key) };
+    this.spare = counted(core, 'blob', chooseHandoffs(this.choice));
+  }
+
+  isQuorum(holders: readonly Replica[]): boolean {
+    return isFragmentQuorum(this.code, holders, this.dispersion);
+  }
+
+  /** Too many devices are known to be down or slow for a quorum, so the blob is better replicated from the start. */
+  get isFutile(): boolean {
+    if (this.dispersion === undefined) return false;
+    const spare = chooseHandoffs(this.choice);
+    const usable = this.owners
+      .flatMap((owner) => (owner.aside || owner.isSilent ? (spare(owner) ?? []) : owner))
+      .filter((target) => !target.isStraggler);
+    return !this.isQuorum(usable);
+  }
+}

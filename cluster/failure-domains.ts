@@ -1,0 +1,67 @@
+/**
+ * Keeps an acknowledged write from depending on one machine or, in a ring with three regions, on one region. Pure.
+ *
+ * If no domain holds a majority of a write's targets, every majority of them spans two domains. The ring ensures that for primaries, and a
+ * `Dispersion` for handoffs. Where the ring itself gives one machine a majority, that machine alone can acknowledge.
+ */
+import { largestGroup, machineOf, redundantDomainsMin } from '#ring';
+import { type Code, fragmentsToWrite } from './erasure/code.ts';
+import type { FragmentDevice } from './erasure/fragment-ring.ts';
+import { thresholdsOf } from './quorum.ts';
+
+type DomainOf = (device: number) => unknown;
+
+export interface Dispersion {
+  readonly domainOf: DomainOf;
+  /** How many of a write's targets may be in this domain. */
+  limitOf(domain: unknown): number;
+}
+
+export class FailureDomains {
+  private readonly machineOf: DomainOf;
+  private readonly machines: number;
+  /** The kinds of domain of which the ring has enough to lose one, the largest first. */
+  private readonly levels: readonly DomainOf[];
+
+  /** `devices` are by ID. */
+  constructor(devices: readonly (FragmentDevice | undefined)[] = []) {
+    const machines = devices.map((device) => device && machineOf(device));
+    const regionOf: DomainOf = (device) => devices[device]?.region;
+    const ids = devices.flatMap((device) => device?.id ?? []);
+    const count = (domainOf: DomainOf) => new Set(ids.map(domainOf)).size;
+    this.machineOf = (device) => machines[device];
+    this.machines = count(this.machineOf);
+    this.levels = [regionOf, this.machineOf].filter((one) => count(one) >= redundantDomainsMin);
+  }
+
+  /** Undefined on one machine. */
+  ofReplicas(primaries: readonly number[]): Dispersion | undefined {
+    if (this.machines < 2) return undefined;
+    const { majority } = thresholdsOf(primaries.length);
+    const domainOf =
+      this.levels.find((level) => largestGroup(primaries.map(level)) < majority) ?? this.machineOf;
+    const limitOf = (domain: unknown) =>
+      primaries.filter((device) => domainOf(device) === domain).length >= majority
+        ? primaries.length
+        : Math.max(1, majority - 1);
+    return { domainOf, limitOf };
+  }
+
+  /** Undefined where even a complete set of fragments would not survive the loss of a machine. */
+  ofFragments({ m }: Code, owners: readonly number[]): Dispersion | undefined {
+    const domainOf = this.levels.find((level) => largestGroup(owners.map(level)) <= m);
+    return domainOf && { domainOf, limitOf: () => m };
+  }
+}
+
+/** Whether fragments on these devices are a write quorum, of which k remain after the loss of any one domain. */
+export function isFragmentQuorum(
+  code: Code,
+  holders: readonly { readonly device: number }[],
+  dispersion: Dispersion | undefined,
+): boolean {
+  if (holders.length < fragmentsToWrite(code)) return false;
+  if (dispersion === undefined) return true;
+  const domains = holders.map(({ device }) => dispersion.domainOf(device));
+  return holders.length - largestGroup(domains) >= code.k;
+}

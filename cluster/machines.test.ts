@@ -1,0 +1,202 @@
+/** Rings over several machines and regions, of which one is down, frozen, slow or far away. */
+import { describe, expect, it } from 'vitest';
+import { buildClusterRing, JointRing, parseRingSpec, Ring } from '#ring';
+import type { BlobOptions, BlobRef, Blobs, Release } from './blobs.ts';
+import { codeOfId } from './erasure/code.ts';
+import { fragmentPlacement } from './erasure/fragment-ring.ts';
+import type { ClusterSettings } from './settings.ts';
+import { type Faults, thrownBy, World } from './testing/world.ts';
+
+const mebibyte = 1_048_576;
+const code = { k: 4, m: 2 };
+const body = Buffer.alloc(mebibyte, 'the body of a blob');
+const value = { meta: Buffer.from('value'), body: Buffer.alloc(0), bytes: 1 };
+const refOf = (at: number) => ({ table: 'rows', partition: `p${at}`, sort: 'name' });
+const several = [0, 1, 2, 3, 4, 5];
+
+interface Shape {
+  /** The region of each machine. */
+  readonly regions: readonly number[];
+  readonly disks?: number;
+  readonly settings?: Partial<ClusterSettings>;
+}
+
+function cloudOf({ regions, disks = 2, settings = {} }: Shape) {
+  const devices = Array.from({ length: regions.length * disks }, (_, id) => {
+    const port = Math.floor(id / disks);
+    return { id, region: regions[port], zone: id, ip: 'host', port, device: 'd', weight: 1 };
+  });
+  const spec = parseRingSpec({ part_power: 4, replicas: 3, devices });
+  const ring = buildClusterRing(spec, undefined, { majorityOn: 'host:0' });
+  const world = new World({ ring, settings, devices: devices.length });
+  const disksOf = (machine: number) => world.devices.slice(machine * disks, (machine + 1) * disks);
+  const set = (machine: number, faults: Partial<Faults>) => {
+    for (const disk of disksOf(machine)) Object.assign(disk.faults, faults);
+  };
+  const contact = (machine: number, isResponsive: boolean, roundTripMs = 0) => {
+    for (const { service } of disksOf(machine))
+      service.contact = { isResponsive, roundTripMs, sinceUs: 0 };
+  };
+  const timed = async (work: () => Promise<unknown>) => {
+    const startMs = world.clock.monotonicMs();
+    await world.run(work());
+    return world.clock.monotonicMs() - startMs;
+  };
+  return { ...world.cluster(), world, ring, disksOf, set, contact, timed };
+}
+
+async function streamed(blobs: Blobs, options: BlobOptions = {}, chunks = 1): Promise<BlobRef> {
+  const writer = await blobs.open(options);
+  for (let chunk = 0; chunk < chunks; chunk++) await writer.append([body]);
+  return writer.commit();
+}
+
+/** The distinct outcomes of every kind of write, over several partitions. */
+async function outcomes({ world, tables, blobs }: ReturnType<typeof cloudOf>): Promise<string[]> {
+  const writes = several.flatMap((at) => [
+    tables.put(refOf(at), value, { mode: 'available' }),
+    tables.put(refOf(at + 10), value),
+    blobs.put([body]),
+    streamed(blobs),
+  ]);
+  return [...new Set((await world.run(Promise.allSettled(writes))).map(({ status }) => status))];
+}
+
+describe('quorums', () => {
+  it('need two machines of three', async () => {
+    const cloud = cloudOf({ regions: [1, 1, 1] });
+    cloud.set(2, { down: true });
+    expect(await outcomes(cloud)).toEqual(['fulfilled']);
+    cloud.set(1, { down: true });
+    expect(await outcomes(cloud)).toEqual(['rejected']);
+  });
+
+  it('need two regions of three', async () => {
+    const cloud = cloudOf({ regions: [1, 1, 1, 2, 3] });
+    cloud.set(4, { down: true });
+    expect(await outcomes(cloud)).toEqual(['fulfilled']);
+    cloud.set(3, { down: true });
+    expect(await outcomes(cloud)).toEqual(['rejected']);
+  });
+
+  it.each([
+    [1, 'fulfilled'],
+    [0, 'rejected'],
+  ])('need the first machine and not its spare (machine %i down)', async (machine, outcome) => {
+    const cloud = cloudOf({ regions: [1, 1], disks: 3 });
+    cloud.set(machine, { down: true });
+    expect(await outcomes(cloud)).toEqual([outcome]);
+  });
+
+  it('replace a failed disk by another of its machine, where reads find the blob', async () => {
+    const { world, blobs, set } = cloudOf({ regions: [1, 1, 1], disks: 6 });
+    set(1, { down: true });
+    world.device(12).faults.down = true;
+    const puts = Array.from({ length: 40 }, () => blobs.put([Buffer.from('x')]));
+    const stored = await world.run(Promise.all(puts));
+    set(0, { down: true });
+    for (const { id } of stored) expect(await world.run(blobs.read(id, 0, 1))).toHaveLength(1);
+  });
+
+  it('survive a machine between whose disks replicas are moving', async () => {
+    const cloud = cloudOf({ regions: [1, 1, 1] });
+    const { ring, world, tables } = cloud;
+    const rows = ring.rows.map((row) => row.map((id) => (id < 2 ? 1 - id : id)));
+    const after = new Ring({ ...ring, rows });
+    const devices = new Map(world.devices.map(({ service }, id) => [id, service]));
+    await cloud.follow(new JointRing(ring, after), devices);
+    cloud.set(0, { down: true });
+    cloud.contact(0, false);
+    expect(await outcomes(cloud)).toEqual(['fulfilled']);
+    cloud.set(0, { down: false });
+    cloud.contact(0, true);
+    cloud.set(1, { down: true });
+    expect(await world.run(tables.get(refOf(10)))).toMatchObject({ meta: value.meta });
+  });
+});
+
+describe('4+2', () => {
+  it.each([
+    { machines: 3, faults: {}, isCoded: true },
+    { machines: 3, faults: { down: true }, isCoded: false },
+    { machines: 3, faults: { hanging: true }, isCoded: false },
+    { machines: 4, faults: { down: true }, isCoded: true },
+  ])('is written and survives another machine: %j', async ({ machines, faults, isCoded }) => {
+    const whole = (blobs: Blobs) => blobs.put([body], { code });
+    for (const write of [whole, (blobs: Blobs) => streamed(blobs, { code })]) {
+      const { world, blobs, set } = cloudOf({ regions: Array(machines).fill(1) });
+      set(2, faults);
+      const startMs = world.clock.monotonicMs();
+      const { id } = await world.run(write(blobs));
+      expect(world.clock.monotonicMs() - startMs).toBeLessThan(1500);
+      expect(codeOfId(id) !== undefined).toBe(isCoded);
+      set(0, { down: true });
+      expect((await world.run(blobs.read(id, 0, mebibyte))).equals(body)).toBe(true);
+      set(1, { down: true });
+      set(2, { down: true, hanging: false });
+      expect(await thrownBy(world.run(write(blobs)))).toMatchObject({ code: 'no-quorum' });
+    }
+  });
+
+  it('has two fragments in each of three regions', () => {
+    const { ring } = cloudOf({ regions: [1, 1, 1, 2, 3], disks: 3 });
+    const { primariesOf } = fragmentPlacement(ring, 6);
+    for (const at of several) {
+      const regions = primariesOf(at << 28).map((id) => ring.device(id).region);
+      expect(regions.sort()).toEqual([1, 1, 2, 2, 3, 3]);
+    }
+  });
+});
+
+describe('a straggler', () => {
+  it.each([
+    { faults: { hanging: true }, settings: { blobLagBytesMax: mebibyte } },
+    { faults: { hanging: true }, settings: { blobLagTotalBytesMax: mebibyte } },
+    { faults: { delayMsMax: 600 }, settings: { blobLagBytesMax: mebibyte } },
+  ])('holds up streams for one grace period: %j', async ({ faults, settings }) => {
+    const { blobs, set, timed } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+    set(2, faults);
+    expect(await timed(() => streamed(blobs, {}, 8))).toBeLessThan(1100);
+    expect(await timed(() => streamed(blobs, {}, 8))).toBeLessThan(150);
+    expect(await timed(async () => (await blobs.open()).abort())).toBe(0);
+  });
+
+  it('gets the blob that it was dropped from', async () => {
+    const settings = { blobLagBytesMax: mebibyte };
+    const { world, blobs, set, health } = cloudOf({ regions: [1, 1, 1], disks: 1, settings });
+    set(2, { delayMsMax: 600 });
+    await world.run(streamed(blobs, {}, 8));
+    expect(health().repairsPending).toBeGreaterThan(0);
+    await world.run(world.clock.sleep(12_000));
+    expect(await world.device(2).memory.status()).toMatchObject({ blobs: 1 });
+  });
+
+  it('holds up neither a conflicting write, nor a missing blob, nor a buffer', async () => {
+    const { world, tables, blobs, set, contact, timed } = cloudOf({ regions: [1, 1, 1], disks: 1 });
+    await world.run(world.cluster(60_000_000).tables.put(refOf(0), value));
+    set(2, { hanging: true });
+    contact(2, true);
+    expect(await timed(() => tables.put(refOf(0), value, { mode: 'available' }))).toBeLessThan(
+      1100,
+    );
+    expect(await timed(() => blobs.stat('ab'.repeat(16)))).toBeLessThan(200);
+    const released = Promise.withResolvers<Release>();
+    await world.run(blobs.put([body], { onReleased: released.resolve }));
+    expect(await timed(() => released.promise)).toBeLessThan(200);
+    expect(await released.promise).toBe('unknown');
+  });
+});
+
+it('reads bodies from the nearest replica, also when its disk is busy', async () => {
+  const { world, blobs, set, contact, disksOf } = cloudOf({ regions: [1, 2, 3] });
+  contact(0, true, 100);
+  contact(2, true, 100);
+  set(1, { delayMsMax: 40 });
+  for (const _ of several) {
+    const { id } = await world.run(blobs.put([body]));
+    await world.run(world.clock.sleep(100));
+    await world.run(blobs.read(id, 0, 10));
+  }
+  const far = [...disksOf(0), ...disksOf(2)];
+  expect(far.filter(({ calls }) => calls.has('readBlob'))).toEqual([]);
+});
