@@ -16,8 +16,8 @@ export { fragmentsOver, ownersOf, type PlaceFragments } from './erasure/fragment
 export type { FragmentDevice } from './erasure/fragment-ring.ts';
 export { ReedSolomon } from './erasure/reed-solomon.ts';
 export { decodeTrailer, encodeTrailer, trailerBytes } from './erasure/trailer.ts';
-export type * from './feed/change-feed.ts';
 export { FailureDomains } from './failure-domains.ts';
+export type * from './feed/change-feed.ts';
 export { KeyHasher } from './key-hash.ts';
 export * from './placement.ts';
 export * from './referrers.ts';

@@ -103,7 +103,10 @@ export class Quorum<T> {
 
   /** A majority has answered, whether yes or no. */
   get hasHeardMajority(): boolean {
-    return this.answers.length + this.refusals >= this.thresholds.majority;
+    const fenced = this.failures.filter(
+      ({ error }) => error instanceof Failure && error.code === 'row-fenced',
+    );
+    return this.answers.length + this.refusals + fenced.length >= this.thresholds.majority;
   }
 
   /** Every replica that has answered refused for lack of space. */

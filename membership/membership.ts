@@ -141,7 +141,7 @@ export class Membership {
     const view = viewOf(map);
     this.takeWays(map, view);
     await Promise.all(this.followers.map((one) => one.follow(view, this.devices)));
-    for (const { client } of this.ways.values()) client.announce(map.epoch);
+    await Promise.all([...this.ways.values()].map(({ client }) => client.announce(map.epoch)));
     // Not before: a node that comes in the midst of it is told of the map in force, and would send away all that still goes by the one before.
     this.now = map;
     this.seen = view;

@@ -35,7 +35,8 @@ test.each([true, false])(
     const map: ClusterMap = { clusterId: 'some-cluster', epoch: 1, ring, nodes };
     const node: Partial<NodeClient> = {
       device: () => ({}) as ReturnType<NodeClient['device']>,
-      announce: () => undefined,
+      announce: async () => undefined,
+      rowTransport: 'framed',
       close: async () => undefined,
     };
     const membership = new Membership({

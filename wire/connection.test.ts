@@ -50,7 +50,30 @@ async function identities(cluster: string): Promise<{ node: TlsIdentity; other: 
   return { node: await issue('node-1'), other: await issue('node-2') };
 }
 
-describe.each(transports)('mutual TLS over %s', (transport) => {
+describe('choosing a transport', () => {
+  it.each([
+    ['auto', 'auto', 'grpc'],
+    ['auto', 'framed', 'framed'],
+    ['auto', 'grpc', 'grpc'],
+    ['framed', 'auto', 'framed'],
+    ['grpc', 'auto', 'grpc'],
+  ] as const)('a client on %s sends rows to a node on %s over %s', async (ours, theirs, used) => {
+    const { node, other } = await identities('one');
+    const settings = { settings: { transport: theirs }, clientSettings: { transport: ours } };
+    const options = { address: loopback, serverTls: node, clientTls: other, ...settings };
+    await within(nodePair(options), async ({ device, client }) => {
+      await until(() => client.connected && client.rowTransport === used);
+      const blob = { id: '3'.repeat(32), hash: 3 };
+      await device.putBlob(blob, [Buffer.from('bytes')], {});
+      expect(await device.statBlob(blob)).toMatchObject({ length: 5 });
+      expect(await device.readRow(key, { body: false })).toBeUndefined();
+      await until(() => device.contact?.roundTripMs !== undefined);
+      expect(client.rowTransport).toBe(used);
+    });
+  });
+});
+
+describe.each([...transports, 'auto'] as const)('mutual TLS over %s', (transport) => {
   it('lets nodes of the cluster talk, over TCP', async () => {
     const { node, other } = await identities('one');
     const settings = { transport };

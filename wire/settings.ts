@@ -4,10 +4,10 @@ import { declareSettings, type SettingsOf } from '#common';
 export const wireSettings = declareSettings({
   transport: {
     type: 'choice',
-    default: 'framed',
-    choices: ['framed', 'grpc'],
+    default: 'auto',
+    choices: ['auto', 'framed', 'grpc'],
     about:
-      'Protocol between nodes: `framed` messages on a socket, or gRPC, which uses more CPU. It must be the same on all nodes.',
+      'Protocol between nodes. `auto` uses gRPC for rows and control calls and a framed connection for blobs, and works with nodes of any setting. `framed` and `grpc` use only that transport.',
   },
   connectionsMax: {
     type: 'integer',
@@ -51,7 +51,8 @@ export const wireSettings = declareSettings({
     default: 1_048_576,
     min: 65_536,
     max: 67_108_864,
-    about: 'Maximum unacknowledged bytes per blob write.',
+    about:
+      'Maximum unacknowledged bytes per blob write. It grows up to eightfold with the round trip to the node.',
   },
   blobWritersMax: {
     type: 'integer',
@@ -83,6 +84,14 @@ export const wireSettings = declareSettings({
     about:
       'Keepalive interval. A connection that does not respond within another interval is closed.',
   },
+  heartbeatMs: {
+    type: 'integer',
+    default: 1000,
+    min: 20,
+    max: 600_000,
+    about:
+      'Heartbeat interval. A node that is silent for 2.5 intervals is reported as down, and requests avoid it.',
+  },
   reconnectMs: {
     type: 'integer',
     default: 50,
@@ -92,7 +101,7 @@ export const wireSettings = declareSettings({
   },
   reconnectMsMax: {
     type: 'integer',
-    default: 5000,
+    default: 1000,
     min: 1,
     max: 600_000,
     about: 'Maximum delay before reconnecting.',

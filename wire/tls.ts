@@ -25,6 +25,7 @@ export const nodeServerName = 'node.pileus.internal';
 
 /** What the framed protocol is called in the TLS handshake. */
 export const alpnFramed = 'pileus-wire/1';
+export const alpnGrpc = 'h2';
 
 const knownToAll = Buffer.from('pileus');
 
@@ -46,13 +47,6 @@ export function tlsMaterial(tls: Tls): TlsMaterial | undefined {
   return { ca: tls.authority, cert: tls.certificate, key: tls.key, minVersion: 'TLSv1.3' };
 }
 
-export function serverCredentials(tls: Tls): Grpc.ServerCredentials {
-  const material = grpcMaterial(tls);
-  if (material === undefined) return grpc().ServerCredentials.createInsecure();
-  const pair = { private_key: Buffer.from(material.key), cert_chain: Buffer.from(material.cert) };
-  return grpc().ServerCredentials.createSsl(Buffer.from(material.ca), [pair], true);
-}
-
 export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {
   const material = grpcMaterial(tls);
   if (material === undefined) return grpc().credentials.createInsecure();
@@ -64,7 +58,7 @@ export function clientCredentials(tls: Tls): Grpc.ChannelCredentials {
 }
 
 /** gRPC has no proof of a secret, and must not go on without one. */
-function grpcMaterial(tls: Tls): TlsMaterial | undefined {
+export function grpcMaterial(tls: Tls): TlsMaterial | undefined {
   if (tls === 'plaintext' || !('secret' in tls)) return tlsMaterial(tls);
   const message = 'gRPC between nodes needs certificates. Set wire.transport to framed';
   throw new Failure('invalid', 'secret-without-frames', message);

@@ -116,7 +116,7 @@ export function runStorage(config: NodeConfig, say: Say): Promise<void> {
     };
     const path = join(config.data, 'run', nodeSocketName);
     // First, so that who finds the port finds the socket as well and does not pay for TLS.
-    if (settings.wire.transport === 'framed' && fitsSocket(path) && hasSalt(config)) {
+    if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
       const nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
       servers.push(nearby);
       opened.add(() => nearby.close());

@@ -2,7 +2,7 @@
  * One stream to a node, from greeting to loss: requests out, replies in. When it ends, for whatever reason, every request in
  * flight fails `unreachable` connection-lost, and its caller cannot know whether it was done.
  */
-import { type Clock, Failure, type LentBuffers, type Timer } from '#common';
+import { type Clock, Failure, isFailure, type LentBuffers, type Timer } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, protocolVersion, readFrames, writeEmpty } from '../codec/frames.ts';
@@ -27,6 +27,8 @@ export interface ExchangeParts {
   readonly clock: Clock;
   readonly settings: WireSettings;
   readonly onWelcome: (greeting: Greeting) => void;
+  /** A message has arrived after the handshake. */
+  readonly onMessage: () => void;
   readonly onLost: (failure: Failure) => void;
 }
 
@@ -39,6 +41,8 @@ interface Pending {
 const shared: ReplyMemory = { buffers: undefined };
 const sweepsPerTimeout = 16;
 const fewInFlight = 2;
+/** No ring has this device, so a node of any release answers for it without touching a disk. */
+const probedDevice = 65_535;
 
 export class Exchange {
   private readonly parts: ExchangeParts;
@@ -83,6 +87,30 @@ export class Exchange {
     return this.lost === undefined;
   }
 
+  get isEstablished(): boolean {
+    return this.welcomed && this.usable;
+  }
+
+  get unsentBytes(): number {
+    return this.outbox.pendingBytes;
+  }
+
+  /** Resolves to whether the node answered; it has then read everything sent before. Exempt from the limits on requests. */
+  probe(): Promise<boolean> {
+    if (!this.usable) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const id = this.takeId();
+      this.outbox.send(id, probedDevice, (to) => writeEmpty(to, frameKind.statusRequest));
+      const take = () => {
+        resolve(true);
+        return true;
+      };
+      this.expect(id, take, (error) =>
+        resolve(isFailure(error) && error.code === 'device-unknown'),
+      );
+    });
+  }
+
   /** Sends a request, on demand in a message of its own; returns its id. Throws when it cannot be sent, and then nothing was. */
   request(
     device: number,
@@ -95,10 +123,14 @@ export class Exchange {
     const id = this.takeId();
     if (alone) this.outbox.sendAlone(id, device, write);
     else this.outbox.send(id, device, write);
+    this.expect(id, take, fail);
+    return id;
+  }
+
+  private expect(id: number, take: TakeReply, fail: Pending['fail']): void {
     const dueMs = this.parts.clock.monotonicMs() + this.parts.settings.callTimeoutMs;
     this.pending.set(id, { take, fail, dueMs });
     this.sweeper ??= this.sweepLater();
-    return id;
   }
 
   close(): void {
@@ -140,6 +172,7 @@ export class Exchange {
     } catch (error) {
       this.lose('A storage node sent a malformed message', error);
     }
+    if (this.isEstablished) this.parts.onMessage();
   }
 
   private takeFrame({ id, kind, content, alone }: Frame): void {

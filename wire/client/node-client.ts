@@ -1,4 +1,9 @@
-/** The client of one node: a connection that reconnects with exponential backoff. */
+/**
+ * The client of one node, which reconnects with exponential backoff. With `wire.transport: auto`:
+ *
+ * 1. The main connection is framed, on the node's unix socket or else over TLS. It is gRPC if the node refuses that protocol.
+ * 2. If the node's welcome offers gRPC, a gRPC stream is opened to the same port. While it is up, it carries everything but blobs.
+ */
 import {
   type Address,
   type Clock,
@@ -14,8 +19,9 @@ import type { Link } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { dialSocket } from '../socket/dial.ts';
 import type { SharedSecret, Tls } from '../tls.ts';
-import { Exchange } from './exchange.ts';
-import { RemoteDevice } from './remote-device.ts';
+import { Exchange, type ExchangeParts } from './exchange.ts';
+import { Heartbeat } from './heartbeat.ts';
+import { type Channel, RemoteDevice } from './remote-device.ts';
 
 export interface NodeClientParts {
   readonly address: Address;
@@ -45,8 +51,10 @@ export interface NodeClient {
   /** The devices the node said it serves; empty until it was reached. */
   readonly devices: readonly number[];
   readonly connected: boolean;
-  /** Requests from here on go by this ring; nothing that began by an earlier one is under way. */
-  announce(ringEpoch: number): void;
+  /** What rows travel over now. */
+  readonly rowTransport: 'framed' | 'grpc';
+  /** Requests from here on go by this ring; nothing that began by an earlier one is under way. Resolves when the node knows that, or is silent. */
+  announce(ringEpoch: number): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -55,51 +63,72 @@ export function connectNode(parts: NodeClientParts): NodeClient {
   return new Connection(parts);
 }
 
+type Route = 'nearby' | 'framed' | 'grpc';
+
+const alpnRefused = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+
 class Connection implements NodeClient {
   devices: readonly number[] = [];
   connected = false;
   private readonly parts: NodeClientParts;
   private readonly wholeBlobs: Gate;
-  private exchange: Exchange | undefined;
+  private readonly heartbeat: Heartbeat;
+  private main: Exchange | undefined;
+  private route: Route = 'framed';
+  private rows: Exchange | undefined;
   private lastFailure: Failure | undefined;
   private speaksEpochs = false;
-  private connections = 0;
   private attempts = 0;
-  private near: boolean;
   private closed = false;
   private ringEpoch: number;
 
   constructor(parts: NodeClientParts) {
     this.parts = parts;
-    this.near = parts.nearby !== undefined;
     this.ringEpoch = parts.ringEpoch ?? 0;
-    const { pendingBytesMax, inFlightMax: waitingMax } = parts.settings;
+    const { pendingBytesMax, inFlightMax: waitingMax, heartbeatMs } = parts.settings;
     this.wholeBlobs = new Gate({ name: 'blobs', inFlightMax: pendingBytesMax / 4, waitingMax });
     this.connect();
+    const probe = async () => this.connected && (await this.current('rows').probe());
+    this.heartbeat = new Heartbeat({ clock: parts.clock, heartbeatMs, probe });
+  }
+
+  get rowTransport(): NodeClient['rowTransport'] {
+    return this.route === 'grpc' || this.rows?.isEstablished === true ? 'grpc' : 'framed';
   }
 
   device(device: number): DeviceService {
     const way = {
-      exchange: () => this.current(),
-      connections: () => this.connections,
+      exchange: (channel: Channel) => this.current(channel),
+      connections: () => this.heartbeat.returns,
+      contact: this.heartbeat,
       wholeBlobs: this.wholeBlobs,
     };
     return new RemoteDevice(device, way, this.parts.settings);
   }
 
-  announce(ringEpoch: number): void {
+  async announce(ringEpoch: number): Promise<void> {
     this.ringEpoch = ringEpoch;
     // A node of before rings had epochs would end the connection over a second greeting.
-    if (this.connected && this.speaksEpochs) this.exchange?.announce(ringEpoch);
+    if (!this.connected || !this.speaksEpochs) return;
+    const exchanges = [this.main, this.rows].filter((exchange) => exchange !== undefined);
+    for (const exchange of exchanges) exchange.announce(ringEpoch);
+    const read = Promise.all(exchanges.map((exchange) => exchange.probe()));
+    const { clock, settings } = this.parts;
+    while (this.heartbeat.isResponsive)
+      if ((await Promise.race([read, clock.sleep(settings.heartbeatMs)])) !== undefined) return;
   }
 
   async close(): Promise<void> {
     this.closed = true;
-    this.exchange?.close();
+    this.heartbeat.close();
+    this.main?.close();
   }
 
-  private current(): Exchange {
-    if (this.exchange?.usable === true) return this.exchange;
+  private current(channel: Channel): Exchange {
+    if (channel === 'rows' && this.rows?.isEstablished === true) return this.rows;
+    // Each attempt to reach a silent node would hold requests until its handshake times out.
+    const isHopeless = !this.connected && this.lastFailure !== undefined && this.heartbeat.isSilent;
+    if (this.main?.usable === true && !isHopeless) return this.main;
     if (this.closed)
       throw new Failure(
         'closed',
@@ -113,51 +142,99 @@ class Connection implements NodeClient {
     });
   }
 
-  private connect(): void {
+  private firstRoute(): Route {
+    if (this.parts.settings.transport === 'grpc') return 'grpc';
+    return this.parts.nearby === undefined ? 'framed' : 'nearby';
+  }
+
+  /** What to try at once when a route did not reach the node. */
+  private nextRoute({ cause }: Failure): Route | undefined {
+    if (this.route === 'nearby') return 'framed';
+    const isRefused = cause instanceof Error && 'code' in cause && cause.code === alpnRefused;
+    return isRefused && this.parts.settings.transport === 'auto' ? 'grpc' : undefined;
+  }
+
+  private connect(route = this.firstRoute()): void {
     const { settings, log } = this.parts;
-    this.exchange = new Exchange({
-      link: this.dial(),
-      cluster: this.parts.cluster,
-      client: this.parts.client,
-      ringEpoch: this.ringEpoch,
-      clock: this.parts.clock,
-      settings,
-      onWelcome: (greeting) => {
-        this.devices = greeting.devices;
-        this.speaksEpochs = greeting.ringEpoch > 0;
+    const greetedEpoch = this.ringEpoch;
+    this.route = route;
+    this.main = this.open(route, {
+      onWelcome: ({ devices, ringEpoch, offersGrpc }) => {
+        this.devices = devices;
+        this.speaksEpochs = ringEpoch > 0;
         this.connected = true;
-        this.connections += 1;
         this.attempts = 0;
-        log.debug({ devices: greeting.devices }, 'connected to a node');
+        if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
+        this.heartbeat.connected();
+        log.debug({ devices }, 'connected to a node');
+        if (offersGrpc === true && settings.transport === 'auto') this.connectRows(0);
       },
       onLost: (failure) => this.lost(failure),
     });
   }
 
-  private dial(): Link {
-    if (this.parts.settings.transport === 'grpc') return dialGrpc(this.parts);
-    const { nearby } = this.parts;
-    return dialSocket(this.near && nearby ? { ...this.parts, ...nearby } : this.parts);
+  private connectRows(failures: number): void {
+    const { main } = this;
+    const { clock, log } = this.parts;
+    let attempts = failures;
+    const again = (failure: Failure) => {
+      if (main?.usable !== true) return;
+      if (attempts === 1)
+        log.warn({ err: failure }, 'gRPC to a node fails; rows use the framed connection');
+      this.connectRows(attempts + 1);
+    };
+    this.rows = this.open('grpc', {
+      onWelcome: () => {
+        attempts = 0;
+      },
+      onLost: (failure) => clock.after(this.backoffMs(attempts), () => again(failure)),
+    });
+  }
+
+  private open(route: Route, events: Pick<ExchangeParts, 'onWelcome' | 'onLost'>): Exchange {
+    const { cluster, client, clock, settings } = this.parts;
+    const { ringEpoch } = this;
+    const onMessage = () => this.heartbeat.heard();
+    const link = this.dial(route);
+    return new Exchange({
+      link,
+      cluster,
+      client,
+      ringEpoch,
+      clock,
+      settings,
+      onMessage,
+      ...events,
+    });
+  }
+
+  private dial(route: Route): Link {
+    if (route === 'grpc') return dialGrpc(this.parts);
+    return dialSocket(route === 'nearby' ? { ...this.parts, ...this.parts.nearby } : this.parts);
   }
 
   private lost(failure: Failure): void {
-    this.lastFailure = failure;
-    const unreached = !this.connected;
+    const next = this.connected ? undefined : this.nextRoute(failure);
     this.connected = false;
-    if (this.near && unreached && !this.closed) {
-      // Not on this machine, it seems: the other way, at once.
-      this.near = false;
-      this.connect();
+    this.rows?.close();
+    this.rows = undefined;
+    if (this.closed) return;
+    if (next !== undefined) {
+      this.connect(next);
       return;
     }
-    this.near = this.parts.nearby !== undefined;
-    if (this.closed) return;
-    const { settings, clock, random, log } = this.parts;
-    const mostMs = Math.min(settings.reconnectMsMax, settings.reconnectMs * 2 ** this.attempts);
-    this.attempts = Math.min(this.attempts + 1, 30);
-    if (this.attempts === 1) log.warn({ err: failure }, 'lost the connection to a node');
-    clock.after(mostMs * (0.5 + random.unit() / 2), () => {
+    this.lastFailure = failure;
+    this.heartbeat.lost();
+    const { clock, log } = this.parts;
+    if (this.attempts === 0) log.warn({ err: failure }, 'lost the connection to a node');
+    clock.after(this.backoffMs(this.attempts++), () => {
       if (!this.closed) this.connect();
     });
+  }
+
+  private backoffMs(attempts: number): number {
+    const { settings, random } = this.parts;
+    const mostMs = Math.min(settings.reconnectMsMax, settings.reconnectMs * 2 ** attempts);
+    return mostMs * (0.5 + random.unit() / 2);
   }
 }

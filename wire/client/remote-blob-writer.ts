@@ -8,16 +8,28 @@ import { lentBytesMin } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { Exchange } from './exchange.ts';
 
+export interface WriterTarget {
+  readonly exchange: Exchange;
+  readonly device: number;
+  readonly roundTripMs: number;
+}
+
+/** The window is multiplied by the round trip in these units, up to `windowsMax`. */
+const windowMs = 10;
+const windowsMax = 8;
+
 export class RemoteBlobWriter implements BlobWriter {
   private readonly exchange: Exchange;
   private readonly device: number;
   private readonly settings: WireSettings;
+  private readonly windows: number;
   private writer = 0;
   private unansweredBytes = 0;
   private failure: { readonly error: unknown } | undefined;
   private wake: (() => void) | undefined;
 
-  constructor(exchange: Exchange, device: number, settings: WireSettings) {
+  constructor({ exchange, device, roundTripMs }: WriterTarget, settings: WireSettings) {
+    this.windows = Math.min(windowsMax, 1 + Math.floor(roundTripMs / windowMs));
     this.exchange = exchange;
     this.device = device;
     this.settings = settings;
@@ -89,12 +101,18 @@ export class RemoteBlobWriter implements BlobWriter {
 
   /** Waits until another part may go out. */
   private async room(): Promise<void> {
-    const mostBytes = this.settings.blobWindowBytes - this.settings.batchBytesMax;
-    while (this.failure === undefined && this.unansweredBytes > Math.max(0, mostBytes))
+    while (this.failure === undefined && this.unansweredBytes > this.unansweredBytesMax())
       await new Promise<void>((resolve) => {
         this.wake = resolve;
       });
     this.checkGood();
+  }
+
+  /** A wider window helps only while the connection drains, and would otherwise fill its queue. */
+  private unansweredBytesMax(): number {
+    const { blobWindowBytes, batchBytesMax } = this.settings;
+    const windows = this.exchange.unsentBytes < blobWindowBytes ? this.windows : 1;
+    return Math.max(0, windows * blobWindowBytes - batchBytesMax);
   }
 
   private checkGood(): void {

@@ -30,6 +30,7 @@ import type {
   DeviceService,
   DeviceStatus,
   Fence,
+  NodeContact,
   PrepareOutcome,
   Row,
   RowKey,
@@ -46,14 +47,26 @@ import type { Exchange, TakeReply } from './exchange.ts';
 import { PartReader } from './part-reader.ts';
 import { RemoteBlobWriter } from './remote-blob-writer.ts';
 
+/** `blobs`: calls that carry or delete a blob. `rows`: all others. */
+export type Channel = 'rows' | 'blobs';
+
 /** The connection to its node. */
 export interface DeviceWay {
   /** Throws when there is none. */
-  readonly exchange: () => Exchange;
+  readonly exchange: (channel: Channel) => Exchange;
+  readonly contact: NodeContact;
   readonly connections: () => number;
   /** Counts the bytes of whole blobs that the node has not answered yet: they wait here, and leave room in the connection for others. */
   readonly wholeBlobs: Gate;
 }
+
+interface Sending {
+  readonly channel: Channel;
+  /** In a message of its own. */
+  readonly alone: boolean;
+}
+
+const asRow: Sending = { channel: 'rows', alone: false };
 
 /** Up to this length a blob goes in one message: each message wakes both processes. */
 const wholeBytesMax = 2 * 1024 * 1024;
@@ -71,6 +84,10 @@ export class RemoteDevice implements DeviceService {
 
   get connections(): number {
     return this.way.connections();
+  }
+
+  get contact(): NodeContact {
+    return this.way.contact;
   }
 
   readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
@@ -132,12 +149,12 @@ export class RemoteDevice implements DeviceService {
       to.chunks(2, chunks, length);
       to.end(start);
     };
-    if (length < lentBytesMin) return this.ask(frameKind.done, nothing, write);
-    return this.way.wholeBlobs.within(() => this.ask(frameKind.done, nothing, write, true), length);
+    if (length < lentBytesMin) return this.changeBlob(write);
+    return this.way.wholeBlobs.within(() => this.changeBlob(write, true), length);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
-    const writer = new RemoteBlobWriter(this.way.exchange(), this.number, this.settings);
+    const writer = this.newWriter();
     await writer.open({ key, options });
     return writer;
   }
@@ -169,7 +186,7 @@ export class RemoteDevice implements DeviceService {
   }
 
   deleteBlob(key: BlobKey): Promise<void> {
-    return this.ask(frameKind.done, nothing, (to) => writeBlobKey(to, frameKind.deleteBlob, key));
+    return this.changeBlob((to) => writeBlobKey(to, frameKind.deleteBlob, key));
   }
 
   listBlobs(request: BlobListRequest): Promise<readonly BlobInfo[]> {
@@ -218,7 +235,7 @@ export class RemoteDevice implements DeviceService {
     options: BlobWriteOptions,
     length: number,
   ): Promise<void> {
-    const writer = new RemoteBlobWriter(this.way.exchange(), this.number, this.settings);
+    const writer = this.newWriter();
     try {
       const opened = writer.open({ key, options: { lengthHint: length, ...options } });
       await Promise.all([opened, writer.append(chunks)]);
@@ -229,11 +246,21 @@ export class RemoteDevice implements DeviceService {
     }
   }
 
+  private newWriter(): RemoteBlobWriter {
+    const { roundTripMs = 0 } = this.way.contact;
+    const exchange = this.way.exchange('blobs');
+    return new RemoteBlobWriter({ exchange, device: this.number, roundTripMs }, this.settings);
+  }
+
+  private changeBlob(write: (to: Encoder) => void, alone = false): Promise<void> {
+    return this.ask(frameKind.done, nothing, write, { channel: 'blobs', alone });
+  }
+
   private ask<T>(
     expected: number,
     read: (content: Decoder) => T,
     write: (to: Encoder) => void,
-    alone = false,
+    { channel, alone }: Sending = asRow,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const take = (kind: number, content: Decoder) => {
@@ -241,7 +268,7 @@ export class RemoteDevice implements DeviceService {
         resolve(read(content));
         return true;
       };
-      this.way.exchange().request(this.number, write, take, reject, alone);
+      this.way.exchange(channel).request(this.number, write, take, reject, alone);
     });
   }
 
@@ -252,7 +279,7 @@ export class RemoteDevice implements DeviceService {
         resolve(result());
         return true;
       };
-      this.way.exchange().request(this.number, write, takePart, reject);
+      this.way.exchange('blobs').request(this.number, write, takePart, reject);
     });
   }
 }

@@ -14,7 +14,9 @@ export interface Greeting {
   readonly client: string;
   /** Welcome: the devices that are served. Hello: none. */
   readonly devices: readonly number[];
-  /** Reserved: the epoch of the sender's ring, 0 while unknown. */
+  /** Welcome: the same port serves both transports. */
+  readonly offersGrpc?: boolean;
+  /** The epoch of the sender's ring, 0 while unknown. */
   readonly ringEpoch: number;
 }
 
@@ -34,6 +36,7 @@ export function writeWelcome(to: Encoder, greeting: Greeting): void {
   // A list of packed numbers would need a nested length as well; devices are few.
   for (const device of greeting.devices) to.element(3, device);
   to.uint(4, greeting.ringEpoch);
+  to.bool(5, greeting.offersGrpc === true);
   to.end(start);
 }
 
@@ -45,6 +48,7 @@ export function readGreeting(kind: number, from: Decoder): Greeting {
   let client = '';
   const devices: number[] = [];
   let ringEpoch = 0;
+  let offersGrpc = false;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) protocol = from.uint32();
     else if (field === 2) cluster = from.string();
@@ -53,9 +57,10 @@ export function readGreeting(kind: number, from: Decoder): Greeting {
       if (devices.length >= devicesMax) throw badMessage('too many devices');
       devices.push(...from.uints());
     } else if (field === 4) ringEpoch = from.uint();
+    else if (field === 5 && kind === frameKind.welcome) offersGrpc = from.bool();
     else from.skip();
   }
-  return { protocol, cluster, client, devices, ringEpoch };
+  return { protocol, cluster, client, devices, ringEpoch, ...(offersGrpc ? { offersGrpc } : {}) };
 }
 
 export function writeFailed(to: Encoder, error: unknown): void {

@@ -96,6 +96,7 @@ function channelOptions(settings: WireSettings): Grpc.ChannelOptions {
     'grpc.max_send_message_length': messageBytesMax,
     'grpc.keepalive_time_ms': settings.keepaliveMs,
     'grpc.keepalive_timeout_ms': settings.keepaliveMs,
+    'grpc.enable_channelz': 0,
     'grpc.enable_retries': 0,
     'grpc.enable_http_proxy': 0,
     'grpc.use_local_subchannel_pool': 1,

@@ -1,4 +1,4 @@
-/** grpc-js, loaded at its first use: most clouds never use it, and it costs time at every start and several MB. */
+/** grpc-js, loaded at its first use: a cloud on one machine never uses it, and it costs time at every start and several MB. */
 import { createRequire } from 'node:module';
 import type * as Grpc from '@grpc/grpc-js';
 

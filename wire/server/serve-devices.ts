@@ -1,11 +1,10 @@
 /** Serves devices to other nodes: a session per connection, over frames on a socket or over gRPC. */
 import type { Address, Clock, Logger, Random } from '#common';
 import type { DeviceService } from '../device-service.ts';
-import { listenGrpc } from '../grpc/listen.ts';
 import type { Link } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { type Listener, listenSockets } from '../socket/listen.ts';
-import type { Tls } from '../tls.ts';
+import { type Tls, tlsMaterial } from '../tls.ts';
 import { type RingEpochs, Session } from './session.ts';
 
 export interface ServeParts {
@@ -35,11 +34,11 @@ export interface DeviceServer {
 export async function serveDevices(parts: ServeParts): Promise<DeviceServer> {
   const sessions = new Set<Session>();
   const onEnd = (session: Session) => sessions.delete(session);
+  const offersGrpc = parts.settings.transport === 'auto' && tlsMaterial(parts.tls) !== undefined;
   const serve = (link: Link) => {
-    sessions.add(new Session({ ringEpochs: anyRing, ...parts, link, onEnd }));
+    sessions.add(new Session({ ringEpochs: anyRing, ...parts, link, onEnd, offersGrpc }));
   };
-  const listen = parts.settings.transport === 'grpc' ? listenGrpc : listenSockets;
-  const listener = await listen({ ...parts, serve });
+  const listener = await listenSockets({ ...parts, serve });
   return {
     address: listener.address,
     endStale: () => {
@@ -61,6 +60,7 @@ async function close(
   sessions: ReadonlySet<Session>,
   clock: Clock,
 ): Promise<void> {
+  listener.leave();
   const fromMs = clock.monotonicMs();
   const isNeeded = (session: Session) => {
     session.leave();

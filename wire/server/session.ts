@@ -34,6 +34,7 @@ export interface RingEpochs {
 
 export interface SessionParts {
   readonly link: Link;
+  readonly offersGrpc: boolean;
   readonly cluster: string;
   readonly ringEpochs: RingEpochs;
   readonly devices: ReadonlyMap<number, DeviceService>;
@@ -183,6 +184,7 @@ export class Session {
       client: '',
       devices,
       ringEpoch: this.parts.ringEpochs.current,
+      offersGrpc: this.parts.offersGrpc,
     };
     this.outbox.send(0, 0, (to) => writeWelcome(to, welcome));
   }

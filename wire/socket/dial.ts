@@ -39,6 +39,6 @@ export function dialSocket(target: SocketTarget): Link {
     servername: nodeServerName,
     ALPNProtocols: [alpnFramed],
   };
-  link.attach(nodeTls.connect(options));
+  link.attach(nodeTls.connect(options).setNoDelay(true));
   return link;
 }

@@ -1,4 +1,4 @@
-/** The server side of socket links: accepts connections and passes them to a handler. */
+/** A node's listener. Over TLS one port serves both transports, and ALPN selects one for each connection. */
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import {
@@ -11,9 +11,10 @@ import {
   renderAddress,
   systemNet,
 } from '#common';
+import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
 import type { Link } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
-import { alpnFramed, secretOf, type Tls, tlsMaterial } from '../tls.ts';
+import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, type Tls, tlsMaterial } from '../tls.ts';
 import { SocketLink } from './socket-link.ts';
 
 export interface ListenParts {
@@ -28,14 +29,24 @@ export interface ListenParts {
 
 export interface Listener {
   readonly address: Address;
+  /** Tells health checks that the node is shutting down. */
+  leave(): void;
   /** Stops listening and cuts what is still connected. */
   close(): Promise<void>;
 }
 
+const protocolsOf = { auto: [alpnFramed, alpnGrpc], framed: [alpnFramed], grpc: [alpnGrpc] };
+
 export async function listenSockets(parts: ListenParts): Promise<Listener> {
   const { address, log } = parts;
   const links = new Set<SocketLink>();
-  const server = createServer(parts, links);
+  let grpcServer: GrpcServer | undefined;
+  const grpcSockets = new Set<nodeNet.Socket>();
+  const server = createServer(parts, links, (socket) => {
+    grpcSockets.add(socket.once('close', () => grpcSockets.delete(socket)));
+    grpcServer ??= createGrpcServer(parts);
+    grpcServer.accept(socket);
+  });
   server.maxConnections = parts.settings.connectionsMax;
   if ('path' in address) await listenPrivately(server, address.path);
   else await systemNet.listen(server, address);
@@ -45,16 +56,26 @@ export async function listenSockets(parts: ListenParts): Promise<Listener> {
   const port = typeof bound === 'object' && bound !== null ? bound.port : 0;
   return {
     address: 'path' in address ? address : { ...address, port },
+    leave: () => grpcServer?.leave(),
     close: async () => {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       for (const link of links) link.destroy();
+      grpcServer?.close();
+      // HTTP/2 would wait for a silent peer to close its end.
+      for (const socket of grpcSockets) socket.destroy();
       await closed;
     },
   };
 }
 
-function createServer(parts: ListenParts, links: Set<SocketLink>): nodeNet.Server {
-  const material = tlsMaterial(parts.tls);
+function createServer(
+  parts: ListenParts,
+  links: Set<SocketLink>,
+  acceptGrpc: (socket: nodeNet.Socket) => void,
+): nodeNet.Server {
+  const { transport } = parts.settings;
+  const material = transport === 'grpc' ? grpcMaterial(parts.tls) : tlsMaterial(parts.tls);
+  if (material === undefined && transport === 'grpc') return nodeNet.createServer(acceptGrpc);
   if (material === undefined)
     return nodeNet.createServer({ noDelay: true, pauseOnConnect: true }, (accepted) => {
       const link = linkOf(parts, links, accepted);
@@ -68,9 +89,10 @@ function createServer(parts: ListenParts, links: Set<SocketLink>): nodeNet.Serve
     requestCert: true,
     rejectUnauthorized: true,
     handshakeTimeout: parts.settings.handshakeMs,
-    ALPNProtocols: [alpnFramed],
+    ALPNProtocols: protocolsOf[transport],
   };
   const server = nodeTls.createServer(options, (socket) => {
+    if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) return acceptGrpc(socket);
     const link = linkOf(parts, links, socket);
     link.attach(socket);
     socket.on('data', (bytes: Buffer) => link.receive(bytes));

@@ -1,0 +1,85 @@
+/**
+ * Probes a node once per `heartbeatMs`, to notice silence long before the connection is given up and to measure the round trip.
+ * Silence is counted in ticks, so a stall of this process is not blamed on the node.
+ */
+import type { Clock, Timer } from '#common';
+import type { NodeContact } from '../device-service.ts';
+
+export interface HeartbeatParts {
+  readonly clock: Clock;
+  readonly heartbeatMs: number;
+  /** Resolves to whether the node answered. */
+  readonly probe: () => Promise<boolean>;
+}
+
+const ticksPerProbe = 2;
+const quietTicksMax = 5;
+const samplesMax = 30;
+
+export class Heartbeat implements NodeContact {
+  isResponsive = true;
+  sinceUs: number;
+  roundTripMs: number | undefined;
+  /** How often the node has connected, or answered again after a silence. */
+  returns = 0;
+  private readonly parts: HeartbeatParts;
+  private samples: number[] = [];
+  private ticks = 0;
+  private quietTicks = 0;
+  private isProbing = false;
+  private timer: Timer;
+
+  constructor(parts: HeartbeatParts) {
+    this.parts = parts;
+    this.sinceUs = parts.clock.nowUs();
+    this.timer = this.tickLater();
+  }
+
+  get isSilent(): boolean {
+    return this.quietTicks >= quietTicksMax;
+  }
+
+  connected(): void {
+    if (this.isResponsive) this.returns += 1;
+    this.heard();
+    void this.probe();
+  }
+
+  heard(): void {
+    this.quietTicks = 0;
+    if (this.isResponsive) return;
+    this.isResponsive = true;
+    this.sinceUs = this.parts.clock.nowUs();
+    this.returns += 1;
+  }
+
+  lost(): void {
+    if (this.isResponsive) this.sinceUs = this.parts.clock.nowUs();
+    this.isResponsive = false;
+  }
+
+  close(): void {
+    this.timer.cancel();
+  }
+
+  private tickLater(): Timer {
+    return this.parts.clock.after(this.parts.heartbeatMs / ticksPerProbe, () => {
+      this.timer = this.tickLater();
+      this.quietTicks += 1;
+      if (this.isSilent) this.lost();
+      if (++this.ticks % ticksPerProbe === 0) void this.probe();
+    });
+  }
+
+  private async probe(): Promise<void> {
+    if (this.isProbing) return;
+    const { clock, probe } = this.parts;
+    const sentMs = clock.monotonicMs();
+    this.isProbing = true;
+    const isAnswered = await probe();
+    this.isProbing = false;
+    if (!isAnswered) return;
+    this.samples = [clock.monotonicMs() - sentMs, ...this.samples].slice(0, samplesMax);
+    this.roundTripMs = Math.min(...this.samples);
+  }
+}

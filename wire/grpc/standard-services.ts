@@ -1,0 +1,83 @@
+/**
+ * gRPC health checks and server reflection. Their libraries parse `.proto` files and take several MB, so each is loaded by the first call that needs it.
+ */
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import type * as ProtoLoader from '@grpc/proto-loader';
+import type * as Reflection from '@grpc/reflection';
+import type * as Health from 'grpc-health-check';
+import type { Grpc } from './library.ts';
+
+type Registry = Pick<Grpc.Server, 'addService'>;
+type Load = (registry: Registry) => void;
+
+interface Method {
+  readonly definition: Grpc.MethodDefinition<unknown, unknown>;
+  readonly handle: Grpc.UntypedHandleCall;
+}
+
+const load = createRequire(import.meta.url);
+const checkedServices = ['', 'pileus.storage.v1.Device'];
+
+/** Returns how to report that the server is shutting down. */
+export function addStandardServices(server: Grpc.Server): () => void {
+  let status: Health.ServingStatus = 'SERVING';
+  let health: Health.HealthImplementation | undefined;
+  const report = () => {
+    for (const service of checkedServices) health?.setStatus(service, status);
+  };
+  const loadHealth: Load = (registry) => {
+    const { HealthImplementation }: typeof Health = load('grpc-health-check');
+    health = new HealthImplementation();
+    health.addToServer(registry);
+    report();
+  };
+  addLazily(server, loadHealth, {
+    '/grpc.health.v1.Health/Check': 'unary',
+    '/grpc.health.v1.Health/List': 'unary',
+    '/grpc.health.v1.Health/Watch': 'serverStream',
+  });
+  addLazily(server, loadReflection, {
+    '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo': 'bidi',
+    '/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo': 'bidi',
+  });
+  return () => {
+    status = 'NOT_SERVING';
+    report();
+  };
+}
+
+function loadReflection(registry: Registry): void {
+  const { loadSync }: typeof ProtoLoader = load('@grpc/proto-loader');
+  const { ReflectionService }: typeof Reflection = load('@grpc/reflection');
+  const { protoPath }: typeof Health = load('grpc-health-check');
+  const files = [join(import.meta.dirname, '../proto/device.proto'), protoPath];
+  new ReflectionService(loadSync(files, { keepCase: true })).addToServer(registry);
+}
+
+/** `kinds` has the call type of each method, by path. */
+function addLazily(server: Grpc.Server, add: Load, kinds: Readonly<Record<string, string>>): void {
+  const methods = new Map<string, Method>();
+  const addService: Registry['addService'] = (service, handlers) => {
+    for (const [name, definition] of Object.entries(service)) {
+      const handle = handlers[name] ?? handlers[definition.originalName ?? name];
+      if (handle !== undefined) methods.set(definition.path, { definition, handle });
+    }
+  };
+  for (const [path, kind] of Object.entries(kinds)) {
+    const method = (): Method => {
+      if (methods.size === 0) add({ addService });
+      const found = methods.get(path);
+      assert(found !== undefined, `the library implements ${path}`);
+      return found;
+    };
+    server.register(
+      path,
+      (...call: unknown[]) => Reflect.apply(method().handle, undefined, call),
+      (reply) => method().definition.responseSerialize(reply),
+      (request) => method().definition.requestDeserialize(request),
+      kind,
+    );
+  }
+}
