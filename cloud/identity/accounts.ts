@@ -80,7 +80,7 @@ export class Accounts {
     return this.core.change(async (transaction) => {
       const roleId = await roleNamed(transaction, role);
       const projectId =
-        (await projectNamed(transaction, account.project)) ??
+        (await this.findId(transaction, 'project', account.project)) ??
         (
           await insertProject(this.core, transaction, {
             name: account.project,
@@ -118,9 +118,9 @@ export class Accounts {
   async createS3Key(project: string, userName: string): Promise<KeyPair> {
     const pair = newKeyPair(this.core.random);
     await this.core.change(async (transaction) => {
-      const projectId = await projectNamed(transaction, project);
+      const projectId = await this.findId(transaction, 'project', project);
       if (projectId === undefined) throw notFound('project', project);
-      const userId = await userNamed(transaction, userName);
+      const userId = await this.getUserId(transaction, userName);
       await insertKeyPair(this.core, transaction, { userId, projectId }, pair);
     });
     return pair;
@@ -164,7 +164,7 @@ export class Accounts {
 
   /** Whether this password is in force. It is no login: a wrong one counts as no attempt. */
   async hasPassword(userName: string, password: string): Promise<boolean> {
-    const userId = await findUser(this.core.db, userName);
+    const userId = await this.findId(this.core.db, 'user', userName);
     const [current] = userId === undefined ? [] : await passwordsOf(this.core.db, userId);
     const hash = current?.hash;
     const known = this.compared;
@@ -179,7 +179,7 @@ export class Accounts {
   async setPassword(userName: string, password: string): Promise<void> {
     const hash = await this.core.passwords.hash(password);
     await this.core.change(async (transaction) => {
-      const user = await users.get(transaction, await userNamed(transaction, userName));
+      const user = await users.get(transaction, await this.getUserId(transaction, userName));
       await setPassword(this.core, transaction, user, hash);
       await transaction
         .updateTable('identity_user')
@@ -192,16 +192,30 @@ export class Accounts {
 
   async remove(userName: string): Promise<void> {
     await this.core.change(async (transaction) => {
-      const userId = await userNamed(transaction, userName);
+      const userId = await this.getUserId(transaction, userName);
       await removeActor(transaction, 'user', userId);
       await deleteRows(transaction, 'identity_user', { id: userId });
     });
   }
-}
 
-/** The id of a project of the default domain. */
-export const projectIdOf = (db: Db, name: string): Promise<string | undefined> =>
-  projectNamed(db, name);
+  /** In a joined region, a former name comes first. */
+  async findId(db: Db, kind: 'user' | 'project', name: string): Promise<string | undefined> {
+    const named = db
+      .selectFrom(`identity_${kind}`)
+      .select('id')
+      .where('domain_id', '=', defaultDomainId);
+    const formerId = this.core.formerNames.find(kind, name);
+    if (formerId !== undefined && (await named.where('id', '=', formerId).executeTakeFirst()))
+      return formerId;
+    return (await named.where('name', '=', name).executeTakeFirst())?.id;
+  }
+
+  private async getUserId(db: Db, name: string): Promise<string> {
+    const id = await this.findId(db, 'user', name);
+    if (id === undefined) throw notFound('user', name);
+    return id;
+  }
+}
 
 async function roleNamed(transaction: Tx, name: string): Promise<string> {
   const row = await findRow(transaction, 'identity_role', { name, domain_id: '' }, ['id']);
@@ -210,20 +224,4 @@ async function roleNamed(transaction: Tx, name: string): Promise<string> {
       detail: `There is no role ${name}. List the roles with: openstack role list`,
     });
   return row.id;
-}
-
-async function projectNamed(db: Db, name: string): Promise<string | undefined> {
-  const row = await findRow(db, 'identity_project', { name, domain_id: defaultDomainId }, ['id']);
-  return row?.id;
-}
-
-async function userNamed(db: Db, name: string): Promise<string> {
-  const id = await findUser(db, name);
-  if (id === undefined) throw notFound('user', name);
-  return id;
-}
-
-async function findUser(db: Db, name: string): Promise<string | undefined> {
-  const row = await findRow(db, 'identity_user', { name, domain_id: defaultDomainId }, ['id']);
-  return row?.id;
 }

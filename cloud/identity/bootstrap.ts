@@ -27,7 +27,6 @@ export interface CatalogEntry {
   readonly url: string;
 }
 
-export const regionId = 'RegionOne';
 export const defaultDomainName = 'Default';
 
 /** Strongest first; each implies the next. */
@@ -185,7 +184,7 @@ export async function publishCatalog(
   await core.change(async (transaction) => {
     await transaction
       .insertInto('identity_region')
-      .values({ id: regionId, description: '', parent_region_id: null, extra: '{}' })
+      .values({ id: core.formerNames.region, description: '', parent_region_id: null, extra: '{}' })
       .onConflict((conflict) => conflict.doNothing())
       .execute();
     for (const entry of entries) await publish(core, transaction, entry);
@@ -219,14 +218,14 @@ async function publish(core: IdentityCore, transaction: Tx, entry: CatalogEntry)
       .set({ url: entry.url })
       .where('service_id', '=', serviceId)
       .where('interface', '=', face)
-      .where('region_id', '=', regionId)
+      .where('region_id', '=', core.formerNames.region)
       .executeTakeFirst();
     if (changed.numUpdatedRows > 0n) continue;
     await insertRows(transaction, 'identity_endpoint', {
       id: core.newId(),
       service_id: serviceId,
       interface: face,
-      region_id: regionId,
+      region_id: core.formerNames.region,
       url: entry.url,
       enabled: 1,
       extra: '{}',
@@ -240,7 +239,7 @@ async function isPublished(core: IdentityCore, entries: readonly CatalogEntry[])
     .selectFrom('identity_endpoint')
     .innerJoin('identity_service', 'identity_service.id', 'identity_endpoint.service_id')
     .select(['type', 'name', 'interface', 'url'])
-    .where('region_id', '=', regionId)
+    .where('region_id', '=', core.formerNames.region)
     .execute();
   return entries.every((entry) =>
     faces.every((face) =>

@@ -21,6 +21,7 @@ import { type CopyTarget, Publisher } from './copy/publisher.ts';
 import type { Facts } from './facts/facts.ts';
 import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
 import { Passwords } from './passwords.ts';
+import { FormerNames } from './regions/former-names.ts';
 import { Sealer } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
 import type { Db, IdentityTables } from './tables.ts';
@@ -66,7 +67,11 @@ export class IdentityCore {
   readonly keyring: Keyring;
   readonly revocations = new Revocations();
   readonly notify: (transaction: Tx, event: IdentityEvent) => Promise<void>;
-  private readonly state: State;
+  readonly formerNames = new FormerNames();
+  readonly state: State;
+  /** Set in a joined region, where identity's home decides each change. */
+  replicate: IdentityCore['commit'] | undefined;
+  private readonly collected = new WeakMap<Tx, IdentityEvent[]>();
   private readonly listeners = new Set<() => void>();
   private knownEpoch = 0;
   private follower: Timer | undefined;
@@ -74,7 +79,11 @@ export class IdentityCore {
   private closed = false;
 
   constructor(options: CoreOptions) {
-    this.notify = options.notify ?? (async () => {});
+    this.notify = async (transaction, event) => {
+      const events = this.collected.get(transaction);
+      if (events === undefined) await options.notify?.(transaction, event);
+      else events.push(event);
+    };
     this.state = options.state;
     this.db = options.state.db.$extendTables<IdentityTables>();
     this.facts = factsIn(this.db);
@@ -97,8 +106,9 @@ export class IdentityCore {
   }
 
   async open(): Promise<void> {
+    await this.formerNames.reload(this.db);
     await this.refresh(await storedEpoch(this.db));
-    if (this.keyring.isOld()) await this.rotateTokenKey();
+    if (this.mustRotate()) await this.rotateTokenKey();
     else await this.publisher?.publish();
     this.follow();
   }
@@ -126,10 +136,26 @@ export class IdentityCore {
   }
 
   /** The one way to change users, projects, roles, keys, the catalog or revocations. */
-  async change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
+  change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
+    return this.replicate === undefined ? this.commit(work) : this.replicate(work);
+  }
+
+  /** A transaction that does not raise the epoch. */
+  transaction<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
+    return this.state.transaction((untyped) => work(untyped.$extendTables<IdentityTables>()));
+  }
+
+  /** The transaction's events go into the returned list instead of the event feed. */
+  collectEvents(transaction: Tx): readonly IdentityEvent[] {
+    const events: IdentityEvent[] = [];
+    this.collected.set(transaction, events);
+    return events;
+  }
+
+  /** Changes this region's tables only. */
+  async commit<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
     let epoch = 0;
-    const result = await this.state.transaction(async (untyped) => {
-      const transaction = untyped.$extendTables<IdentityTables>();
+    const result = await this.transaction(async (transaction) => {
       const done = await work(transaction);
       const row = await transaction
         .insertInto('identity_epoch')
@@ -180,6 +206,11 @@ export class IdentityCore {
     return this.change((transaction) => this.keyring.rotate(transaction));
   }
 
+  /** Joined regions share their keys, and identity's home rotates them. */
+  private mustRotate(): boolean {
+    return this.keyring.isOld() && !this.formerNames.isJoined;
+  }
+
   private async refresh(epoch: number): Promise<void> {
     await this.revocations.reload(this.db, this.clock.nowUs());
     await this.keyring.reload();
@@ -201,7 +232,7 @@ export class IdentityCore {
       const isNews = epoch > this.knownEpoch;
       if (isNews) await this.refresh(epoch);
       if (isNews || this.publisher?.isAt(epoch) === false) await this.publisher?.publish();
-      if (this.keyring.isOld()) await this.rotateTokenKey();
+      if (this.mustRotate()) await this.rotateTokenKey();
       reportSuccess(this.log, { name: 'identity refresh' });
     } catch (error) {
       reportFailure(this.log, { name: 'identity refresh' }, error);

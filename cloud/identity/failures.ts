@@ -109,6 +109,12 @@ export const identityFailures = {
     say: (facts) =>
       `Unable to ${facts.verb} immutable ${facts.what} resource: \`${facts.id}. Set resource option "immutable" to false first.`,
   },
+  'home-unavailable': {
+    kind: 'busy',
+    status: 503,
+    say: (facts) =>
+      `Users, projects and credentials cannot be changed now: ${facts.why}. Retry later`,
+  },
   conflict: { kind: 'conflict', status: 409, say: (facts) => String(facts.why) },
 } as const satisfies FailureTable;
 

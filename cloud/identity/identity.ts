@@ -1,12 +1,6 @@
 /** Identity as the rest of the program sees it. */
 import type { MountableService, PolicyRules } from '#cloud/api';
-import {
-  type Account,
-  type AccountSummary,
-  Accounts,
-  type NewAccount,
-  projectIdOf,
-} from './accounts.ts';
+import { type Account, type AccountSummary, Accounts, type NewAccount } from './accounts.ts';
 import { Authenticator, type Issued } from './authenticate/authenticator.ts';
 import {
   type AdminCredentials,
@@ -21,6 +15,8 @@ import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
+import type { RegionLink } from './regions/region-link.ts';
+import type { IdentityReplication } from './regions/replication.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { isProjectOpen } from './rules/context.ts';
 import { findS3Access, type KeyPair, type S3Access } from './rules/s3-keys.ts';
@@ -104,6 +100,10 @@ export interface Identity {
   rotateTokenKey(): Promise<void>;
   /** Called after every change of users, roles, keys or revocations: what was validated before may not hold. */
   onRevoked(listener: () => void): () => void;
+  /** Whether this cloud has joined other regions. If so, `replicate` must be called before any change. */
+  isJoined(): boolean;
+  /** Starts sharing identity with other regions. Call it once. */
+  replicate(link: RegionLink): Promise<IdentityReplication>;
   close(): Promise<void>;
 }
 
@@ -117,6 +117,8 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
   const providers = new OpenIdProviders(options.clock, options.random);
   const federated = new FederatedLogIns(core, providers, authenticator);
   await core.open();
+  const current = (delegation: string) => core.formerNames.withMergedRoles(delegation);
+  let catalog: readonly CatalogEntry[] = [];
   return {
     service: identityService(
       { core, tokens, authenticator, contexts, federated, directories },
@@ -129,7 +131,9 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     },
     bootstrap: async (admin, endpoints) => {
       const first = await bootstrap(core, admin);
-      await publishCatalog(core, endpoints);
+      catalog = endpoints;
+      // A joined region must start without identity's home, so it publishes in the background.
+      if (!core.formerNames.isJoined) await publishCatalog(core, endpoints);
       return first;
     },
     authenticatePassword: (projectUser, password) => accounts.logIn(projectUser, password),
@@ -142,13 +146,13 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
       if (info === undefined) throw identityFailure('unauthorized');
       return standingOf(info);
     },
-    tokenOf: (delegation) => tokens.lent.tokenOf(delegation),
-    limitDelegation,
+    tokenOf: (delegation) => tokens.lent.tokenOf(current(delegation)),
+    limitDelegation: (delegation, bound) => limitDelegation(current(delegation), current(bound)),
     memberDelegation,
     userOfDelegation,
     s3Secret: (accessKey) => findS3Access(core, contexts, accessKey),
     findOwner: ({ id }) => findProject(core.facts, id),
-    projectId: (name) => projectIdOf(core.db, name),
+    projectId: (name) => accounts.findId(core.db, 'project', name),
     hasProject: async (id) => (await findProject(core.facts, id)) !== undefined,
     projectIds: () => projectIds(core.db),
     isProjectOpen: (id) => isProjectOpen(core.facts, id),
@@ -158,7 +162,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
-    stands: (standing) => stands(core, contexts, standing),
+    stands: (standing) => stands(core, contexts, current(standing)),
     signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];
@@ -167,6 +171,13 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     },
     rotateTokenKey: () => core.rotateTokenKey(),
     onRevoked: (listener) => core.onChanged(listener),
+    isJoined: () => core.formerNames.isJoined,
+    replicate: async (link) =>
+      (await import('./regions/replication.ts')).IdentityReplication.open(
+        core,
+        link,
+        () => catalog,
+      ),
     close: () => core.close(),
   };
 }

@@ -11,17 +11,20 @@ export {
   type AdminCredentials,
   type CatalogEntry,
   ensureAdminCredentials,
-  regionId,
   writeAdminCredentials,
 } from './bootstrap.ts';
 export { askProvider, discover } from './federation/provider-requests.ts';
 export { authenticatorFor } from './for-services.ts';
 export { createIdentity, type Identity, type IdentityOptions } from './identity.ts';
 export { identityMigrations } from './migrations/index.ts';
+export { regionId } from './regions/former-names.ts';
+export type { IdentityPeer, RegionLink, RegionView } from './regions/region-link.ts';
+export type { IdentityReplication } from './regions/replication.ts';
 export { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 export type { Context, DomainRef, ScopeInfo, UserRef } from './rules/context.ts';
 export type { KeyPair, S3Access } from './rules/s3-keys.ts';
 export { ensureSealingKey, Sealer } from './sealing.ts';
 export { type IdentitySettings, identitySettings } from './settings.ts';
 export { standingOf } from './standing.ts';
+export type { FormerName } from './tables.ts';
 export type { TokenInfo } from './tokens/signed-tokens.ts';

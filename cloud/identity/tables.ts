@@ -294,7 +294,17 @@ export type EpochRow = { id: number; epoch: number };
 /** Written by triggers: the change that reached `epoch` touched the rows of this kind and key (`facts/facts.ts`). */
 export type ChangeRow = { kind: string; row_key: string; epoch: number };
 
+/** A name that this region used before it joined others. For a role, `name` is its former ID. */
+export type FormerName = {
+  kind: 'region' | 'domain' | 'project' | 'user' | 'group' | 'role';
+  name: string;
+  id: string;
+  new_name: string;
+};
+
 export type IdentityTables = {
+  identity_former_name: FormerName;
+  identity_journal: ChangeRow;
   identity_change: ChangeRow;
   identity_project: ProjectRow;
   identity_user: UserRow;

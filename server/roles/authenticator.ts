@@ -11,8 +11,8 @@ import type { DataFolder } from '#membership/data-folder';
 import type { Authenticator, Identity } from '#proxy';
 import type { RoleContext } from './context.ts';
 
-/** Administrators of the whole cloud: the `admin` role on the system or on the project of this name. */
-const cloudProject = 'admin';
+/** Administrators of the whole cloud: the `admin` role on the system or on the project `admin`, which a joining region renames to `admin@REGION`. */
+const cloudProject = /^admin(@|$)/;
 
 /** The control plane writes these files, and the data plane reads them. */
 export const identityFiles = (folder: DataFolder) => ({
@@ -79,7 +79,8 @@ function identityOf(context: Context, expiresAtUs: number | undefined): Identity
   const project = scope.kind === 'project' ? scope : undefined;
   const roles = context.roles.map((role) => role.name);
   const overAll =
-    scope.kind === 'system' || (project?.name === cloudProject && project.domain.id === 'default');
+    scope.kind === 'system' ||
+    (project?.domain.id === 'default' && cloudProject.test(project.name));
   return {
     userId: user.id,
     userName: user.name,

@@ -137,7 +137,7 @@ export class Authenticator {
     const issued =
       wanted.kind === 'trust'
         ? await this.issueByTrust(proven, wanted.trustId)
-        : await this.issue(proven, wanted);
+        : ((await this.issueByFormerName(proven, wanted)) ?? (await this.issue(proven, wanted)));
     if (issued === undefined) throw refused();
     return issued;
   }
@@ -147,6 +147,16 @@ export class Authenticator {
     const user = await this.passwords.prove({ id: userId }, password, 'change it');
     if (missingFactors(user, ['password']).length === 0) await this.passwords.noteSuccess(user);
     return user;
+  }
+
+  /** For the project that had this name before the region joined others, if the user has a role there. */
+  private async issueByFormerName(
+    proven: Proven,
+    wanted: WantedScope,
+  ): Promise<Issued | undefined> {
+    if (wanted.kind !== 'project') return undefined;
+    const project = this.core.formerNames.resolve('project', wanted.project);
+    return project && this.issue(proven, { kind: 'project', project });
   }
 
   private async issue(proven: Proven, wanted: WantedScope): Promise<Issued | undefined> {
@@ -225,7 +235,7 @@ export class Authenticator {
   private async prove(proof: Proof, wanted: WantedScope): Promise<Proven> {
     switch (proof.method) {
       case 'password': {
-        const user = await this.passwords.prove(proof.user, proof.password);
+        const user = await this.passwords.proveLogIn(proof.user, proof.password);
         return { userId: user.id, methods: ['password'] };
       }
       case 'totp':

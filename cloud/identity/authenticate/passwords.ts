@@ -1,5 +1,5 @@
 /** Proof by password: the hash, lockout after failures, expiry. Computed in every case, so that a refusal tells nothing. */
-import { messageOf } from '#common';
+import { isFailure, messageOf } from '#common';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
 import type { Directory } from '../directory/directory.ts';
@@ -18,6 +18,23 @@ export class PasswordProofs {
   constructor(core: IdentityCore, directories: Directories) {
     this.core = core;
     this.directories = directories;
+  }
+
+  /** In a joined region a name may stand for two users, the one that had it here and the one that has it now. The password decides. */
+  async proveLogIn(reference: Reference, password: string): Promise<UserRow> {
+    const { db, formerNames, passwords } = this.core;
+    const formerReference = formerNames.resolve('user', reference);
+    const former = formerReference && (await findUserBy(db, formerReference));
+    if (former === undefined) return this.prove(reference, password);
+    const [stored] = await passwordsOf(db, former.id);
+    if (stored === undefined || (await passwords.verify(password, stored.hash, former.id)))
+      return this.prove({ id: former.id }, password);
+    try {
+      return await this.prove(reference, password);
+    } catch (error) {
+      if (isFailure(error, 'denied') && !this.isLocked(former)) await this.countFailure(former);
+      throw error;
+    }
   }
 
   /** The user, when this is the password in force. An expired one still proves who somebody is, for changing it. */

@@ -7,6 +7,7 @@ import { createDirectoryUsers } from './0003-directory-users.ts';
 import { addOrderOfRules } from './0004-order-of-rules.ts';
 import { createChangeLog } from './0005-change-log.ts';
 import { createUserCutoffs } from './0006-user-cutoffs.ts';
+import { createRegionTables } from './0007-joined-regions.ts';
 
 export const identityMigrations: ModuleMigrations = {
   room: 'identity',
@@ -17,5 +18,6 @@ export const identityMigrations: ModuleMigrations = {
     { number: 4, name: 'order-of-rules', apply: addOrderOfRules },
     { number: 5, name: 'change-log', apply: createChangeLog },
     { number: 6, name: 'user-cutoffs', apply: createUserCutoffs },
+    { number: 7, name: 'joined-regions', apply: createRegionTables },
   ],
 };

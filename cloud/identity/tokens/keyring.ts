@@ -119,7 +119,7 @@ export class Keyring {
   }
 }
 
-const purposeOf = (kid: string) => `token-key ${kid}`;
+export const purposeOf = (kid: string) => `token-key ${kid}`;
 
 function jwkOf(text: string): Record<string, unknown> {
   const value: unknown = JSON.parse(text);

@@ -1,13 +1,17 @@
 /** The catalog: enabled services with their endpoints, as a token's owner sees them. */
 
 import { sortedRows } from '#cloud/state';
-import type { Db } from '../../core.ts';
+import type { Db, IdentityCore } from '../../core.ts';
+import { regionId } from '../../regions/former-names.ts';
 import type { EndpointRow } from '../../tables.ts';
 import type { View } from '../views.ts';
 import { endpointsOfProject } from './endpoint-filters.ts';
 
 /** The catalog of a token; endpoints that need a project are left out without one, as upstream does. */
-export async function catalogFor(db: Db, projectId: string | undefined): Promise<View[]> {
+export async function catalogFor(
+  { db, formerNames }: IdentityCore,
+  projectId: string | undefined,
+): Promise<View[]> {
   const services = await db
     .selectFrom('identity_service')
     .select(['id', 'type', 'name'])
@@ -15,7 +19,7 @@ export async function catalogFor(db: Db, projectId: string | undefined): Promise
     .orderBy('type')
     .orderBy('name')
     .execute();
-  const endpoints = await visibleEndpoints(db, projectId);
+  const endpoints = localFirst(await visibleEndpoints(db, projectId), formerNames.region);
   return services.map((service) => ({
     ...service,
     endpoints: endpoints
@@ -27,6 +31,17 @@ export async function catalogFor(db: Db, projectId: string | undefined): Promise
         return [{ id, interface: face, region_id, region: region_id, url }];
       }),
   }));
+}
+
+/** Clients that name no region take the first endpoint. They, and those that name `RegionOne`, stay in the region that they log in at. */
+function localFirst(endpoints: readonly EndpointRow[], region: string): readonly EndpointRow[] {
+  if (region === regionId) return endpoints;
+  const local = endpoints.filter(({ region_id }) => region_id === region);
+  return [
+    ...local,
+    ...endpoints.filter(({ region_id }) => region_id !== region),
+    ...local.map((endpoint) => ({ ...endpoint, region_id: regionId })),
+  ];
 }
 
 /** A project that endpoints are chosen for sees those; every other one sees all. */

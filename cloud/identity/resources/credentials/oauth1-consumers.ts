@@ -13,7 +13,7 @@ import { linked, type View } from '../views.ts';
 
 export const consumers = rowsOf('identity_consumer', 'consumer');
 
-const purposeOf = (id: string) => `consumer ${id}`;
+export const purposeOf = (id: string) => `consumer ${id}`;
 
 const shared = { description: Type.Optional(fields.nullable(fields.text)) };
 const known = ['description', 'secret'];

@@ -5,7 +5,7 @@ import type { Db, IdentityCore, Tx } from '../../core.ts';
 import type { DomainConfigRow } from '../../tables.ts';
 import { type Config, isSensitive } from './domain-config-options.ts';
 
-const purposeOf = (row: Pick<DomainConfigRow, 'domain_id' | 'group_name' | 'option_name'>) =>
+export const purposeOf = (row: Pick<DomainConfigRow, 'domain_id' | 'group_name' | 'option_name'>) =>
   `domain-config ${row.domain_id} ${row.group_name} ${row.option_name}`;
 
 export class ConfigRows {

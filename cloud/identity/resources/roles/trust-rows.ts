@@ -1,12 +1,23 @@
 /** Trusts as rows. */
-import type { IdentityCore } from '../../core.ts';
+import type { Db, IdentityCore } from '../../core.ts';
 import { rowsOf } from '../rows.ts';
 
 export const trusts = rowsOf('identity_trust', 'trust');
 
 /** Takes one use of a trust that counts them; false when none is left. */
 export async function consumeTrust(core: IdentityCore, id: string): Promise<boolean> {
-  const changed = await core.db
+  if (!core.formerNames.isJoined) return countUse(core.db, id);
+  // Limited uses are counted at identity's home, or each region would grant them all.
+  const trust = await core.db
+    .selectFrom('identity_trust')
+    .select('remaining_uses')
+    .where('id', '=', id)
+    .executeTakeFirst();
+  return trust?.remaining_uses === null || core.change((transaction) => countUse(transaction, id));
+}
+
+async function countUse(db: Db, id: string): Promise<boolean> {
+  const changed = await db
     .updateTable('identity_trust')
     .set((set) => ({ remaining_uses: set('remaining_uses', '-', 1) }))
     .where('id', '=', id)

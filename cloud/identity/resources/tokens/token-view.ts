@@ -29,7 +29,7 @@ export async function tokenView(
     ...scopeView(info),
     ...(at.kind === 'unscoped' ? {} : { roles: info.roles }),
     ...(at.kind !== 'unscoped' && catalog
-      ? { catalog: await catalogFor(core.db, projectIdOf(info)) }
+      ? { catalog: await catalogFor(core, projectIdOf(info)) }
       : {}),
     ...(providers.length === 0 ? {} : { service_providers: providers }),
     ...delegationView(info),

@@ -92,7 +92,7 @@ export function tokenRoutes(
           throw identityFailure('forbidden', {
             why: 'A project-scoped token is required to produce a service catalog.',
           });
-        const catalog = await catalogFor(db, info.scope.id);
+        const catalog = await catalogFor(core, info.scope.id);
         return { body: { catalog, links: { self: `${request.baseUrl}${request.url}` } } };
       },
     }),

@@ -1,0 +1,54 @@
+/**
+ * Joining renames a region, and those of its users, projects and domains whose names are taken. Within that region the former
+ * names keep their meaning, so that its clients and scripts work unchanged.
+ */
+import type { Db, FormerName } from '../tables.ts';
+
+/** The name of a cloud that has joined no other, and afterwards an alias of the local region. */
+export const regionId = 'RegionOne';
+
+interface Named {
+  readonly id?: string | undefined;
+  readonly name?: string | undefined;
+  readonly domain?: Named | undefined;
+}
+
+export class FormerNames {
+  private ids = new Map<string, string>();
+
+  async reload(db: Db): Promise<void> {
+    const rows = await db.selectFrom('identity_former_name').selectAll().execute();
+    this.ids = new Map(rows.map(({ kind, name, id }) => [`${kind} ${name}`, id]));
+  }
+
+  /** This region's name in the catalog. */
+  get region(): string {
+    return this.find('region', regionId) ?? regionId;
+  }
+
+  get isJoined(): boolean {
+    return this.region !== regionId;
+  }
+
+  /** Users and projects are those of the default domain. */
+  find(kind: FormerName['kind'], name: string | undefined): string | undefined {
+    return name === undefined ? undefined : this.ids.get(`${kind} ${name}`);
+  }
+
+  /** What a reference by name meant before the join; undefined if it means the same now. */
+  resolve(kind: 'user' | 'project', { id, name, domain }: Named): Named | undefined {
+    if (id !== undefined || domain === undefined) return undefined;
+    const domainId = domain.id === undefined ? this.find('domain', domain.name) : undefined;
+    if (domainId !== undefined) return { name, domain: { id: domainId } };
+    const isDefault = domain.id === undefined ? domain.name === 'Default' : domain.id === 'default';
+    const formerId = isDefault ? this.find(kind, name) : undefined;
+    return formerId === undefined ? undefined : { id: formerId };
+  }
+
+  /** Roles of one name were merged, but stacks and alarms store delegations with the former role IDs. */
+  withMergedRoles(delegation: string): string {
+    return this.isJoined
+      ? delegation.replace(/\b[0-9a-f]{32}\b/g, (id) => this.find('role', id) ?? id)
+      : delegation;
+  }
+}

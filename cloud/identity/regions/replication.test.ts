@@ -1,0 +1,160 @@
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { seededRandom } from '#common';
+import { adminToken, call, inProject, logIn, textAt } from '../testing/client.ts';
+import type { Planes } from '../testing/planes.ts';
+import { RandomChanges } from '../testing/random-changes.ts';
+import { TestRegions } from '../testing/test-regions.ts';
+
+let regions: TestRegions;
+let paris: Planes;
+let oslo: Planes;
+
+beforeEach(async () => {
+  regions = new TestRegions();
+  [paris, oslo] = await Promise.all([regions.start('paris'), regions.start('oslo')]);
+});
+afterEach(() => regions.close());
+
+const addUser = (at: Planes, name: string, password = 'secret') =>
+  at.cloud.identity.createUser({ project: 'shop', name, password, s3: true });
+
+describe('joining', () => {
+  test('keeps namesakes apart, and every credential of the newcomer valid', async () => {
+    const [ours, theirs] = [await addUser(paris, 'ann', 'one'), await addUser(oslo, 'ann', 'two')];
+    const token = await logIn(oslo.cloud, {
+      name: 'ann',
+      password: 'two',
+      scope: inProject('shop'),
+    });
+    const delegation = await oslo.cloud.identity.delegate(token);
+    const service = await oslo.cloud.identity.projectId('service');
+    const names = await regions.join('oslo');
+
+    const who = async (at: Planes, name: string, password: string) => {
+      const info = (await at.cloud.identity.authenticatePassword(name, password))?.info;
+      return info && [info.user.id, info.scope.kind === 'project' && info.scope.id];
+    };
+    expect(await who(oslo, 'shop:ann', 'two')).toEqual([theirs.userId, theirs.projectId]);
+    expect(await who(oslo, 'shop:ann', 'one')).toEqual([ours.userId, ours.projectId]);
+    expect(await who(paris, 'shop@oslo:ann@oslo', 'two')).toEqual([
+      theirs.userId,
+      theirs.projectId,
+    ]);
+    expect(await who(paris, 'shop:ann@oslo', 'two')).toBeUndefined();
+    expect(await who(oslo, 'shop:ann', 'three')).toBeUndefined();
+    for (const { follower } of [paris, oslo]) {
+      expect((await follower.validateToken(token))?.user.name).toBe('ann@oslo');
+      for (const { s3 } of [ours, theirs])
+        expect((await follower.s3Secret(s3?.accessKey ?? ''))?.secretKey).toBe(s3?.secretKey);
+    }
+    expect(await oslo.cloud.identity.tokenOf(delegation)).toBeDefined();
+    expect(await oslo.cloud.identity.projectId('service')).toBe(service);
+    expect(
+      names
+        .filter(({ kind }) => kind === 'user')
+        .map(({ new_name }) => new_name)
+        .sort(),
+    ).toEqual(['admin@oslo', 'ann@oslo']);
+
+    const { body } = await call(oslo.cloud, 'GET', '/v3/auth/catalog', { token });
+    const at = ({ cloud }: Planes, region: string) =>
+      Array(3).fill({ region, url: `${cloud.server.url}/v3` });
+    expect(body.catalog).toMatchObject([
+      { endpoints: [...at(oslo, 'oslo'), ...at(paris, 'paris'), ...at(oslo, 'RegionOne')] },
+      {},
+    ]);
+  });
+
+  test('is refused for a shared access key, and can be repeated after an interruption', async () => {
+    const { userId, projectId } = await addUser(oslo, 'bob');
+    const token = await adminToken(oslo.cloud);
+    const blob = JSON.stringify({ access: paris.cloud.admin.accessKey, secret: 'other' });
+    const body = { credential: { type: 'ec2', user_id: userId, project_id: projectId, blob } };
+    const made = await call(oslo.cloud, 'POST', '/v3/credentials', { token, body });
+    const before = await regions.rows('paris');
+    await expect(regions.join('oslo')).rejects.toThrow(/same S3 access key/);
+    expect(await regions.rows('paris')).toEqual(before);
+
+    await call(oslo.cloud, 'DELETE', `/v3/credentials/${textAt(made, 'credential.id')}`, { token });
+    const tables = await regions.control('oslo').beginJoin();
+    await expect(addUser(oslo, 'late')).rejects.toThrow(/is joining/);
+    const first = await regions
+      .control('paris')
+      .admit({ region: 'oslo', tables, leftAtUs: undefined });
+    expect(await regions.join('oslo')).toEqual(first);
+  });
+
+  test('again after a removal brings back no deleted user', async () => {
+    await regions.join('oslo');
+    await addUser(paris, 'fired');
+    regions.joined.delete('oslo');
+    const leftAtUs = paris.clock.nowUs();
+    await paris.cloud.identity.removeUser('fired');
+    await addUser(oslo, 'hired');
+    await regions.join('oslo', leftAtUs);
+    for (const { cloud } of [paris, oslo]) {
+      expect(await cloud.identity.authenticatePassword('shop:fired', 'secret')).toBeUndefined();
+      expect(await cloud.identity.authenticatePassword('shop:hired', 'secret')).toBeDefined();
+    }
+  });
+});
+
+test('of concurrent changes in two regions, one takes a name and none is lost', async () => {
+  await regions.join('oslo');
+  const outcomes = await Promise.allSettled([paris, oslo, oslo].map((at) => addUser(at, 'eve')));
+  expect(
+    outcomes.map((one) => (one.status === 'rejected' ? one.reason.code : 'created')).sort(),
+  ).toEqual(['created', 'duplicate', 'duplicate']);
+
+  const token = await adminToken(paris.cloud);
+  const path = `/v3/projects/${await paris.cloud.identity.projectId('shop')}/tags`;
+  await Promise.all(
+    [oslo, paris, oslo, paris].map(({ cloud }, at) =>
+      call(cloud, 'PUT', `${path}/t${at}`, { token }),
+    ),
+  );
+  expect((await call(oslo.cloud, 'GET', path, { token })).body.tags).toHaveLength(4);
+});
+
+test('a region that is cut off restarts, logs users in and out, and refuses other changes', async () => {
+  await regions.join('oslo');
+  await addUser(paris, 'ann');
+  regions.cut.add('oslo');
+  const token = await logIn(oslo.cloud, { name: 'ann', password: 'secret' });
+  await oslo.cloud.identity.endLogIn(token);
+  await regions.restart('oslo');
+  expect(await oslo.cloud.identity.validateToken(token)).toBeUndefined();
+  expect(await paris.cloud.identity.validateToken(token)).toBeDefined();
+  const refused = await call(oslo.cloud, 'POST', '/v3/projects', {
+    token: await adminToken(oslo.cloud),
+    body: { project: { name: 'p' } },
+  });
+  expect([refused.status, refused.text]).toEqual([503, expect.stringContaining('region paris')]);
+
+  regions.cut.clear();
+  await regions.settle();
+  for (const { follower } of [paris, oslo])
+    await expect.poll(() => follower.validateToken(token), { timeout: 30_000 }).toBeUndefined();
+});
+
+test('random changes reach all regions, across engines, a cut and a move of the home', async () => {
+  const rome = await regions.start('rome', 'postgres');
+  const changes = new RandomChanges(rome, seededRandom(1));
+  await changes.begin();
+  await regions.join('oslo');
+  await regions.join('rome');
+  regions.cut.add('oslo');
+  for (let step = 0; step < 30; step++) await changes.step();
+  regions.cut.clear();
+  const expectEqual = async () => {
+    await regions.settle();
+    for (const name of regions.joined)
+      await expect
+        .poll(() => regions.rows(name), { timeout: 30_000 })
+        .toEqual(await regions.rows(regions.home));
+  };
+  await expectEqual();
+  await regions.control('paris').handOver('rome');
+  for (let step = 0; step < 15; step++) await changes.step();
+  await expectEqual();
+}, 120_000);

@@ -1,0 +1,148 @@
+/** Reads and writes the rows of all replicated tables alike, within one transaction. */
+import type { Kysely } from 'kysely';
+import type { Sealer } from '../sealing.ts';
+import type { Db } from '../tables.ts';
+import type { RowAddress } from './journal.ts';
+import {
+  addressOf,
+  changeOf,
+  type Kind,
+  kinds,
+  type Row,
+  type RowChange,
+  replicatedTables,
+  rowsByAddress,
+} from './replicated-tables.ts';
+
+const rowsPerStatement = 500;
+
+const tableOf = (kind: Kind): string => `identity_${kind}`;
+
+export class RowStore {
+  private readonly db: Kysely<Record<string, Row>>;
+  private readonly sealer: Sealer;
+
+  constructor(db: Db, sealer: Sealer) {
+    // Kysely cannot type a table that is chosen at run time.
+    this.db = db as unknown as Kysely<Record<string, Row>>;
+    this.sealer = sealer;
+  }
+
+  async readAll(): Promise<RowChange[]> {
+    const all: RowChange[] = [];
+    for (const kind of kinds)
+      for (const row of await this.db.selectFrom(tableOf(kind)).selectAll().execute())
+        all.push(changeOf(kind, this.convert('open', kind, row)));
+    return all;
+  }
+
+  async read(addresses: readonly RowAddress[]): Promise<RowChange[]> {
+    const found = new Map<string, Row>();
+    for (const [kind, wanted] of Map.groupBy(addresses, (address) => address.kind)) {
+      const [column = ''] = replicatedTables[kind].key;
+      for (const page of pages([...new Set(wanted.map(({ key }): string => JSON.parse(key)[0]))])) {
+        const rows = await this.db
+          .selectFrom(tableOf(kind))
+          .selectAll()
+          .where(column, 'in', page)
+          .execute();
+        for (const row of rows) found.set(addressOf(changeOf(kind, row)), row);
+      }
+    }
+    return addresses.map(({ kind, key }) => {
+      const row = found.get(addressOf({ kind, key }));
+      return { kind, key, row: row === undefined ? null : this.convert('open', kind, row) };
+    });
+  }
+
+  /**
+   * The changes may stand for many transactions, and constraints are checked after each statement. So unique values are
+   * released first, then rows are written parents first, and then deleted children first.
+   */
+  async apply(changes: readonly RowChange[]): Promise<void> {
+    const before = rowsByAddress(await this.read(changes));
+    const pairs = changes.map((change) => ({
+      ...change,
+      old: before.get(addressOf(change)) ?? null,
+    }));
+    for (const { kind, old } of pairs) if (old !== null) await this.release(kind, old);
+    const byKind = Map.groupBy(pairs, ({ kind }) => kind);
+    for (const kind of kinds) {
+      const rows = (byKind.get(kind) ?? []).flatMap(({ row, old }) =>
+        row === null ? [] : [withActivity(row, old)],
+      );
+      for (const page of pages(parentsFirst(kind, rows))) await this.upsert(kind, page);
+    }
+    for (const kind of kinds.toReversed()) {
+      const rows = (byKind.get(kind) ?? []).flatMap(({ row, old }) =>
+        row === null && old !== null ? [old] : [],
+      );
+      for (const row of parentsFirst(kind, rows).reverse()) await this.delete(kind, row);
+    }
+  }
+
+  private async release(kind: Kind, row: Row): Promise<void> {
+    // Its unique columns are foreign keys, and nothing refers to it.
+    if (kind === 'limit') return this.delete(kind, row);
+    const { unique } = replicatedTables[kind];
+    if (unique === undefined) return;
+    const id = String(row.id);
+    await this.db
+      .updateTable(tableOf(kind))
+      .set({ [unique]: `\u0001${id}` })
+      .where('id', '=', id)
+      .execute();
+  }
+
+  private async upsert(kind: Kind, rows: readonly Row[]): Promise<void> {
+    const columns = Object.keys(rows[0] ?? {});
+    await this.db
+      .insertInto(tableOf(kind))
+      .values(rows.map((row) => this.convert('seal', kind, row)))
+      .onConflict((conflict) =>
+        conflict
+          .columns(replicatedTables[kind].key)
+          .doUpdateSet((set) =>
+            Object.fromEntries(columns.map((column) => [column, set.ref(`excluded.${column}`)])),
+          ),
+      )
+      .execute();
+  }
+
+  private async delete(kind: Kind, row: Row): Promise<void> {
+    let query = this.db.deleteFrom(tableOf(kind));
+    for (const column of replicatedTables[kind].key)
+      query = query.where(column, '=', row[column] ?? null);
+    await query.execute();
+  }
+
+  private convert(direction: 'open' | 'seal', kind: Kind, row: Row): Row {
+    const { sealed } = replicatedTables[kind];
+    const purpose = sealed?.purpose(row);
+    if (sealed === undefined || purpose === undefined) return row;
+    return { ...row, [sealed.column]: this.sealer[direction](purpose, String(row[sealed.column])) };
+  }
+}
+
+/** Each region records logins by itself. An older time from elsewhere must not make a user inactive here. */
+const withActivity = (row: Row, old: Row | null): Row =>
+  Number(old?.last_active_at_us) > Number(row.last_active_at_us)
+    ? { ...row, last_active_at_us: Number(old?.last_active_at_us) }
+    : row;
+
+function parentsFirst(kind: Kind, rows: readonly Row[]): Row[] {
+  const { parents } = replicatedTables[kind];
+  if (parents === undefined) return [...rows];
+  const unvisited = new Map(rows.map((row) => [row.id, row]));
+  const visit = (id: Row[string] | undefined): Row[] => {
+    const row = unvisited.get(id);
+    unvisited.delete(id);
+    return row === undefined ? [] : [...parents.flatMap((column) => visit(row[column])), row];
+  };
+  return rows.flatMap((row) => visit(row.id));
+}
+
+function* pages<T>(all: readonly T[]): Generator<T[]> {
+  for (let at = 0; at < all.length; at += rowsPerStatement)
+    yield all.slice(at, at + rowsPerStatement);
+}
