@@ -18,6 +18,7 @@ import { addressCommand } from './commands/members/address.ts';
 import { networkCommand } from './commands/network.ts';
 import { joinCommand, nodeCommand } from './commands/node.ts';
 import { operationCommand } from './commands/operation.ts';
+import { regionCommand } from './commands/regions/region.ts';
 import { ringCommand } from './commands/ring/ring.ts';
 import { prepareCommand, runCommand } from './commands/run.ts';
 import { settingsCommand } from './commands/settings.ts';
@@ -53,6 +54,7 @@ export function program(): Command {
     nodeCommand(),
     joinCommand(),
     addressCommand(),
+    regionCommand(),
     userCommand(),
     containerCommand(),
     keyCommand(),

@@ -4,6 +4,7 @@ import type { NodeWork } from '#membership/peer-work';
 import type { RingProgress } from '#membership/ring-change';
 import type { ShardState } from '#objects';
 import type { DeviceState } from '#wire';
+import type { RegionLine } from './regions/region-lines.ts';
 
 /** Where each service listens; printed names are part of the command line's contract. */
 export interface Endpoints {
@@ -160,6 +161,8 @@ export interface CloudStatus {
   readonly problems: readonly string[];
   /** Background work that keeps failing, in this process and those linked to it; each is among `problems` too. */
   readonly failingWork: readonly NodeWork[];
+  /** The clouds that `pileus region join` has connected, including this one. */
+  readonly joinedRegions?: readonly RegionLine[];
   /** Of the ring in force. */
   readonly replicas: number;
   /** Damage that was found and repaired. */

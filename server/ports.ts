@@ -16,6 +16,7 @@ const offsets = {
   nbd: 8,
   admin: 9,
   storage: 10,
+  regions: 16,
 } as const;
 
 export type Service = keyof typeof offsets;

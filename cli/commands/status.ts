@@ -7,6 +7,7 @@ import { renderBytes } from '#server/progress';
 import { renderMissing } from '../welcome.ts';
 import { renderShards } from './container.ts';
 import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
+import { renderRegionSummary } from './regions/region-text.ts';
 import { renderRingProgress } from './ring/ring-text.ts';
 
 export function statusCommand(): Command {
@@ -29,6 +30,7 @@ export function renderStatus(status: CloudStatus): string {
   for (const repair of status.mended) lines.push(`  repaired: ${repair}`);
   // An older release, which may still be running, does not list them.
   lines.push(...(status.processes ?? []).map(renderProcess), ...renderHosts(status));
+  lines.push(...renderRegionSummary(status.joinedRegions));
   lines.push('', 'device  zone  state      used        free        rows      blobs  quarantined');
   for (const device of status.devices) {
     const cells = [

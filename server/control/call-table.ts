@@ -6,6 +6,7 @@ import { RingChangeRequest, type RingPlan } from '#membership/ring-plan';
 import type { ShardState } from '#objects';
 import type { CloudInfo, CloudStatus, HostAdded, HostLine, NetworkStatus } from '../cloud-types.ts';
 import type { ActionLine, DifferenceLine, RecoveryReport } from '../recovery/report.ts';
+import type * as regions from '../regions/region-lines.ts';
 import type * as answers from './answers.ts';
 import type { Progress } from './protocol.ts';
 
@@ -69,6 +70,11 @@ const volumeSettings = {
 /** An absolute path on the cloud's machine, or a container of the admin project. */
 const backupTarget = { folder: optional(path), container: optional(name) };
 const role = Type.Enum(['admin', 'manager', 'member', 'reader']);
+const region = {
+  name: optional(name),
+  addresses: optional(Type.Array(name, { minItems: 1, maxItems: 9 })),
+};
+const invocation = { service: name, method: name, args: Type.Array(Type.Unknown()) };
 
 export const callTable = {
   info: takes({}).returns<CloudInfo>(),
@@ -108,6 +114,24 @@ export const callTable = {
   'host-add': takes(machine).returns<HostAdded>(),
   'host-list': takes({}).returns<HostLine[]>(),
   'host-remove': takes(machine).returns<object>(),
+
+  'region-invite': takes(region).returns<regions.RegionInvited>(),
+  'region-join': takes({ ...region, token: path }).returns<regions.RegionJoined>(),
+  'region-status': takes({}).returns<regions.RegionLine[]>(),
+  'region-wait': takes({ name: filter, timeoutS: Type.Number({ minimum: 0 }) }).returns<
+    regions.RegionLine[]
+  >(),
+  'region-set': takes({
+    ...region,
+    name,
+    bytesPerSecond: optional(Type.Union([Type.Integer({ minimum: 65_536 }), Type.Null()])),
+    identityHome: flag,
+    force: flag,
+  }).returns<regions.RegionLine[]>(),
+  'region-remove': takes({ name, lost: flag }).returns<regions.RegionRemoved>(),
+  // Between the two planes of a joined region: see regions/plane-calls.ts.
+  'to-control-plane': takes(invocation).returns<unknown>(),
+  'to-regions': takes(invocation).returns<unknown>(),
 
   'user-create': takes({
     project: name,

@@ -11,7 +11,13 @@ const format = 'pileus-control-record';
 const version = 1;
 const pageRows = 200;
 
-export type RecordKind = 'generation' | 'project' | 'volume-key' | 'operator-key' | 'backup';
+export type RecordKind =
+  | 'generation'
+  | 'project'
+  | 'volume-key'
+  | 'operator-key'
+  | 'backup'
+  | 'region';
 
 export class ControlRecords<S extends TSchema> {
   private readonly tables: Rows;

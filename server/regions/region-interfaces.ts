@@ -5,6 +5,7 @@ import type { Undo } from '#common';
 import type { DataFolder } from '#membership/data-folder';
 import type { ObjectService } from '#objects';
 import type { RoleContext } from '../roles/context.ts';
+import type { Gateway } from '../roles/gateway.ts';
 import type { ControlPlane, DataPlane } from '../roles/plane-interfaces.ts';
 
 export interface Region {
@@ -74,6 +75,7 @@ export interface RegionContext {
   readonly salt: Buffer;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
+  readonly gateway: Gateway;
   readonly data: DataPlane;
   readonly control: () => ControlPlane;
   readonly context: RoleContext;

@@ -8,6 +8,7 @@ import { dispatch } from '../control/dispatch.ts';
 import { readFirstStart } from '../first-start.ts';
 import type { ControllerMember } from '../members/member-interfaces.ts';
 import { addressOf } from '../ports.ts';
+import { openControlSide } from '../regions/control-side.ts';
 import { isEnabled } from '../services/service-table.ts';
 import { Services } from '../services/services.ts';
 import type { Place } from '../start-check.ts';
@@ -97,6 +98,7 @@ export async function openControlPlane(
     ...operationCalls(controller),
     ...firstBucketCalls({ identity, admin, objects }),
     ...services.calls(),
+    ...(await openControlSide({ identity, data }, opened)),
   };
   // Refused while orchestration is not running, so that the sender tries again: a stack may be waiting for it.
   controller.onSignal(async (signal) => services.get('orchestration').takeSignal(signal));

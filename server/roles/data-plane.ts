@@ -36,6 +36,7 @@ import { gatewayCalls, objectCalls, rowCalls } from '../planes/storage-calls.ts'
 import { type Supervisor, tellSupervisorReady } from '../planes/supervisor.ts';
 import { addressOf } from '../ports.ts';
 import { StoredKeys, type StoredKeysParts } from '../recovery/stored-keys.ts';
+import { lazyRegions } from '../regions/lazy-regions.ts';
 import type { Place } from '../start-check.ts';
 import { watchStatus } from '../status.ts';
 import { meterWork } from '../work-metrics.ts';
@@ -133,6 +134,24 @@ export async function openDataPlane(
     ...(await control().failingWork()),
   ];
   meterWork(failingWork, metrics, systemClock);
+  const regions = lazyRegions(
+    {
+      isSupported: parts.supervisor !== undefined,
+      hasOtherMembers: () => membership.map.nodes.length > 0,
+      parts: () => ({
+        folder,
+        place,
+        salt,
+        cluster,
+        objects,
+        gateway,
+        control,
+        context,
+        data: plane.data,
+      }),
+    },
+    opened,
+  );
   const watched = watchStatus({
     policies,
     failingWork,
@@ -146,10 +165,12 @@ export async function openDataPlane(
     restored: () => restoredFiles(folder),
     shards: objects.shards,
     notes: () => warnings,
-    control: async () => joinStatus([await control().status(), tls?.report() ?? {}]),
+    control: async () =>
+      joinStatus([await control().status(), tls?.report() ?? {}, regions.status() ?? {}]),
   });
   const status: DataPlane['status'] = async () => ({
     ...(await watched()),
+    joinedRegions: regions.status()?.regions ?? [],
     warnings: [...warnings, ...(tls?.report().outages ?? [])],
   });
   opened.add(() => links.close());
@@ -169,6 +190,7 @@ export async function openDataPlane(
     status: () => status(),
     ...containerCalls(objects),
     ...keyCalls(objects),
+    ...regions.calls,
     ...nodeCalls(nodeParts),
     ...ringCalls({
       folder,
@@ -201,7 +223,7 @@ export async function openDataPlane(
     return listeners;
   };
   const keep = (listener: { close(): Promise<void> }) => opened.add(() => listener.close());
-  return {
+  const plane: OpenedDataPlane = {
     data: {
       endpoints,
       tls,
@@ -252,6 +274,8 @@ export async function openDataPlane(
       change.start(opened);
     },
   };
+  await regions.start();
+  return plane;
 }
 
 /** While the key manager cannot be asked, an encrypted volume opens with the copy of its key in the store. */

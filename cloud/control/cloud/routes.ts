@@ -3,6 +3,7 @@ import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
 import { asked, type OperatorCall } from './operator-calls.ts';
+import { regionRoutes } from './regions.ts';
 
 const route = routesFor<Caller>();
 
@@ -34,6 +35,7 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
     ...deviceRoutes(call),
     ...ringRoutes(call),
     ...nodeRoutes(call),
+    ...regionRoutes(call),
   ];
 }
 

@@ -1,0 +1,164 @@
+/** `pileus region …`: joins whole clouds as regions, and shows how far each is behind. */
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { parseBytes, parseDuration } from '#common/amounts';
+import { self } from '#server/command-name';
+import { call } from '#server/control/client';
+import { progressLine } from '#server/progress';
+import {
+  type DataOptions,
+  dataOption,
+  folderOf,
+  groupCommand,
+  jsonOption,
+  print,
+} from '../options.ts';
+import { renderJoined, renderRegionList, renderRegionStatus } from './region-text.ts';
+
+interface Options extends DataOptions {
+  readonly json?: boolean;
+  readonly name?: string;
+  readonly address?: readonly string[];
+}
+
+const bandwidthMin = 64 * 1024;
+
+const command = (name: string, description: string): Command =>
+  new Command(name).description(description).addOption(dataOption()).addOption(jsonOption());
+
+const nameOption = (): Option =>
+  new Option(
+    '--name <name>',
+    "this cloud's region name, fixed by its first join (default: region-N)",
+  );
+
+const addressOption = (): Option =>
+  new Option(
+    '--address <host:port>',
+    "where other regions reach this one, as behind NAT (repeatable; default: each member's port base + 16)",
+  ).argParser((address: string, before: readonly string[] = []) => [...before, address]);
+
+export function regionCommand(): Command {
+  return groupCommand('region', 'join clouds as regions that share users and replicate data', [
+    inviteCommand(),
+    joinCommand(),
+    listCommand(),
+    statusCommand(),
+    waitCommand(),
+    setCommand(),
+    removeCommand(),
+  ]);
+}
+
+const inviteCommand = (): Command =>
+  command('invite', 'print a token with which another cloud joins; it is valid once, for an hour')
+    .addOption(nameOption())
+    .addOption(addressOption())
+    .action(async (options: Options) => {
+      const { name, address: addresses } = options;
+      const invited = await call(folderOf(options), 'region-invite', { name, addresses });
+      const text = `This is region ${invited.region}. Run this in the other cloud, with --name to choose its region name:\n\n${self} region join ${invited.token}`;
+      print(options.json === true ? invited : text);
+    });
+
+const joinCommand = (): Command =>
+  command('join', 'join this running cloud to other regions; it keeps its users, projects and data')
+    .argument('<token>', 'the token from `pileus region invite`')
+    .addOption(nameOption())
+    .addOption(addressOption())
+    .action(async (token: string, options: Options) => {
+      const { name, address: addresses } = options;
+      const joined = await call(folderOf(options), 'region-join', { token, name, addresses });
+      print(options.json === true ? joined : renderJoined(joined));
+    });
+
+const listCommand = (): Command =>
+  command('list', 'list the regions and their endpoints').action(async (options: Options) => {
+    const regions = await call(folderOf(options), 'region-status');
+    print(options.json === true ? regions : renderRegionList(regions));
+  });
+
+const statusCommand = (): Command =>
+  command(
+    'status',
+    'show how far replication to each region is behind, by bucket and volume',
+  ).action(async (options: Options) => {
+    const regions = await call(folderOf(options), 'region-status');
+    print(options.json === true ? regions : renderRegionStatus(regions));
+  });
+
+const waitCommand = (): Command =>
+  command('wait', 'wait until other regions have everything that this one has acknowledged so far')
+    .argument('[name]', 'wait for this region only')
+    .option(
+      '--timeout <time>',
+      'fail after so many seconds, or a time such as 2h',
+      secondsArgument,
+      600,
+    )
+    .action(async (name: string | undefined, options: Options & { timeout: number }) => {
+      const line = progressLine();
+      const args = { name, timeoutS: options.timeout };
+      const waiting = call(folderOf(options), 'region-wait', args, { onProgress: line.show });
+      const regions = await waiting.finally(line.end);
+      print(options.json === true ? regions : `${name ?? 'Every region'} has caught up.`);
+    });
+
+interface SetOptions extends Options {
+  readonly bandwidth?: number | 'unlimited';
+  readonly identityHome?: boolean;
+  readonly force?: boolean;
+}
+
+const setCommand = (): Command =>
+  command('set', "set a bandwidth limit, this region's address, or identity's home")
+    .argument('<name>')
+    .option(
+      '--bandwidth <rate>',
+      'bytes a second that this region may send to NAME, such as 10MiB, or unlimited',
+      rateArgument,
+    )
+    .addOption(addressOption())
+    .option('--identity-home', 'make NAME the region that decides changes of users and projects')
+    .option(
+      '--force',
+      'with --identity-home: take over from a home that is down, and lose its unsent changes',
+    )
+    .action(async (name: string, options: SetOptions) => {
+      const { bandwidth, address: addresses, identityHome, force } = options;
+      const bytesPerSecond = bandwidth === 'unlimited' ? null : bandwidth;
+      const args = { name, bytesPerSecond, addresses, identityHome, force };
+      const regions = await call(folderOf(options), 'region-set', args);
+      print(options.json === true ? regions : renderRegionList(regions));
+    });
+
+const removeCommand = (): Command =>
+  command(
+    'remove',
+    'remove another region once it has sent its writes; it continues as a separate cloud',
+  )
+    .argument('<name>')
+    .option('--lost', 'do not wait for it: it is gone for good, with what it had not sent')
+    .action(async (name: string, options: Options & { lost?: boolean }) => {
+      const removed = await call(folderOf(options), 'region-remove', { name, lost: options.lost });
+      const loss = options.lost
+        ? ` Its replicated data is complete here until ${removed.received_until}; later writes may be missing.`
+        : '';
+      print(
+        options.json === true
+          ? removed
+          : `Removed region ${name}.${loss} Identity's home is ${removed.identity_home}.`,
+      );
+    });
+
+function rateArgument(text: string): number | 'unlimited' {
+  if (text === 'unlimited') return text;
+  const bytes = parseBytes(text.replace(/\/s$/, ''));
+  if (bytes !== undefined && bytes >= bandwidthMin) return bytes;
+  throw new InvalidArgumentError('expected at least 64KiB (bytes a second), or unlimited.');
+}
+
+function secondsArgument(text: string): number {
+  const ms = parseDuration(/^[\d.]+$/.test(text) ? `${text}s` : text.replace(/m$/, 'min'));
+  if (ms === undefined) throw new InvalidArgumentError('expected a time such as 90s, 10min or 2h.');
+  return ms / 1000;
+}

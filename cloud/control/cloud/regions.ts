@@ -1,0 +1,56 @@
+/** Joined regions over HTTP. Inviting is left to the command line, because a region that joins receives every credential. */
+import Type from 'typebox';
+import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
+import { asked, type OperatorCall } from './operator-calls.ts';
+
+const route = routesFor<Caller>();
+
+const RegionChange = closedObject({
+  bandwidth_limit: Type.Optional(Type.Union([Type.Integer(), Type.Null()])),
+  identity_home: Type.Optional(Type.Literal(true)),
+  force: Type.Optional(Type.Boolean()),
+});
+
+type RegionLine = Readonly<Record<'name' | 'state' | 'api' | 'dashboard', string>>;
+
+export function regionRoutes(call: OperatorCall): Route<Caller>[] {
+  return [
+    route.get('/v1/regions', {
+      policy: 'region:list',
+      handle: async () => {
+        const lines = (await asked(call, 'region-status')) as readonly RegionLine[];
+        const regions = lines.map(({ name, state, api, dashboard }) => ({
+          name,
+          local: state === 'local',
+          api,
+          dashboard,
+        }));
+        return { body: { regions } };
+      },
+    }),
+    route.get('/v1/cloud/regions', {
+      policy: 'cloud:get',
+      handle: async () => ({ body: { regions: await asked(call, 'region-status') } }),
+    }),
+    route.patch('/v1/cloud/regions/:name', {
+      policy: 'region:update',
+      body: RegionChange,
+      handle: async ({ params: { name }, body }) => {
+        const { bandwidth_limit: bytesPerSecond, identity_home: identityHome, force } = body;
+        const regions = await asked(call, 'region-set', {
+          name,
+          bytesPerSecond,
+          identityHome,
+          force,
+        });
+        return { body: { regions } };
+      },
+    }),
+    route.delete('/v1/cloud/regions/:name', {
+      policy: 'region:remove',
+      handle: async ({ params: { name }, query }) => ({
+        body: await asked(call, 'region-remove', { name, lost: query.get('lost') === 'true' }),
+      }),
+    }),
+  ];
+}

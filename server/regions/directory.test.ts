@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import {
+  chooseName,
+  type Directory,
+  mergeDirectories,
+  withHome,
+  withoutRegions,
+} from './directory.ts';
+
+const entry = (name: string, joinedAtUs: number) => ({
+  id: name,
+  name,
+  fingerprint: name,
+  joinedAtUs,
+  revision: 0,
+  addresses: [],
+  api: '',
+  dashboard: '',
+});
+const three: Directory = {
+  id: 'd',
+  regions: ['paris', 'oslo', 'rome'].map(entry),
+  removed: [],
+  home: { name: 'paris', term: 1 },
+};
+
+test('concurrent changes merge to one directory whose home is a member', () => {
+  const variants = [
+    three,
+    withHome(three, 'oslo'),
+    withHome(withHome(three, 'rome'), 'paris'),
+    withoutRegions(three, ['paris'], { by: 'rome', atUs: 5 }),
+    withoutRegions(three, ['paris'], { by: 'oslo', atUs: 6 }),
+    withoutRegions(three, ['oslo'], { by: 'paris', atUs: 7 }),
+    { ...three, regions: three.regions.map((one) => ({ ...one, revision: 1, api: 'moved' })) },
+  ];
+  for (const one of variants)
+    for (const other of variants) {
+      const merged = mergeDirectories(one, other);
+      expect(mergeDirectories(other, one)).toEqual(merged);
+      expect(mergeDirectories(merged, one)).toEqual(merged);
+      const names = merged.regions.map(({ name }) => name);
+      expect(names).toContain(merged.home.name);
+      for (const { name } of one.removed) expect(names).not.toContain(name);
+    }
+});
+
+test('a region gets a free name, and never a reserved one', () => {
+  expect(chooseName(undefined, ['region-2'])).toBe('region-3');
+  for (const name of ['RegionOne', 'default', 'Paris', 'a b', '', '1st', 'x'.repeat(33)])
+    expect(() => chooseName(name, ['paris'])).toThrow(/--name/);
+});

@@ -1,0 +1,108 @@
+/**
+ * The list of joined regions. Each region stores a copy, and heartbeats merge the copies: a region alone changes its own entry,
+ * a removal is final for that ID, and the home of the highest term wins. All functions are pure.
+ */
+import { type Static, Type } from 'typebox';
+import { Failure } from '#common';
+
+export const regionsMax = 16;
+export const addressesMax = 9;
+const removedMax = 32;
+
+const text = Type.String({ maxLength: 300 });
+const identity = { id: text, name: text, fingerprint: text };
+
+export const RegionEntry = Type.Object({
+  ...identity,
+  joinedAtUs: Type.Number(),
+  revision: Type.Integer(),
+  addresses: Type.Array(text, { maxItems: addressesMax }),
+  api: text,
+  dashboard: text,
+});
+export type RegionEntry = Static<typeof RegionEntry>;
+
+export const Directory = Type.Object({
+  /** Chosen by the first region. A region that brings the same ID to a join was a member before. */
+  id: text,
+  regions: Type.Array(RegionEntry),
+  removed: Type.Array(Type.Object({ ...identity, successor: text, atUs: Type.Number() })),
+  /** Identity's home. */
+  home: Type.Object({ name: text, term: Type.Integer() }),
+});
+export type Directory = Static<typeof Directory>;
+
+const compare = (one: string, other: string): number => Number(one > other) - Number(one < other);
+
+/** Of the entries with one ID, keeps the last. */
+const distinct = <T extends { id: string }>(all: readonly T[]): T[] => [
+  ...new Map(all.map((entry) => [entry.id, entry])).values(),
+];
+
+export function mergeDirectories(own: Directory, other: Directory): Directory {
+  const removals = [...own.removed, ...other.removed];
+  const removed = distinct(
+    removals.toSorted((a, b) => b.atUs - a.atUs || compare(a.successor, b.successor)),
+  )
+    .sort((a, b) => a.atUs - b.atUs || compare(a.id, b.id))
+    .slice(-removedMax);
+  const regions = distinct(
+    [...own.regions, ...other.regions].sort((a, b) => a.revision - b.revision),
+  )
+    .filter(({ id }) => !removals.some((gone) => gone.id === id))
+    .sort((a, b) => a.joinedAtUs - b.joinedAtUs || compare(a.id, b.id));
+  const order = other.home.term - own.home.term || compare(own.home.name, other.home.name);
+  const newest = order > 0 ? other.home : own.home;
+  const home = regions.some(({ name }) => name === newest.name)
+    ? newest
+    : { name: regions[0]?.name ?? newest.name, term: newest.term + 1 };
+  return { id: own.id, regions, removed, home };
+}
+
+export const withHome = (directory: Directory, name: string): Directory =>
+  directory.home.name === name
+    ? directory
+    : { ...directory, home: { name, term: directory.home.term + 1 } };
+
+/** If identity's home is among the removed, the region `by` takes its place. */
+export function withoutRegions(
+  directory: Directory,
+  ids: readonly string[],
+  { by, atUs }: { readonly by: string; readonly atUs: number },
+): Directory {
+  const leaving = directory.regions.filter(({ id }) => ids.includes(id));
+  const losesHome = leaving.some(({ name }) => name === directory.home.name);
+  const next = losesHome ? withHome(directory, by) : directory;
+  const successor = next.home.name;
+  const removed = leaving.map(({ id, name, fingerprint }) => ({
+    id,
+    name,
+    fingerprint,
+    successor,
+    atUs,
+  }));
+  return mergeDirectories(next, { ...next, removed });
+}
+
+/** Returns the name, or the first free `region-N` without one. */
+export function chooseName(wanted: string | undefined, taken: readonly string[]): string {
+  const isTaken = (name: string) => taken.some((one) => one.toLowerCase() === name.toLowerCase());
+  if (wanted === undefined) {
+    let number = taken.length + 1;
+    while (isTaken(`region-${number}`)) number++;
+    return `region-${number}`;
+  }
+  const refuse = (why: string) =>
+    new Failure(
+      'invalid',
+      'bad-region-name',
+      `The region name ${JSON.stringify(wanted)} ${why}. Choose another with --name`,
+    );
+  if (!/^[A-Za-z][A-Za-z0-9-]{0,31}$/.test(wanted))
+    throw refuse('must begin with a letter and have at most 32 letters, digits and dashes');
+  if (wanted.toLowerCase() === 'regionone')
+    throw refuse('is reserved: in every region it stays an alias of that region');
+  if (wanted.toLowerCase() === 'default') throw refuse('is reserved for the failback of volumes');
+  if (isTaken(wanted)) throw refuse('is taken');
+  return wanted;
+}

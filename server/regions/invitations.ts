@@ -1,0 +1,69 @@
+/** Tokens of `pileus region invite`. Each admits one region within an hour; that region may repeat an interrupted join with it. */
+import { createHash } from 'node:crypto';
+import { type Static, Type } from 'typebox';
+import { Value } from 'typebox/value';
+import { type Clock, Failure, type Random, randomHex } from '#common';
+import { addressesMax } from './directory.ts';
+import type { RegionRecord, RegionStore } from './region-store.ts';
+
+const Invitation = Type.Object({
+  region: Type.String({ maxLength: 32 }),
+  addresses: Type.Array(Type.String({ maxLength: 300 }), { maxItems: addressesMax }),
+  fingerprint: Type.String({ maxLength: 95 }),
+  secret: Type.String({ pattern: '^[0-9a-f]{48}$' }),
+});
+export type Invitation = Static<typeof Invitation>;
+
+export interface Claim {
+  readonly secret: string;
+  /** Of the newcomer's certificate. */
+  readonly fingerprint: string;
+}
+
+const prefix = 'pileus-region-1.';
+const lifeUs = 3_600_000_000;
+const invitationsMax = 16;
+
+const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
+
+export async function createInvitation(
+  store: RegionStore,
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+): Promise<string> {
+  const secret = randomHex(random, 24);
+  const added = { secretHash: hashOf(secret), untilUs: clock.nowUs() + lifeUs };
+  await store.update(({ invitations }) => ({
+    invitations: [...invitations, added].slice(-invitationsMax),
+  }));
+  const { name: region, addresses, fingerprint } = store.self;
+  const invitation: Invitation = { region, addresses, fingerprint, secret };
+  return prefix + Buffer.from(JSON.stringify(invitation)).toString('base64url');
+}
+
+export function parseInvitation(token: string): Invitation {
+  const message = 'Invalid region token. Copy the complete token that pileus region invite printed';
+  try {
+    const json = token.startsWith(prefix)
+      ? Buffer.from(token.slice(prefix.length), 'base64url')
+      : '';
+    const document: unknown = JSON.parse(json.toString());
+    Value.Assert(Invitation, document);
+    return document;
+  } catch {
+    throw new Failure('invalid', 'bad-token', message);
+  }
+}
+
+/** Returns the invitations with this one marked as used; throws if it is not valid for this newcomer. */
+export function claimInvitation(
+  { invitations }: RegionRecord,
+  { secret, fingerprint }: Claim,
+  nowUs: number,
+): RegionRecord['invitations'] {
+  const found = invitations.find(({ secretHash }) => secretHash === hashOf(secret));
+  if (found !== undefined && found.untilUs > nowUs && (found.usedBy ?? fingerprint) === fingerprint)
+    return invitations.map((one) => (one === found ? { ...one, usedBy: fingerprint } : one));
+  const message =
+    'The region token has expired or was already used. Create another with pileus region invite';
+  throw new Failure('denied', 'bad-token', message);
+}

@@ -1,0 +1,181 @@
+/**
+ * The sender's lease and the lag that it reports. Both are one row of the ring, so every member can show the lag.
+ *
+ * Invariant: lag is stored as a point in time, never as a duration. A report that is no longer updated shows a growing lag.
+ */
+import { type Static, Type } from 'typebox';
+import type { Rows } from '#cluster';
+import { type Clock, messageOf } from '#common';
+import { ControlRecords } from '../recovery/control-records.ts';
+import type { RegionEntry } from './directory.ts';
+import type { Lag } from './region-interfaces.ts';
+
+const PeerReport = Type.Object({
+  id: Type.String(),
+  heardAtUs: Type.Number(),
+  syncedUntilUs: Type.Number(),
+  /** The peer's own `syncedUntilUs` towards this region, by the peer's clock. */
+  receivedUntilUs: Type.Number(),
+  pendingObjects: Type.Number(),
+  pendingBytes: Type.Number(),
+  /** The furthest behind first. */
+  resources: Type.Array(
+    Type.Object({
+      kind: Type.String(),
+      name: Type.String(),
+      syncedUntilUs: Type.Number(),
+      pendingObjects: Type.Optional(Type.Number()),
+      pendingBytes: Type.Optional(Type.Number()),
+      error: Type.Optional(Type.String()),
+    }),
+  ),
+});
+export type PeerReport = Static<typeof PeerReport>;
+
+const SenderRecord = Type.Object({
+  holder: Type.String(),
+  renewals: Type.Integer(),
+  peers: Type.Array(PeerReport),
+});
+
+export interface LagBoardParts {
+  readonly tables: Rows;
+  readonly clock: Clock;
+  /** Identifies this member. */
+  readonly member: string;
+  peers(): readonly RegionEntry[];
+  isReachable(region: string): boolean;
+}
+
+interface Source {
+  readonly poll: () => Promise<readonly Lag[]>;
+  /** The last answer, and when it was asked for. */
+  last?: { readonly lags: readonly Lag[]; readonly atUs: number };
+  error?: string | undefined;
+  polling?: Promise<void> | undefined;
+}
+
+const takeoverMs = 8_000;
+const leaseMs = 7_000;
+const pollMsMax = 500;
+const storedResourcesMax = 48;
+const errorLengthMax = 300;
+
+export class LagBoard {
+  private readonly parts: LagBoardParts;
+  private readonly records: ControlRecords<typeof SenderRecord>;
+  private readonly sources: Source[] = [];
+  private readonly heard = new Map<string, { atUs: number; receivedUntilUs: number }>();
+  private stored: Static<typeof SenderRecord> | undefined;
+  private changedAtMs = 0;
+  private heldUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: LagBoardParts) {
+    this.parts = parts;
+    this.records = new ControlRecords(parts.tables, 'region', SenderRecord);
+  }
+
+  get isSender(): boolean {
+    return this.parts.clock.monotonicMs() < this.heldUntilMs;
+  }
+
+  add(poll: Source['poll']): void {
+    this.sources.push({ poll });
+  }
+
+  noteHeartbeat(id: string, receivedUntilUs: number): void {
+    this.heard.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
+  }
+
+  /** Renews the lease, or takes it once it has not changed for `takeoverMs`. No wall clocks are compared. */
+  async renew(): Promise<void> {
+    const { clock, member, peers } = this.parts;
+    await this.poll();
+    const seen = await this.records.find('sender');
+    const nowMs = clock.monotonicMs();
+    if (seen?.renewals !== this.stored?.renewals) this.changedAtMs = nowMs;
+    this.stored = seen;
+    if (seen !== undefined && seen.holder !== member && nowMs - this.changedAtMs < takeoverMs)
+      return;
+    const reports = peers().map((peer, _at, all) => {
+      const report = this.reportOf(peer);
+      return { ...report, resources: report.resources.slice(0, storedResourcesMax / all.length) };
+    });
+    const next = { holder: member, renewals: (seen?.renewals ?? 0) + 1, peers: reports };
+    let isHeld = false;
+    await this.records.update('sender', (present) => {
+      isHeld = present?.renewals === seen?.renewals || present?.holder === member;
+      return isHeld ? next : undefined;
+    });
+    if (isHeld) this.heldUntilMs = nowMs + leaseMs;
+  }
+
+  /** Asks the sources. A slow one keeps its previous answer. */
+  async poll(): Promise<void> {
+    if (!this.isSender) return;
+    const late = Promise.withResolvers<void>();
+    const timer = this.parts.clock.after(pollMsMax, late.resolve);
+    const polls = this.sources.map(
+      (source) =>
+        (source.polling ??= this.ask(source).finally(() => {
+          source.polling = undefined;
+        })),
+    );
+    await Promise.race([Promise.all(polls), late.promise]);
+    timer.cancel();
+  }
+
+  reportOf({ id, name, joinedAtUs }: RegionEntry): PeerReport {
+    const stored = this.stored?.peers.find((peer) => peer.id === id);
+    const heard = this.heard.get(id);
+    const known: PeerReport = {
+      ...(stored ?? {
+        id,
+        syncedUntilUs: joinedAtUs,
+        pendingObjects: 0,
+        pendingBytes: 0,
+        resources: [],
+      }),
+      heardAtUs: Math.max(heard?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs),
+      receivedUntilUs: heard?.receivedUntilUs ?? stored?.receivedUntilUs ?? joinedAtUs,
+    };
+    if (!this.isSender) return known;
+    const resources = this.sources
+      .flatMap((source) => resourcesOf(source, name, known.syncedUntilUs))
+      .sort((one, other) => one.syncedUntilUs - other.syncedUntilUs);
+    const bounds = [
+      this.parts.isReachable(name) ? this.parts.clock.nowUs() : known.heardAtUs,
+      // A source says nothing about resources that were created after its last answer.
+      ...this.sources.map(({ last }) => last?.atUs ?? known.syncedUntilUs),
+      ...resources.slice(0, 1).map((worst) => worst.syncedUntilUs),
+    ];
+    return {
+      ...known,
+      syncedUntilUs: Math.min(...bounds),
+      pendingObjects: resources.reduce((sum, lag) => sum + (lag.pendingObjects ?? 0), 0),
+      pendingBytes: resources.reduce((sum, lag) => sum + (lag.pendingBytes ?? 0), 0),
+      resources,
+    };
+  }
+
+  private async ask(source: Source): Promise<void> {
+    const atUs = this.parts.clock.nowUs();
+    try {
+      source.last = { lags: await source.poll(), atUs };
+      source.error = undefined;
+    } catch (error) {
+      source.error = messageOf(error);
+    }
+  }
+}
+
+/** A source that does not know its position yet reports 0, and gets the time that was last stored. */
+function resourcesOf(source: Source, peer: string, storedUs: number): PeerReport['resources'] {
+  return (source.last?.lags ?? [])
+    .filter(({ region }) => region === peer)
+    .map(({ region: _region, error = source.error, ...lag }) => ({
+      ...lag,
+      syncedUntilUs: lag.syncedUntilUs || storedUs,
+      ...(error !== undefined && { error: error.slice(0, errorLengthMax) }),
+    }));
+}

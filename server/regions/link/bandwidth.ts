@@ -1,0 +1,56 @@
+/** The bandwidth limit towards one peer. Concurrent transfers take turns piece by piece, so they share it evenly. */
+import type { Writable } from 'node:stream';
+import type { Clock } from '#common';
+
+const pieceBytesMax = 256 * 1024;
+const pieceBytesMin = 4096;
+const piecesPerSecond = 50;
+/** Unused time that may be caught up on. It covers late timers and a round trip between two batches. */
+const burstMs = 200;
+/** HTTP/2, TLS and TCP headers of a write that travels alone. */
+const overheadBytes = 100;
+
+export class Bandwidth {
+  /** Payload bytes written so far. */
+  sentBytes = 0;
+  private readonly clock: Clock;
+  private readonly bytesPerSecond: () => number | undefined;
+  private freeAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, bytesPerSecond: () => number | undefined = () => undefined) {
+    this.clock = clock;
+    this.bytesPerSecond = bytesPerSecond;
+  }
+
+  async write(to: Writable, bytes: Buffer): Promise<void> {
+    for (let at = 0; at < bytes.length; ) {
+      const limit = this.bytesPerSecond();
+      const share = Math.ceil((limit ?? Number.POSITIVE_INFINITY) / piecesPerSecond);
+      const pieceBytes = Math.min(pieceBytesMax, Math.max(pieceBytesMin, share));
+      const piece = bytes.subarray(at, at + pieceBytes);
+      if (limit !== undefined) await this.reserve(((piece.length + overheadBytes) / limit) * 1000);
+      await written(to, piece);
+      this.sentBytes += piece.length;
+      at += piece.length;
+    }
+  }
+
+  private async reserve(durationMs: number): Promise<void> {
+    const nowMs = this.clock.monotonicMs();
+    this.freeAtMs = Math.max(this.freeAtMs, nowMs - burstMs) + durationMs;
+    if (this.freeAtMs > nowMs) await this.clock.sleep(this.freeAtMs - nowMs);
+  }
+}
+
+/** An HTTP/2 stream that is destroyed may never call back. */
+function written(to: Writable, piece: Buffer): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const closed = () => reject(new Error('the stream was closed'));
+    to.once('close', closed);
+    to.write(piece, (error) => {
+      to.off('close', closed);
+      if (error) reject(error);
+      else resolve();
+    });
+  });
+}

@@ -1,0 +1,145 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import * as net from 'node:net';
+import { type Duplex, Writable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Clock, Failure, silentLogger, systemClock, systemRandom, Undo } from '#common';
+import { type CertificateAndKey, createAuthority } from '#wire';
+import { Bandwidth } from './bandwidth.ts';
+import { Connection, type DialOptions } from './connection.ts';
+import { listenForRegions } from './listener.ts';
+
+const opened = new Undo();
+const newKey = () => createAuthority({ cluster: 'test', clock: systemClock, random: systemRandom });
+const fingerprintOf = ({ certificate }: CertificateAndKey) =>
+  new X509Certificate(certificate).fingerprint256;
+let options: DialOptions;
+let takeStream: (stream: Duplex) => void;
+/** The relay's end of the newest connection. */
+let wire: net.Socket;
+
+const calls = {
+  echo: async (value: unknown) => value,
+  count: async (bytes: Buffer) => bytes.length,
+  hang: () => new Promise(() => {}),
+  fail: async () => {
+    throw new Failure('conflict', 'taken', 'It is taken', { facts: { by: 'oslo' } });
+  },
+};
+
+beforeAll(async () => {
+  const [server, own] = await Promise.all([newKey(), newKey()]);
+  const path = `\0pileus-region-${process.pid}-${systemRandom.below(1e9)}`;
+  const listener = await listenForRegions({
+    address: { path },
+    own: server,
+    log: silentLogger,
+    authenticate: async (fingerprint) => {
+      if (fingerprint !== fingerprintOf(own))
+        throw new Failure('denied', 'region-unknown', 'Unknown');
+      return { region: 'oslo', findService: () => calls, findProtocol: () => takeStream };
+    },
+  });
+  const relay = net.createServer((socket) => {
+    wire = socket;
+    const onward = net.connect(path);
+    for (const [from, to] of [
+      [socket, onward],
+      [onward, socket],
+    ] as const)
+      from
+        .on('error', () => from.destroy())
+        .on('close', () => to.destroy())
+        .pipe(to);
+  });
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  opened.add(() => void relay.close());
+  opened.add(() => listener.close());
+  const address = `127.0.0.1:${(relay.address() as net.AddressInfo).port}`;
+  options = {
+    region: 'paris',
+    address,
+    fingerprint: fingerprintOf(server),
+    own,
+    bandwidth: new Bandwidth(systemClock),
+  };
+});
+afterAll(() => opened.run());
+
+test('calls carry buffers and failures, and add less than 1 % to their payload', async () => {
+  const connection = await Connection.dial(options);
+  const value = { bytes: Buffer.from('abc'), list: [1, undefined] };
+  expect(await connection.call('test/echo', [value])).toEqual(value);
+  await expect(connection.call('test/fail', [])).rejects.toMatchObject({
+    kind: 'conflict',
+    code: 'taken',
+    facts: { by: 'oslo' },
+  });
+  await expect(connection.call('test/toString', [])).rejects.toMatchObject({
+    code: 'no-such-call',
+  });
+  const sizes = [32 * 2 ** 20, ...Array(64).fill(65_536)];
+  expect(
+    await Promise.all(sizes.map((size) => connection.call('test/count', [Buffer.alloc(size)]))),
+  ).toEqual(sizes);
+  expect(wire.bytesRead / (36 * 2 ** 20)).toBeLessThan(1.01);
+  await expect(connection.call('test/count', [Buffer.alloc(34 * 2 ** 20)])).rejects.toThrow(
+    /32 MiB/,
+  );
+});
+
+test('each end refuses a certificate that it does not know', async () => {
+  const stranger = await newKey();
+  await expect(
+    Connection.dial({ ...options, fingerprint: fingerprintOf(stranger) }),
+  ).rejects.toThrow(/another cloud/);
+  const connection = await Connection.dial({ ...options, own: stranger });
+  await expect(connection.call('test/count', [Buffer.alloc(2 ** 24)])).rejects.toMatchObject({
+    code: 'region-unknown',
+  });
+  await expect(buffer(connection.open('test'))).rejects.toMatchObject({ kind: 'unreachable' });
+});
+
+test('a call fails when the peer is silent or the connection breaks', async () => {
+  const connection = await Connection.dial(options);
+  await expect(connection.call('test/hang', [], 20)).rejects.toThrow(
+    /paris is unreachable \(no answer/,
+  );
+  const hanging = connection.call('test/hang', []);
+  wire.destroy();
+  await expect(hanging).rejects.toMatchObject({ code: 'region-unreachable' });
+});
+
+test('a stream carries bytes both ways, and a broken one never looks complete', async () => {
+  const connection = await Connection.dial(options);
+  takeStream = (stream) => stream.pipe(stream);
+  const bytes = systemRandom.bytes(2 ** 20);
+  expect((await buffer(connection.open('test').end(bytes))).equals(bytes)).toBe(true);
+
+  const accepted = new Promise<Duplex>((resolve) => {
+    takeStream = resolve;
+  });
+  const ends = [connection.open('test').end('request'), await accepted];
+  ends[1]?.write('half of the answer');
+  const answer = buffer(ends[0] as Duplex);
+  wire.destroy();
+  await expect(answer).rejects.toMatchObject({ code: 'region-unreachable' });
+});
+
+test.each([2 ** 16, 2 ** 22])(
+  'a limit of %i bytes a second is held although timers are late',
+  async (limit) => {
+    let nowMs = 0;
+    const clock: Clock = {
+      ...systemClock,
+      monotonicMs: () => nowMs,
+      sleep: async (ms) => {
+        nowMs += ms + 15;
+      },
+    };
+    const sink = new Writable({ write: (_chunk, _encoding, done) => done() });
+    await new Bandwidth(clock, () => limit).write(sink, Buffer.alloc(10 * limit));
+    expect(Math.abs(nowMs / 10_000 - 1)).toBeLessThan(0.03);
+  },
+);

@@ -1,0 +1,117 @@
+/**
+ * The link to one other region: two connections to one of its members. Heartbeats and urgent calls use the first, so that
+ * they never queue behind bulk data. When a heartbeat fails, both are closed and all members are dialled again.
+ */
+import type { Duplex } from 'node:stream';
+import {
+  type Clock,
+  isFailure,
+  type Logger,
+  messageOf,
+  type RunningWorker,
+  startWorker,
+} from '#common';
+import type { CertificateAndKey } from '#wire';
+import { Bandwidth } from './bandwidth.ts';
+import { type Connection, dialAny, regionUnreachable } from './connection.ts';
+import { urgentHeader } from './messages.ts';
+import type { Invocation } from './remote-calls.ts';
+
+export interface PeerParts {
+  readonly region: string;
+  readonly fingerprint: string;
+  readonly own: CertificateAndKey;
+  readonly clock: Clock;
+  readonly log: Logger;
+  addresses(): readonly string[];
+  bytesPerSecond(): number | undefined;
+  heartbeat(connection: Connection): Promise<void>;
+  onChange(): void;
+}
+
+const heartbeatMs = 1_000;
+
+export class Peer {
+  readonly bandwidth: Bandwidth;
+  roundTripMs: number | undefined;
+  /** Why it is unreachable. */
+  error = 'not connected yet';
+  private readonly parts: PeerParts;
+  private readonly worker: RunningWorker;
+  private lanes: { readonly urgent: Connection; readonly bulk: Connection } | undefined;
+
+  constructor(parts: PeerParts) {
+    const { clock, log } = parts;
+    this.parts = parts;
+    this.bandwidth = new Bandwidth(clock, parts.bytesPerSecond);
+    this.worker = startWorker(
+      { name: 'region heartbeat', step: (signal) => this.beat(signal) },
+      { clock, log, restRatio: 0, idleMs: heartbeatMs },
+    );
+  }
+
+  get isReachable(): boolean {
+    return this.lanes !== undefined;
+  }
+
+  async call({ service, method, args }: Invocation, isUrgent: boolean): Promise<unknown> {
+    return this.lane(isUrgent ? 'urgent' : 'bulk').call(`${service}/${method}`, args);
+  }
+
+  open(protocol: string): Duplex {
+    return this.lane('bulk').open(protocol);
+  }
+
+  /** Does not wait for a dial that is under way; that one closes its own connections. */
+  close(): void {
+    void this.worker.stop();
+    this.disconnect('the link was closed');
+  }
+
+  private lane(name: 'urgent' | 'bulk'): Connection {
+    if (this.lanes === undefined) throw regionUnreachable(this.parts.region, this.error);
+    return this.lanes[name];
+  }
+
+  private async beat(signal: AbortSignal): Promise<'idle' | 'busy'> {
+    const { clock, log, region, heartbeat, onChange } = this.parts;
+    const wasReachable = this.isReachable;
+    try {
+      this.lanes ??= await this.connect();
+      signal.throwIfAborted();
+      if (!this.lanes.bulk.isOpen) throw new Error('the connection was closed');
+      const startedMs = clock.monotonicMs();
+      await heartbeat(this.lanes.urgent);
+      this.roundTripMs = clock.monotonicMs() - startedMs;
+    } catch (error) {
+      this.disconnect(String((isFailure(error) && error.facts.why) || messageOf(error)));
+    }
+    if (wasReachable === this.isReachable || signal.aborted) return 'idle';
+    if (wasReachable) log.warn({ region, reason: this.error }, 'region is unreachable');
+    else log.info({ region }, 'region is connected');
+    onChange();
+    return 'busy';
+  }
+
+  private async connect(): Promise<NonNullable<Peer['lanes']>> {
+    const { region, fingerprint, own, clock, addresses, heartbeat } = this.parts;
+    const target = { region, fingerprint, own };
+    const exempt = { bandwidth: new Bandwidth(clock), headers: { [urgentHeader]: '1' } };
+    const urgent = await dialAny(addresses(), { ...target, ...exempt }, heartbeat);
+    try {
+      const limited = { ...target, bandwidth: this.bandwidth };
+      return { urgent, bulk: await dialAny([urgent.options.address], limited, heartbeat) };
+    } catch (error) {
+      urgent.close();
+      throw error;
+    }
+  }
+
+  private disconnect(why: string): void {
+    this.lanes?.urgent.close();
+    this.lanes?.bulk.close();
+    this.lanes = undefined;
+    this.roundTripMs = undefined;
+    this.error = why;
+  }
+}

@@ -1,0 +1,210 @@
+/** The calls behind `pileus region`. */
+import { Failure, isFailure, isoSeconds, KeyedLocks } from '#common';
+import type { CallArguments, Handlers } from '../control/call-table.ts';
+import type { Progress } from '../control/protocol.ts';
+import { chooseName, withHome, withoutRegions } from './directory.ts';
+import { createInvitation } from './invitations.ts';
+import { type JoiningParts, joinRegion } from './joining.ts';
+import type { RegionJoined, RegionLine, RegionRemoved } from './region-lines.ts';
+import { regionLines } from './region-report.ts';
+
+export interface RegionCallParts extends JoiningParts {
+  /** Resolves when the roles are open and the region port listens. */
+  ready(): Promise<void>;
+}
+
+/** What the commands ask of other regions. */
+interface OperatorCalls {
+  invite(): Promise<string>;
+  handOverIdentity(region: string): Promise<void>;
+  /** Resolves when all regions have what the called region had acknowledged before the call. */
+  drain(): Promise<void>;
+}
+
+const pollMs = 100;
+const drainSeconds = 60;
+const joinMsMax = 60_000;
+
+export function regionCalls(parts: RegionCallParts): Handlers<'region-'> {
+  const { store, regions, identity } = parts;
+  const locks = new KeyedLocks();
+  const own: OperatorCalls = {
+    invite: () => createInvitation(store, parts),
+    handOverIdentity: (region) => identity.handOver(region),
+    drain: () => wait(parts, { timeoutS: drainSeconds }),
+  };
+  regions.offer('operator', () => own);
+  const at = (region: string): OperatorCalls =>
+    region === store.self.name ? own : regions.of(region, 'operator', { urgent: true });
+  const status = async (): Promise<RegionLine[]> => {
+    await regions.lag.poll();
+    return regionLines(parts);
+  };
+  return {
+    'region-status': status,
+    'region-invite': async (args) => {
+      await prepare(parts, args);
+      return { region: store.self.name, token: await at(store.directory.home.name).invite() };
+    },
+    'region-join': (args) => locks.within('join', () => join(parts, args)),
+    'region-wait': async (args, report) => {
+      await wait(parts, args, report);
+      return regionLines(parts);
+    },
+    'region-set': async (args) => {
+      await set(parts, args, at);
+      return status();
+    },
+    'region-remove': (args) => remove(parts, args, at),
+  };
+}
+
+const invalid = (message: string): Failure => new Failure('invalid', 'bad-arguments', message);
+
+/** Applies `--name` and `--address`. */
+async function prepare(
+  parts: RegionCallParts,
+  args: CallArguments<'region-invite'>,
+): Promise<void> {
+  const { store } = parts;
+  await store.refresh();
+  await parts.ready();
+  if (args.name !== undefined && args.name !== store.self.name) {
+    if (store.wasJoined)
+      throw invalid(
+        `This region is named ${store.self.name} and cannot be renamed. Leave out --name`,
+      );
+    const name = chooseName(args.name, []);
+    await store.update(({ directory }) => ({
+      directory: { ...withHome(directory, name), regions: [{ ...store.self, name }] },
+    }));
+  }
+  if (args.addresses !== undefined) await setAddresses(parts, args.addresses);
+}
+
+async function setAddresses({ store }: RegionCallParts, addresses: string[]): Promise<void> {
+  for (const address of addresses) {
+    const url = URL.parse(`tcp://${address}`);
+    if (url?.host !== address || Number(url.port) === 0)
+      throw invalid(
+        `Invalid address ${JSON.stringify(address)}. Use HOST:PORT, as in paris.example.org:8096`,
+      );
+  }
+  await store.update(() => ({ hasFixedAddresses: true }));
+  await store.updateSelf(() => ({ addresses }));
+}
+
+async function join(
+  parts: RegionCallParts,
+  args: CallArguments<'region-join'>,
+): Promise<RegionJoined> {
+  const { store, identity, regions, clock } = parts;
+  await prepare(parts, args);
+  const formerNames = await joinRegion(parts, { token: args.token, name: args.name });
+  await parts.ready();
+  const home = store.directory.home.name;
+  const endMs = clock.monotonicMs() + joinMsMax;
+  while (!regions.isReachable(home) || !(await identity.isFollowing())) {
+    const message = `Region ${store.self.name} has joined, but has not received the users of ${home} yet. See pileus region status there`;
+    if (clock.monotonicMs() > endMs) throw new Failure('busy', 'region-behind', message);
+    await clock.sleep(pollMs);
+  }
+  const renamed = formerNames
+    .filter(({ kind }) => kind !== 'role')
+    .map(({ kind, name, new_name }) => ({ kind, from: name, to: new_name }));
+  return { region: store.self.name, identity_home: home, renamed };
+}
+
+async function wait(
+  { store, regions, clock }: RegionCallParts,
+  { name, timeoutS }: CallArguments<'region-wait'>,
+  report?: (progress: Progress) => void,
+): Promise<void> {
+  if (name !== undefined && store.get(name) === store.self)
+    throw invalid(`${name} is the local region. Name another region, or none to wait for all`);
+  const startedUs = clock.nowUs();
+  const endMs = clock.monotonicMs() + timeoutS * 1000;
+  for (let total = 0; ; await clock.sleep(pollMs)) {
+    await regions.lag.poll();
+    const behind = store.peers
+      .filter((peer) => name === undefined || peer.name === name)
+      .map((peer) => ({ ...regions.lag.reportOf(peer), region: peer.name }))
+      .find(({ syncedUntilUs }) => syncedUntilUs <= startedUs);
+    if (behind === undefined) return;
+    const { region, pendingBytes, syncedUntilUs } = behind;
+    total = Math.max(total, pendingBytes);
+    report?.({ what: `sending to ${region}`, done: total - pendingBytes, total, unit: 'bytes' });
+    const state = regions.isReachable(region) ? 'still behind' : 'unreachable';
+    const message = `Region ${region} is ${state} after ${timeoutS} s: it has the writes of ${store.self.name} until ${isoSeconds(syncedUntilUs)}. See pileus region status`;
+    if (clock.monotonicMs() > endMs) throw new Failure('busy', 'region-behind', message);
+  }
+}
+
+async function set(
+  parts: RegionCallParts,
+  { name, bytesPerSecond, addresses, identityHome, force }: CallArguments<'region-set'>,
+  at: (region: string) => OperatorCalls,
+): Promise<void> {
+  const { store, regions } = parts;
+  const isLocal = store.get(name) === store.self;
+  if (bytesPerSecond === undefined && addresses === undefined && identityHome !== true)
+    throw invalid('Nothing to change. Give --bandwidth, --address or --identity-home');
+  if (bytesPerSecond !== undefined && isLocal)
+    throw invalid(`${name} is the local region. Name the region that the limited traffic goes to`);
+  if (force === true && identityHome !== true) throw invalid('--force needs --identity-home');
+  if ((addresses !== undefined || force === true) && !isLocal)
+    throw invalid(`--address and --force apply to the local region. Run the command in ${name}`);
+  if (bytesPerSecond !== undefined)
+    await store.update(({ limits }) => ({
+      limits: [
+        ...limits.filter(({ region }) => region !== name),
+        ...(bytesPerSecond === null ? [] : [{ region: name, bytesPerSecond }]),
+      ],
+    }));
+  if (addresses !== undefined) await setAddresses(parts, addresses);
+  const home = store.directory.home.name;
+  if (force === true)
+    await store.update(({ directory }) => ({ directory: withHome(directory, name) }));
+  else if (identityHome === true && home !== name)
+    await orRemedy(
+      at(home).handOverIdentity(name),
+      `If ${home} is down, run the command in ${name} with --force`,
+    );
+  await store.refresh();
+  await regions.announce();
+}
+
+async function remove(
+  { store, regions, clock }: RegionCallParts,
+  { name, lost }: CallArguments<'region-remove'>,
+  at: (region: string) => OperatorCalls,
+): Promise<RegionRemoved> {
+  const entry = store.get(name);
+  const by = store.self.name;
+  if (entry === store.self)
+    throw invalid(`${name} is the local region. Run the command in a region that stays`);
+  if (lost !== true) {
+    await orRemedy(at(name).drain(), 'To remove it without its unsent writes, add --lost');
+    if (store.directory.home.name === name) await at(name).handOverIdentity(by);
+  }
+  const { receivedUntilUs } = regions.lag.reportOf(entry);
+  await store.update(({ directory, invitations }) => ({
+    directory: withoutRegions(directory, [entry.id], { by, atUs: clock.nowUs() }),
+    invitations: invitations.filter(({ usedBy }) => usedBy !== entry.fingerprint),
+  }));
+  await regions.announce();
+  return {
+    region: name,
+    identity_home: store.directory.home.name,
+    received_until: isoSeconds(receivedUntilUs),
+  };
+}
+
+async function orRemedy(work: Promise<void>, remedy: string): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
+    throw new Failure('busy', error.code, `${error.message}. ${remedy}`);
+  }
+}

@@ -1,0 +1,173 @@
+/** This region's key, settings and directory. They are one row of the ring, so all members share them (docs/formats/region-link.md). */
+import { hkdfSync, X509Certificate } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { type Static, Type } from 'typebox';
+import type { Rows } from '#cluster';
+import {
+  assert,
+  type Clock,
+  decryptGcm,
+  encryptGcm,
+  Failure,
+  gcmNonceBytes,
+  type Random,
+  randomHex,
+} from '#common';
+import { type CertificateAndKey, createAuthority } from '#wire';
+import { ControlRecords } from '../recovery/control-records.ts';
+import { chooseName, Directory, type RegionEntry } from './directory.ts';
+
+export const RegionRecord = Type.Object({
+  revision: Type.Integer(),
+  selfId: Type.String(),
+  certificate: Type.String(),
+  sealedKey: Type.String(),
+  /** The operator has set the addresses, so members do not add their own. */
+  hasFixedAddresses: Type.Boolean(),
+  limits: Type.Array(Type.Object({ region: Type.String(), bytesPerSecond: Type.Number() })),
+  invitations: Type.Array(
+    Type.Object({
+      secretHash: Type.String(),
+      untilUs: Type.Number(),
+      usedBy: Type.Optional(Type.String()),
+    }),
+  ),
+  directory: Directory,
+});
+export type RegionRecord = Static<typeof RegionRecord>;
+
+export interface RegionStoreParts {
+  readonly tables: Rows;
+  readonly salt: Buffer;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const recordId = 'self';
+
+export class RegionStore {
+  readonly own: CertificateAndKey;
+  record: RegionRecord;
+  /** When the ring last answered. */
+  readAtMs: number;
+  private readonly records: ControlRecords<typeof RegionRecord>;
+  private readonly clock: Clock;
+  private readonly listeners: (() => void)[] = [];
+
+  private constructor(parts: RegionStoreParts, record: RegionRecord) {
+    this.records = new ControlRecords(parts.tables, 'region', RegionRecord);
+    this.clock = parts.clock;
+    this.record = record;
+    this.readAtMs = parts.clock.monotonicMs();
+    const key = decryptGcm(wrappingKey(parts.salt), Buffer.from(record.sealedKey, 'base64'));
+    const message =
+      "The region's private key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
+    if (key === undefined) throw new Failure('corrupt', 'stored-key-unreadable', message);
+    this.own = { certificate: record.certificate, key: key.toString() };
+  }
+
+  /** Creates the record if there is none. */
+  static async open(parts: RegionStoreParts): Promise<RegionStore> {
+    const records = new ControlRecords(parts.tables, 'region', RegionRecord);
+    const found = await records.find(recordId);
+    if (found !== undefined) return new RegionStore(parts, found);
+    const first = await firstRecord(parts);
+    await records.update(recordId, (present) => (present === undefined ? first : undefined));
+    return RegionStore.open(parts);
+  }
+
+  get directory(): Directory {
+    return this.record.directory;
+  }
+
+  get self(): RegionEntry {
+    const self = this.directory.regions.find(({ id }) => id === this.record.selfId);
+    assert(self !== undefined, 'a region is in its own directory');
+    return self;
+  }
+
+  get peers(): readonly RegionEntry[] {
+    return this.directory.regions.filter(({ id }) => id !== this.record.selfId);
+  }
+
+  /** From its first peer on, the region's name is fixed. */
+  get wasJoined(): boolean {
+    return this.peers.length + this.directory.removed.length > 0;
+  }
+
+  get(name: string): RegionEntry {
+    const { regions } = this.directory;
+    const found = regions.find((region) => region.name === name);
+    if (found !== undefined) return found;
+    const message = `There is no region ${name}. The regions are: ${regions.map((region) => region.name).join(', ')}`;
+    throw new Failure('missing', 'region-missing', message);
+  }
+
+  limitOf(name: string): number | undefined {
+    return this.record.limits.find(({ region }) => region === name)?.bytesPerSecond;
+  }
+
+  follow(listener: () => void): void {
+    this.listeners.push(listener);
+  }
+
+  async refresh(): Promise<void> {
+    const found = await this.records.find(recordId);
+    this.readAtMs = this.clock.monotonicMs();
+    if (found === undefined || found.revision <= this.record.revision) return;
+    this.record = found;
+    for (const listener of this.listeners) listener();
+  }
+
+  async update(change: (present: RegionRecord) => Partial<RegionRecord>): Promise<void> {
+    await this.records.update(recordId, (present = this.record) => {
+      const next = { ...present, ...change(present) };
+      return isDeepStrictEqual(next, present)
+        ? undefined
+        : { ...next, revision: next.revision + 1 };
+    });
+    await this.refresh();
+  }
+
+  updateSelf(
+    change: (self: RegionEntry, record: RegionRecord) => Partial<RegionEntry>,
+  ): Promise<void> {
+    return this.update((record) => {
+      const regions = record.directory.regions.map((entry) => {
+        const next = entry.id === record.selfId ? { ...entry, ...change(entry, record) } : entry;
+        return isDeepStrictEqual(next, entry) ? entry : { ...next, revision: entry.revision + 1 };
+      });
+      return { directory: { ...record.directory, regions } };
+    });
+  }
+}
+
+const wrappingKey = (salt: Buffer): Buffer =>
+  Buffer.from(hkdfSync('sha256', salt, '', 'pileus region key', 32));
+
+async function firstRecord({ salt, clock, random }: RegionStoreParts): Promise<RegionRecord> {
+  const id = randomHex(random, 16);
+  const { certificate, key } = await createAuthority({ cluster: `region ${id}`, clock, random });
+  const name = chooseName(undefined, []);
+  const self: RegionEntry = {
+    id,
+    name,
+    fingerprint: new X509Certificate(certificate).fingerprint256,
+    joinedAtUs: clock.nowUs(),
+    revision: 0,
+    addresses: [],
+    api: '',
+    dashboard: '',
+  };
+  const nonce = random.bytes(gcmNonceBytes);
+  return {
+    revision: 0,
+    selfId: id,
+    certificate,
+    sealedKey: encryptGcm(wrappingKey(salt), key, { nonce }).toString('base64'),
+    hasFixedAddresses: false,
+    limits: [],
+    invitations: [],
+    directory: { id, regions: [self], removed: [], home: { name, term: 1 } },
+  };
+}
