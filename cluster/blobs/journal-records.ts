@@ -10,14 +10,19 @@ const pageRecords = 4096;
 /** Requests that are sent together share a message, and deletions also share a sync. */
 export const recordsAtOnce = 128;
 
+/** Invariant: the blob that names the journal never has this prefix, so it is not trimmed with the records. */
+function stemOf(id: string): string {
+  return (Number.parseInt(id.charAt(0), 16) ^ 8).toString(16) + id.slice(1, stemDigits);
+}
+
 export function recordKey({ id, hash }: BlobKey, index: number): BlobKey {
   // Numbered from 1, so that a listing can start after number 0.
   const number = (index + 1).toString(16).padStart(indexDigits, '0');
-  return { hash, id: id.slice(0, stemDigits) + number };
+  return { hash, id: stemOf(id) + number };
 }
 
 export async function listRecords(device: DeviceService, journal: BlobKey): Promise<BlobInfo[]> {
-  const stem = journal.id.slice(0, stemDigits);
+  const stem = stemOf(journal.id);
   const records: BlobInfo[] = [];
   for (;;) {
     const after = records.at(-1) ?? recordKey(journal, -1);

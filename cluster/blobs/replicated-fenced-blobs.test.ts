@@ -51,7 +51,7 @@ describe('a journal', () => {
   });
 
   it('has the layout of its format page', () => {
-    const id = '0123456789abcdef012345678900001b';
+    const id = '8123456789abcdef012345678900001b';
     expect(recordKey({ id: journal, hash: 7 }, 26)).toEqual({ id, hash: 7 });
   });
 
@@ -80,6 +80,15 @@ describe('a journal', () => {
     down(0);
     expect(await read()).toEqual([]);
     expect(await world.device(2).memory.raiseFence(writer)).toBe(reader.epoch);
+  });
+
+  it('is trimmed without the blob that names it', async () => {
+    const { world, blobs, append, read } = start();
+    await append(0);
+    await blobs.put([Buffer.from('segment')], { id: journal, fence: writer });
+    await world.run(blobs.fenced.trim(journal));
+    expect(await read()).toEqual([]);
+    expect(String(await blobs.read(journal, 0, 7))).toBe('segment');
   });
 
   it('is trimmed on a device that was down, when that returns', async () => {
